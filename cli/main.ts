@@ -5,10 +5,10 @@ import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 import picocolors from 'picocolors'
-import { cacheFolder } from './common/cache-folder.ts'
+import { getCacheFolder } from './common/cache-folder.ts'
 import type { Io } from './common/io.ts'
 import { isInputSent } from './common/sent-input.ts'
-import { forTerminal } from './common/terminal.ts'
+import { escapeForTerminal } from './common/terminal.ts'
 import { run } from './program.ts'
 
 /** The entry of the `countersign` executable: it hands the process's streams and signals to the commands. */
@@ -24,7 +24,7 @@ if (!direct.includes('*')) {
 
 // Node 22.8 and later can keep what they compiled. Their default folder is under the shared /tmp.
 const { enableCompileCache } = nodeModule as { enableCompileCache?: (folder: string) => unknown }
-const cache = cacheFolder(process.env)
+const cache = getCacheFolder(process.env)
 if (cache && existsSync(path.dirname(cache))) enableCompileCache?.(path.join(cache, 'compiled'))
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
@@ -70,7 +70,7 @@ async function* standardInput(): AsyncGenerator<Uint8Array> {
 
 /** A writer for the stream that escapes control characters if it is a terminal. */
 function printOn(stream: NodeJS.WriteStream): (text: string) => void {
-  return (text) => void stream.write(stream.isTTY ? forTerminal(text) : text)
+  return (text) => void stream.write(stream.isTTY ? escapeForTerminal(text) : text)
 }
 
 async function drained(): Promise<void> {

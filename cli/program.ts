@@ -1,7 +1,7 @@
 import { Command, CommanderError } from 'commander'
-import { candidates } from './commands/completion/candidates.ts'
+import { listCandidates } from './commands/completion/candidates.ts'
 import { COMMANDS } from './commands.ts'
-import { settleConfig } from './common/config-option.ts'
+import { resolveConfigOption } from './common/config-option.ts'
 import type { Cli, ExitCode, Io } from './common/io.ts'
 import { printError } from './common/output.ts'
 import { packageVersion } from './common/package.ts'
@@ -24,10 +24,10 @@ export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
   let speaker = 'countersign'
   try {
     if (argv[0] === '__complete') return await complete(argv.slice(1), cli)
-    const program = createProgram(await commandsFor(argv, cli), cli)
+    const program = createProgram(await loadCommands(argv, cli), cli)
     program.hook('preAction', (_, command) => {
-      speaker = pathOf(command)
-      const note = settleConfig(command, io.env)
+      speaker = getPath(command)
+      const note = resolveConfigOption(command, io.env)
       if (note !== undefined && !command.opts().quiet) io.err(`${speaker}: ${note}\n`)
     })
     await program.parseAsync([...argv], { from: 'user' })
@@ -41,13 +41,13 @@ export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
 
 /** Answers the scripts of `countersign completion`. The last word is the one at the cursor. */
 async function complete(words: readonly string[], cli: Cli): Promise<ExitCode> {
-  const program = createProgram(await commandsFor(words.slice(0, -1), cli), cli)
-  cli.io.out(candidates(program, words))
+  const program = createProgram(await loadCommands(words.slice(0, -1), cli), cli)
+  cli.io.out(listCandidates(program, words))
   return 0
 }
 
 /** Loads the command that is named, if one is. The others are there to be listed. */
-function commandsFor(argv: readonly string[], cli: Cli): Promise<Command[]> {
+function loadCommands(argv: readonly string[], cli: Cli): Promise<Command[]> {
   // No option before a command takes a value.
   const named = argv.find((word) => word !== 'help' && !word.startsWith('-'))
   return Promise.all(
@@ -72,7 +72,7 @@ function createProgram(commands: readonly Command[], cli: Cli): Command {
       getErrHelpWidth: () => cli.io.columns,
       getOutHasColors: () => cli.io.colors.isColorSupported,
     })
-    command.showHelpAfterError(`(run '${pathOf(command)} --help' for usage)`)
+    command.showHelpAfterError(`(run '${getPath(command)} --help' for usage)`)
   }
   return program
 }
@@ -86,8 +86,8 @@ function allCommands(command: Command): Command[] {
   return [command, ...command.commands.flatMap(allCommands)]
 }
 
-function pathOf(command: Command): string {
-  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
+function getPath(command: Command): string {
+  return command.parent === null ? command.name() : `${getPath(command.parent)} ${command.name()}`
 }
 
 const HELP = `

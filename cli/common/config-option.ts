@@ -33,7 +33,7 @@ export function configOption(need: Need, description = 'the config'): Option {
  * Fills in a `configOption` that was not given. Returns a note if the choice is not obvious.
  * Throws `CommandError` if a config is needed, or named by the variable, and is not there.
  */
-export function settleConfig(command: Command, env: Io['env']): string | undefined {
+export function resolveConfigOption(command: Command, env: Io['env']): string | undefined {
   const options = command.opts()
   const rule = command.options.map((option) => needs.get(option)).find(Boolean)
   const need = typeof rule === 'function' ? rule(options) : rule

@@ -5,7 +5,7 @@ import { isJsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_SECRET_BYTES, SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort, RegistryCredential } from '#shared/ports.ts'
 import { dig } from '#shared/signature/untrusted.ts'
-import { dockerConfigFile, readDockerLogins } from './docker-config.ts'
+import { dockerConfigFile, readDockerCredentials } from './docker-config.ts'
 import type { Io } from './io.ts'
 
 /** Docker keeps the login of Docker Hub under this name. */
@@ -15,13 +15,13 @@ const DOCKER_HUB = { host: 'registry-1.docker.io', server: 'https://index.docker
 const NOT_FOUND = 'credentials not found in native keychain'
 
 /** Docker's credential helper, then the `auths` of its config. A helper that fails is reported. */
-export async function dockerLogins(
+export async function loadDockerCredentials(
   io: Pick<Io, 'env' | 'signal'>,
   note: (text: string) => void,
 ): Promise<CredentialsPort> {
-  const { credentials: written } = await readDockerLogins(io.env)
+  const { credentials: written } = await readDockerCredentials(io.env)
   const helped = oncePerHost((host) =>
-    helperLogin(host, io).catch((thrown: Error) => void note(thrown.message)),
+    getHelperCredential(host, io).catch((thrown: Error) => void note(thrown.message)),
   )
   return async (host, repository, signal) =>
     (await helped(host)) ?? written(host, repository, signal)
@@ -45,7 +45,7 @@ export function oncePerHost(lookUp: LookUp): LookUp {
  * or it has none. Throws `REGISTRY_UNAUTHORIZED` if it fails, without its output, which may hold
  * the secret.
  */
-async function helperLogin(
+async function getHelperCredential(
   host: string,
   { env, signal }: Pick<Io, 'env' | 'signal'>,
 ): Promise<RegistryCredential | undefined> {
@@ -61,9 +61,9 @@ async function helperLogin(
   if (code !== 0 && output.trim() === NOT_FOUND) return undefined
   if (code === 'ENOENT') throw failed('is not on the PATH')
   if (code !== 0) throw failed(code ? `failed (${code}); run it to see why` : 'timed out')
-  const answer = parseSecretJson(output)
-  if (!isJsonObject(answer)) throw failed('returned no credentials')
-  const [username, secret] = [dig(answer, 'Username'), dig(answer, 'Secret')]
+  const response = parseSecretJson(output)
+  if (!isJsonObject(response)) throw failed('returned no credentials')
+  const [username, secret] = [dig(response, 'Username'), dig(response, 'Secret')]
   if (typeof username !== 'string' || typeof secret !== 'string' || secret === '') return undefined
   return username === '<token>'
     ? { kind: 'identity', token: secret }

@@ -4,7 +4,7 @@ import { loadPolicyFolder, type TellNote, toDiagnostic } from '#cli/config/polic
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { countErrors } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
-import { located, readYaml } from '#cli/files/yaml.ts'
+import { locateErrors, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { createDeployment, hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -75,7 +75,7 @@ export async function loadDeployment(configFile: string, tell: TellNote): Promis
       errors: loaded.warnings.map(toDiagnostic),
     })
   }
-  const deployment = await deploymentOf(config, loaded.policies, configFile)
+  const deployment = await buildDeployment(config, loaded.policies, configFile)
   const warnings = [...loaded.warnings.map(toDiagnostic), ...trust.notes()]
   const trustedRoots = (config.trust ?? []).map((entry) => resolveFrom(folder, entry.trustedRoot))
   return { deployment, policies, trustedRoots, warnings }
@@ -89,7 +89,7 @@ function withErrorsOfPolicies(
   return async (thrown) => {
     if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) throw thrown
     const settings = await readPolicySettings(configFile)
-    const others = settings === undefined ? [] : await errorsOf(settings, tell)
+    const others = settings === undefined ? [] : await findPolicyErrors(settings, tell)
     if (others.length === 0) throw thrown
     const errors = [...thrown.errors, ...others]
     const message = `${configFile} and its policies: ${countErrors(errors)}`
@@ -97,7 +97,7 @@ function withErrorsOfPolicies(
   }
 }
 
-async function errorsOf(
+async function findPolicyErrors(
   { policies, options }: PolicySettings,
   tell: TellNote,
 ): Promise<readonly Diagnostic[]> {
@@ -111,21 +111,21 @@ async function errorsOf(
 }
 
 /** Looks up a cluster by name. Throws `CONFIG_INVALID` listing the known names. */
-export function clusterNamed(
+export function findCluster(
   { clusters }: Config,
-  wanted: string,
+  requested: string,
   configFile: string,
 ): ClusterConfig {
-  const cluster = clusters.find(({ name }) => name === wanted)
+  const cluster = clusters.find(({ name }) => name === requested)
   if (cluster !== undefined) return cluster
   const known = clusters.map(({ name }) => name).join(', ')
   throw new AdmissionError(
     'CONFIG_INVALID',
-    `${configFile} has no cluster ${wanted}; it has ${known}`,
+    `${configFile} has no cluster ${requested}; it has ${known}`,
   )
 }
 
-async function deploymentOf(
+async function buildDeployment(
   config: Config,
   policies: readonly CompiledPolicy[],
   configFile: string,
@@ -133,6 +133,6 @@ async function deploymentOf(
   try {
     return await createDeployment(config, policies)
   } catch (thrown) {
-    throw located(await readYaml(configFile), thrown)
+    throw locateErrors(await readYaml(configFile), thrown)
   }
 }

@@ -4,12 +4,12 @@ import { readTextIfThere } from '#cli/files/read.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { credentialsFrom, parseDockerConfig } from '#shared/registry/credentials.ts'
 
-export interface DockerLogins {
+export interface DockerCredentials {
   credentials: CredentialsPort
   notes: readonly string[]
 }
 
-const ANONYMOUS: DockerLogins = { credentials: async () => undefined, notes: [] }
+const ANONYMOUS: DockerCredentials = { credentials: async () => undefined, notes: [] }
 
 export function dockerConfigFile(env: Readonly<Record<string, string | undefined>>): string {
   return path.join(env.DOCKER_CONFIG ?? path.join(env.HOME ?? homedir(), '.docker'), 'config.json')
@@ -20,9 +20,9 @@ export function dockerConfigFile(env: Readonly<Record<string, string | undefined
  * missing. Credential helpers are not run, and produce a note. Throws `CONFIG_INVALID` if the file
  * is malformed.
  */
-export async function readDockerLogins(
+export async function readDockerCredentials(
   env: Readonly<Record<string, string | undefined>>,
-): Promise<DockerLogins> {
+): Promise<DockerCredentials> {
   const file = dockerConfigFile(env)
   const text = await readTextIfThere(file)
   if (text === undefined) return ANONYMOUS

@@ -11,7 +11,7 @@ export function repeatable(flags: string, description: string): Option {
 }
 
 /** The options that mean the same to every command that runs the admission chain. */
-export function chainFlags() {
+export function createChainFlags() {
   return {
     complete: new Option('--complete', 'the cluster holds nothing else, so assume nothing'),
     kubernetes: new Option(
@@ -39,7 +39,7 @@ export function chainFlags() {
 }
 
 /** The value of `--operation`, in any case. Throws `CommandError` unless it is one of `allowed`. */
-export function operationOf<T extends Operation>(
+export function parseOperation<T extends Operation>(
   typed: string | undefined,
   allowed: readonly T[],
 ): T | undefined {

@@ -17,14 +17,14 @@ export async function readInput(io: Io, name: string): Promise<TextFile> {
   const file = name === '-' ? STDIN : name
   try {
     const stream = name === '-' ? io.input : createReadStream(name)
-    return { file, text: decodeText(await boundedBytes(stream, MAX_INPUT_BYTES)) }
+    return { file, text: decodeText(await readBoundedBytes(stream, MAX_INPUT_BYTES)) }
   } catch (thrown) {
     throw badInput(`cannot read ${file}: ${fileReason(thrown)}`)
   }
 }
 
 /** All bytes of a stream. Throws a `RangeError` as soon as there are too many. */
-export async function boundedBytes(
+export async function readBoundedBytes(
   stream: AsyncIterable<Uint8Array>,
   maxBytes: number,
 ): Promise<Uint8Array> {

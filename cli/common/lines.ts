@@ -9,7 +9,7 @@ const NEWLINE = 0x0a
  * Splits a UTF-8 stream into lines, yielding one batch per chunk and skipping blank lines. A line
  * longer than `maxBytes` is discarded and reported as an error, which bounds memory.
  */
-export async function* linesOf(
+export async function* readLines(
   chunks: AsyncIterable<Uint8Array>,
   maxBytes: number,
 ): AsyncGenerator<Line[]> {

@@ -43,7 +43,7 @@ export async function explainListening<T>(
 }
 
 /** The value of an option as a whole number. Throws `CommandError`. */
-export function wholeNumber(flag: string, text: string, least: number, most: number): number {
+export function parseWholeNumber(flag: string, text: string, least: number, most: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : Number.NaN
   if (value >= least && value <= most) return value
   const message = `${flag} ${text}: expected a number from ${least} to ${most}`
@@ -51,12 +51,12 @@ export function wholeNumber(flag: string, text: string, least: number, most: num
 }
 
 /** The value of an option as a port; 0 is any free one. Throws `CommandError`. */
-export function portOf(flag: string, text: string): number {
-  return wholeNumber(flag, text, 0, 65_535)
+export function parsePort(flag: string, text: string): number {
+  return parseWholeNumber(flag, text, 0, 65_535)
 }
 
 /** The value of an option as an address to listen on. Throws `CommandError`. */
-export function hostOf(flag: string, text: string | undefined): string | undefined {
+export function parseHost(flag: string, text: string | undefined): string | undefined {
   // Node treats an empty address, as from an unset variable, as every interface.
   if (text?.trim() === '') throw new CommandError(`${flag}: expected an address`)
   return text?.replace(/^\[(.*)\]$/, '$1')

@@ -24,7 +24,7 @@ export async function writeOutput(
   render: (io: Io) => Iterable<string>,
 ): Promise<void> {
   if (file === undefined || file === '-') {
-    for (const batch of batchesOf(io, render(io))) {
+    for (const batch of toBatches(io, render(io))) {
       io.out(batch)
       await io.drained()
     }
@@ -32,14 +32,14 @@ export async function writeOutput(
   }
   try {
     const plain = { ...io, colors: picocolors.createColors(false) }
-    await writeFile(file, batchesOf(plain, render(plain)))
+    await writeFile(file, toBatches(plain, render(plain)))
   } catch (thrown) {
     if (!(thrown instanceof Error && 'syscall' in thrown)) throw thrown
     throw badInput(`cannot write ${file}: ${fileReason(thrown)}`)
   }
 }
 
-function* batchesOf(io: Io, parts: Iterable<string>): Generator<string> {
+function* toBatches(io: Io, parts: Iterable<string>): Generator<string> {
   let batch = ''
   for (const part of parts) {
     batch += part

@@ -6,12 +6,12 @@ import { escapeOutput, escapePlain, mayForgeColors, withoutColors } from './term
 
 /** Prints data as JSON or YAML, or what `text` gives. JSON and YAML hold the same members, in the same order. */
 export function print(io: Io, format: Format, data: unknown, text: () => string): void {
-  const lines = rendered(format, data, text)
+  const lines = render(format, data, text)
   const isPlain = format === 'text' && mayForgeColors(io, data)
   io.out(isPlain ? escapePlain(withoutColors(lines)) : escapeOutput(io, lines))
 }
 
-function rendered(format: Format, data: unknown, text: () => string): string {
+function render(format: Format, data: unknown, text: () => string): string {
   switch (format) {
     case 'json':
       return `${JSON.stringify(data, null, 2)}\n`

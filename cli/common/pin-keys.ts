@@ -68,8 +68,8 @@ function keyReferences({ attestors }: CompiledPolicy): string[] {
 }
 
 async function pinned(key: KmsKey, kms: KmsPort, signal: AbortSignal): Promise<PinnedKey> {
-  const { spki, ...answer } = await kms.getPublicKey(key, signal)
-  return { ...key, ...answer, spki: toBase64(spki) }
+  const { spki, ...response } = await kms.getPublicKey(key, signal)
+  return { ...key, ...response, spki: toBase64(spki) }
 }
 
 /** Loads the pinned key as a function would, so that an unusable key fails now. */

@@ -6,7 +6,7 @@ import type { Diagnostic } from '#shared/errors.ts'
 const EXAMPLE_HOST = /(^|\.)(example(\.(com|net|org))?|invalid)\.?$/
 
 /** Warns of each `endpoint` that these clusters would call and that is still an example's. */
-export function placeholderNotes(
+export function findPlaceholders(
   config: Config,
   clusters: readonly ClusterConfig[] = config.clusters,
 ): Diagnostic[] {

@@ -9,12 +9,12 @@ export function isInputSent(parent: number, isCi: boolean): boolean {
   const own = fstatSync(0)
   if (own.isFile()) return own.size > 0
   if (!own.isFIFO()) return false
-  const inherited = isCi ? inputOf(parent) : undefined
+  const inherited = isCi ? getInput(parent) : undefined
   return !isCi || (inherited !== undefined && inherited.ino !== own.ino)
 }
 
 /** This works only on Linux, and only for processes of the same user. */
-function inputOf(pid: number): Stats | undefined {
+function getInput(pid: number): Stats | undefined {
   try {
     return statSync(`/proc/${pid}/fd/0`)
   } catch {

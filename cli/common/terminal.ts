@@ -13,7 +13,7 @@ const EITHER = new RegExp(`(${COLOR_SEQUENCE})|${CONTROL_CHARACTER}`, 'gu')
  * Escapes terminal control characters other than this program's colours. Names and messages come
  * from registries, certificates and logs, and must not be able to forge what an operator sees.
  */
-export function forTerminal(text: string, hasColors = true): string {
+export function escapeForTerminal(text: string, hasColors = true): string {
   return text.replace(EITHER, (found, own: string | undefined) =>
     own === undefined || !hasColors
       ? `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}${found.slice(1)}`
@@ -26,12 +26,12 @@ export function forTerminal(text: string, hasColors = true): string {
  * `kubernetesYaml`, keep their values.
  */
 export function escapeOutput({ colors }: Pick<Io, 'colors'>, lines: string): string {
-  return withoutCommands(forTerminal(lines, colors.isColorSupported))
+  return withoutCommands(escapeForTerminal(lines, colors.isColorSupported))
 }
 
 /** Escapes lines in which the program has no colours of its own, so that none is let through. */
 export function escapePlain(lines: string): string {
-  return withoutCommands(forTerminal(lines, false))
+  return withoutCommands(escapeForTerminal(lines, false))
 }
 
 /**
@@ -48,7 +48,7 @@ function hasEscapeCharacter(data: unknown): boolean {
 }
 
 /** The streams for a text about the data: without colours if the data could forge them. */
-export function ioFor(io: Io, data: unknown): Io {
+export function getSafeIo(io: Io, data: unknown): Io {
   return mayForgeColors(io, data) ? { ...io, colors: picocolors.createColors(false) } : io
 }
 

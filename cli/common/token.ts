@@ -19,6 +19,6 @@ export function isGeneratedToken(text: string): boolean {
 }
 
 /** What the config holds in place of a token: its SHA-256, hexadecimal. */
-export async function hashOf(token: string): Promise<string> {
+export async function hashToken(token: string): Promise<string> {
   return toHex(await sha256(utf8(token)))
 }

@@ -44,7 +44,7 @@ export class DiskWatch {
     this.file(where)
     if (!isFolder(where)) return
     this.folder(where, wants)
-    for (const name of subfoldersOf(where)) this.tree(path.join(where, name), wants)
+    for (const name of getSubfolders(where)) this.tree(path.join(where, name), wants)
   }
 
   /** Resolves after a change, also an earlier one, or on abort. Throws `CommandError` if one could be missed. */
@@ -98,7 +98,7 @@ function isFolder(where: string): boolean {
   }
 }
 
-function subfoldersOf(folder: string): string[] {
+function getSubfolders(folder: string): string[] {
   try {
     const entries = readdirSync(folder, { withFileTypes: true })
     return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { readText } from '#cli/files/read.ts'
-import { located, locatedError, readYaml, type YamlFile } from '#cli/files/yaml.ts'
+import { locateDiagnostic, locateErrors, readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -37,11 +37,13 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
     const policyOptions = policyOptionsOf(config, trust, now)
     const notes = () => [
       ...yaml.lookalikes,
-      ...[...trust.notes(), ...configNotes(config, now)].map((note) => locatedError(yaml, note)),
+      ...[...trust.notes(), ...configNotes(config, now)].map((note) =>
+        locateDiagnostic(yaml, note),
+      ),
     ]
     return { config, folder, trust: { ...trust, notes }, policyOptions }
   } catch (thrown) {
-    throw located(yaml, thrown)
+    throw locateErrors(yaml, thrown)
   }
 }
 
@@ -83,6 +85,6 @@ export function checkConfig(yaml: YamlFile): Config {
   try {
     return parseConfig(yaml.document.toJS())
   } catch (thrown) {
-    throw located(yaml, thrown)
+    throw locateErrors(yaml, thrown)
   }
 }

@@ -1,17 +1,17 @@
 /** Detects the encoding. Windows PowerShell writes UTF-16, which has a BOM or a zero byte. */
-export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+export function detectEncoding([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if (first === 0xfe || first === 0) return 'utf-16be'
   return first === 0xff || second === 0 ? 'utf-16le' : 'utf-8'
 }
 
 /** The text of UTF-8 or UTF-16 bytes, without a byte order mark. Throws for anything else. */
 export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
+  return new TextDecoder(detectEncoding(bytes), { fatal: true }).decode(bytes)
 }
 
 /** The bytes of a text, with the encoding and the byte order mark of `original`. */
 export function encodeLike(original: Uint8Array, text: string): Buffer {
-  const encoding = encodingOf(original)
+  const encoding = detectEncoding(original)
   const start = new TextDecoder(encoding, { ignoreBOM: true }).decode(original.subarray(0, 4))
   const marked = start.startsWith('\uFEFF') ? `\uFEFF${text}` : text
   if (encoding === 'utf-8') return Buffer.from(marked)

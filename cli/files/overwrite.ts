@@ -11,10 +11,10 @@ export async function refuseOverwrite(
   inputs: readonly string[],
 ): Promise<void> {
   if (outputs.length === 0) return
-  const read = new Set(await Promise.all(inputs.map(identityOf)))
+  const read = new Set(await Promise.all(inputs.map(getIdentity)))
   const written = new Set<string>()
   for (const output of outputs) {
-    const identity = await identityOf(output)
+    const identity = await getIdentity(output)
     if (read.has(identity) && !(await isDevice(output)))
       throw refusal(output, 'it is also an input')
     if (written.has(identity)) throw refusal(output, 'it is named for two outputs')
@@ -32,10 +32,10 @@ function refusal(file: string, reason: string): AdmissionError {
 }
 
 /** Equal for all paths of one file. One that does not exist yet is known by its folder and its name. */
-async function identityOf(file: string): Promise<string> {
+async function getIdentity(file: string): Promise<string> {
   const found = await stat(file, { bigint: true }).catch(() => undefined)
   // Some network drives give every file the number 0.
   if (found) return found.ino === 0n ? realpath(file) : `${found.dev}:${found.ino}`
   const folder = path.dirname(file)
-  return folder === file ? file : `${await identityOf(folder)}/${path.basename(file)}`
+  return folder === file ? file : `${await getIdentity(folder)}/${path.basename(file)}`
 }

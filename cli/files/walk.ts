@@ -13,7 +13,7 @@ export interface WalkOptions {
 }
 
 /** Lists all files below a folder, sorted by name. */
-export function filesBelow(folder: string, options: WalkOptions): Promise<string[]> {
+export function listFiles(folder: string, options: WalkOptions): Promise<string[]> {
   return walk(folder, options, [])
 }
 

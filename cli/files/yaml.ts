@@ -75,25 +75,25 @@ export async function readYaml(file: string): Promise<YamlFile> {
   } catch (thrown) {
     throw new AdmissionError('CONFIG_INVALID', `${file}: ${fileReason(thrown)}`, { cause: thrown })
   }
-  return { file, text, document, lookalikes, locate: (where) => at(offsetOf(document, where)) }
+  return { file, text, document, lookalikes, locate: (where) => at(getOffset(document, where)) }
 }
 
 /** Adds file positions to an error whose errors are config paths. Other errors pass unchanged. */
-export function located(yaml: YamlFile, thrown: unknown): unknown {
+export function locateErrors(yaml: YamlFile, thrown: unknown): unknown {
   if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) return thrown
-  const errors = thrown.errors.map((error) => locatedError(yaml, error))
+  const errors = thrown.errors.map((error) => locateDiagnostic(yaml, error))
   // A look-alike character causes the other errors on its line, so those are dropped.
-  const lines = new Set(yaml.lookalikes.map(lineOf))
-  const others = errors.filter((error) => !lines.has(lineOf(error)))
+  const lines = new Set(yaml.lookalikes.map(getLine))
+  const others = errors.filter((error) => !lines.has(getLine(error)))
   return configError(yaml.file, [...yaml.lookalikes, ...others], thrown)
 }
 
-function lineOf({ path: place }: Diagnostic): string {
+function getLine({ path: place }: Diagnostic): string {
   return place.replace(/:\d+$/, '')
 }
 
 /** Converts an error at a document path to one at `file:line:column`. */
-export function locatedError(yaml: YamlFile, { path: where, message }: Diagnostic): Diagnostic {
+export function locateDiagnostic(yaml: YamlFile, { path: where, message }: Diagnostic): Diagnostic {
   return { path: yaml.locate(where), message: `${where}: ${message}` }
 }
 
@@ -105,7 +105,7 @@ function configError(file: string, errors: readonly Diagnostic[], cause?: unknow
 }
 
 /** Offset of the node at a path, or of the closest ancestor that exists. */
-function offsetOf(document: Document, where: string): number {
+function getOffset(document: Document, where: string): number {
   const steps = [...where.matchAll(/\[(\d+)\]|\["([^"]*)"\]|([^.[\]]+)/g)].map(
     ([, index, quoted, name]) => (index === undefined ? (quoted ?? name) : Number(index)),
   )

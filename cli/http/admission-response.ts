@@ -1,6 +1,6 @@
 import type { Phase } from '#shared/admission/response.ts'
 import { ADMISSION_API_VERSION } from '#shared/admission/types.ts'
-import { operationsOf } from '#shared/apiserver/webhooks/patch.ts'
+import { readOperations } from '#shared/apiserver/webhooks/patch.ts'
 import { type HookResponse, readResponse } from '#shared/apiserver/webhooks/response.ts'
 import type { JsonObject } from '#shared/json.ts'
 
@@ -12,12 +12,12 @@ export interface AcceptedResponse
 }
 
 /** Reads the answer to a v1 review as the chain does. Throws `CallFailure`. */
-export function acceptedResponse(body: string, uid: string, phase: Phase): AcceptedResponse {
+export function readAcceptedResponse(body: string, uid: string, phase: Phase): AcceptedResponse {
   const response = readResponse(body, { uid, phase, apiVersion: ADMISSION_API_VERSION })
   const { allowed, status, warnings, auditAnnotations } = response
   return {
     allowed,
-    patch: allowed ? operationsOf(response) : [],
+    patch: allowed ? readOperations(response) : [],
     status: Object.keys(status).length > 0 ? status : undefined,
     warnings,
     auditAnnotations,

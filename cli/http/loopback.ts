@@ -21,7 +21,7 @@ export async function closeServer(server: Server): Promise<void> {
   await closed
 }
 
-export async function bodyOf(request: IncomingMessage): Promise<Buffer> {
+export async function readRequestBody(request: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = []
   // An http request gives Buffers unless an encoding was set.
   for await (const chunk of request) chunks.push(chunk as Buffer)
@@ -31,7 +31,7 @@ export async function bodyOf(request: IncomingMessage): Promise<Buffer> {
 const CHUNK = Buffer.alloc(64 * 1024, ' ')
 
 /** Streams an endless body until the client disconnects. */
-export function pour(response: ServerResponse): void {
+export function streamForever(response: ServerResponse): void {
   const more = () => {
     while (!response.destroyed && response.write(CHUNK));
   }

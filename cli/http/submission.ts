@@ -37,7 +37,7 @@ export function toChainRequest(submission: Submission, catalog: Catalog): ChainR
   const served = catalog.resourceOf(stringAt(subject, 'apiVersion'), stringAt(subject, 'kind'))
   return {
     operation,
-    resource: served?.gvr ?? resourceOf(kindOf(subject)),
+    resource: served?.gvr ?? getResource(getKind(subject)),
     subresource: subResource,
     namespace: stringAt(subject, 'metadata', 'namespace') || submission.namespace,
     user: userInfo,
@@ -55,10 +55,10 @@ export function toAdmissionRequest(submission: Submission): AdmissionRequest {
   const { object, oldObject = null } = submission
   const subject = object ?? oldObject ?? {}
   const metadata = objectAt(subject, 'metadata')
-  const kind = kindOf(subject)
-  const resource = resourceOf(kind)
-  const namespace = stringOf(metadata.namespace) ?? submission.namespace
-  const name = stringOf(metadata.name)
+  const kind = getKind(subject)
+  const resource = getResource(kind)
+  const namespace = getString(metadata.namespace) ?? submission.namespace
+  const name = getString(metadata.name)
   return {
     uid: crypto.randomUUID(),
     kind,
@@ -75,25 +75,25 @@ export function toAdmissionRequest(submission: Submission): AdmissionRequest {
     object,
     oldObject,
     dryRun: submission.dryRun ?? false,
-    options: optionsOf(submission.operation),
+    options: getOptions(submission.operation),
   }
 }
 
-function kindOf(object: JsonObject): GroupVersionKind {
-  const [version = '', group = ''] = (stringOf(object.apiVersion) ?? '').split('/').reverse()
-  return { group, version, kind: stringOf(object.kind) ?? '' }
+function getKind(object: JsonObject): GroupVersionKind {
+  const [version = '', group = ''] = (getString(object.apiVersion) ?? '').split('/').reverse()
+  return { group, version, kind: getString(object.kind) ?? '' }
 }
 
-function resourceOf({ group, version, kind }: GroupVersionKind): GroupVersionResource {
+function getResource({ group, version, kind }: GroupVersionKind): GroupVersionResource {
   return { group, version, resource: RESOURCES[kind] ?? `${kind.toLowerCase()}s` }
 }
 
-function optionsOf(operation: Operation): JsonValue {
+function getOptions(operation: Operation): JsonValue {
   if (operation === 'CONNECT') return null
   const kinds = { CREATE: 'CreateOptions', UPDATE: 'UpdateOptions', DELETE: 'DeleteOptions' }
   return { kind: kinds[operation], apiVersion: 'meta.k8s.io/v1' }
 }
 
-function stringOf(value: JsonValue | undefined): string | undefined {
+function getString(value: JsonValue | undefined): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined
 }

@@ -35,7 +35,7 @@ export function createHttpsClient({
   const agents = new Map<string, https.Agent>()
   const route = (url: URL, caBundle: string): https.RequestOptions => {
     const key = `${url.hostname} ${caBundle}`
-    const agent = agents.get(key) ?? agentFor(unbracketed(url.hostname), caBundle)
+    const agent = agents.get(key) ?? createAgent(unbracketed(url.hostname), caBundle)
     agents.set(key, agent)
     const address = connectTo?.(url)
     return { agent, ...(address && { hostname: unbracketed(address.host), port: address.port }) }
@@ -50,7 +50,7 @@ export function createHttpsClient({
         return { by: BY, type: 'response', ...response, ms: performance.now() - started }
       } catch (thrown) {
         if (signal.aborted) return { by: BY, type: 'timeout' }
-        const message = transportText(thrown)
+        const message = describeTransportError(thrown)
         return { by: BY, type: 'failure', message, ms: performance.now() - started }
       }
     },
@@ -64,7 +64,7 @@ function unbracketed(host: string): string {
   return host.replace(/^\[(.*)\]$/, '$1')
 }
 
-function agentFor(hostname: string, caBundle: string): https.Agent {
+function createAgent(hostname: string, caBundle: string): https.Agent {
   const ca = Buffer.from(caBundle, 'base64').toString()
   if (caBundle !== '' && !ca.includes('-----BEGIN CERTIFICATE-----')) {
     throw new Error('unable to load root certificates: unable to parse bytes as PEM block')
@@ -163,7 +163,7 @@ const TEXTS: readonly [RegExp, (error: TransportError) => string][] = [
 ]
 
 /** A transport error as Go's `net/http` words it. */
-function transportText(thrown: unknown): string {
+function describeTransportError(thrown: unknown): string {
   // Of a host with several addresses, Go reports the first.
   const cause: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown
   if (!(cause instanceof Error)) return String(cause)

@@ -1,5 +1,5 @@
 import { objectAt } from '#shared/apiserver/fields.ts'
-import { contradictionIn, settingsFrom } from '#shared/apiserver/input/flags.ts'
+import { findContradiction, toSettings } from '#shared/apiserver/input/flags.ts'
 import { abortable } from './abort.ts'
 import { createWebhookClients } from './answers.ts'
 import {
@@ -50,8 +50,8 @@ export async function simulate(
 }
 
 function getSettings(options: CheckedOptions<typeof READERS>): SimulateArguments['settings'] {
-  const contradiction = contradictionIn({ ...options, old: options.old?.[0] }, options.operation)
+  const contradiction = findContradiction({ ...options, old: options.old?.[0] }, options.operation)
   if (contradiction !== undefined)
     throw new TypeError(contradiction.replace('--patch-type', 'patchType').replaceAll('--', ''))
-  return { ...settingsFrom(options), minor: options.kubernetes }
+  return { ...toSettings(options), minor: options.kubernetes }
 }

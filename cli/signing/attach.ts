@@ -56,7 +56,7 @@ export async function attachReferrer(
     ...annotations,
   })
   if (await listsReferrers(target, subject.digest)) return { descriptor }
-  const { fallbackArtifactType: told = artifactType ?? config.mediaType } = artifact
+  const { fallbackArtifactType: listedType = artifactType ?? config.mediaType } = artifact
   const tag = new SharedTag(target, subject.digest.replace(':', '-'), {
     list: 'manifests',
     manifest: async (manifests, before) => ({
@@ -66,7 +66,11 @@ export async function attachReferrer(
       manifests,
     }),
   })
-  await tag.add({ ...descriptor, ...(told !== null && { artifactType: told }), ...annotations })
+  await tag.add({
+    ...descriptor,
+    ...(listedType !== null && { artifactType: listedType }),
+    ...annotations,
+  })
   return { descriptor, tag }
 }
 

@@ -84,7 +84,7 @@ function connect(target: PushTarget): Connection {
     now: Date.now,
     tokenHosts: { [host]: tokenHosts },
     actions: 'pull,push',
-  })(context, credentialsOf(target))
+  })(context, getCredentials(target))
   const where = { host, repository }
   return async (request) => {
     const url = new URL(request.path, `${base}/v2/${repository}/`)
@@ -121,7 +121,7 @@ async function guarded(
   }
 }
 
-function credentialsOf({ login }: PushTarget): CredentialsPort {
+function getCredentials({ login }: PushTarget): CredentialsPort {
   if (typeof login === 'function') return login
   return async () => login && { kind: 'basic', ...login }
 }

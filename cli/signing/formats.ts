@@ -47,7 +47,7 @@ export function statementHeader(name: string, digest: string, predicateType: str
 }
 
 /** The artifact that carries a Sigstore bundle, to be pushed as a referrer of the image. */
-export function bundleReferrer(
+export function toBundleReferrer(
   bundle: object,
   content: 'dsse' | 'message',
   predicateType = SIGN_PREDICATE,

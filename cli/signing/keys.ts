@@ -23,7 +23,7 @@ export function localSigner(privateKey: KeyObject, hash: HashAlgorithm = 'sha256
   const digest = privateKey.asymmetricKeyType === 'ed25519' ? null : hash
   const publicKey = createPublicKey(privateKey)
   return {
-    hint: hintOf(publicKey),
+    hint: getHint(publicKey),
     publicKey,
     hash,
     sign: async (message) => sign(digest, message, privateKey),
@@ -76,7 +76,7 @@ export async function kmsSigner(key: KmsSigningKey): Promise<KeySigner> {
     throw unfit(keyId, `signs with ${found}, expected one of ${ALGORITHMS.join(', ')}`)
   }
   const publicKey = createPublicKey({ key: Buffer.from(spki), format: 'der', type: 'spki' })
-  const hash = algorithm === 'ED25519_SHA_512' ? undefined : hashOf(algorithm)
+  const hash = algorithm === 'ED25519_SHA_512' ? undefined : getHashAlgorithm(algorithm)
   const signAs = async (MessageType: 'RAW' | 'DIGEST', Message: Uint8Array) => {
     const input = { KeyId: keyId, SigningAlgorithm: algorithm, MessageType, Message }
     const { Signature } = await call('Sign', (abortSignal) =>
@@ -90,7 +90,7 @@ export async function kmsSigner(key: KmsSigningKey): Promise<KeySigner> {
     throw unfit(keyId, `${because}, and ${bound}`)
   }
   return {
-    hint: hintOf(publicKey),
+    hint: getHint(publicKey),
     publicKey,
     hash: hash ?? 'sha256',
     async sign(message) {
@@ -105,12 +105,12 @@ export async function kmsSigner(key: KmsSigningKey): Promise<KeySigner> {
   }
 }
 
-function hashOf(algorithm: string): HashAlgorithm {
+function getHashAlgorithm(algorithm: string): HashAlgorithm {
   const [, bits] = /_SHA_(384|512)$/.exec(algorithm) ?? []
   return bits === undefined ? 'sha256' : bits === '384' ? 'sha384' : 'sha512'
 }
 
-function hintOf(publicKey: KeyObject): string {
+function getHint(publicKey: KeyObject): string {
   const spki = publicKey.export({ type: 'spki', format: 'der' })
   return createHash('sha256').update(spki).digest('base64')
 }

@@ -50,7 +50,7 @@ export async function pushManifest(
   options: { tag?: string; mediaType?: string } = {},
 ): Promise<Descriptor> {
   const body = manifest instanceof Uint8Array ? manifest : Buffer.from(JSON.stringify(manifest))
-  const descriptor = describe(body, options.mediaType ?? mediaTypeOf(body))
+  const descriptor = describe(body, options.mediaType ?? getMediaType(body))
   const name = options.tag ?? descriptor.digest
   const headers = { 'content-type': descriptor.mediaType }
   const put = () => send(target, { method: 'PUT', path: `manifests/${name}`, headers, body })
@@ -95,7 +95,7 @@ export function describe(bytes: Uint8Array, mediaType: string): Descriptor {
   return { mediaType, digest, size: bytes.length }
 }
 
-function mediaTypeOf(bytes: Uint8Array): string {
+function getMediaType(bytes: Uint8Array): string {
   const parsed: unknown = JSON.parse(Buffer.from(bytes).toString('utf8'))
   const stated = (parsed as { mediaType?: unknown }).mediaType
   return typeof stated === 'string' ? stated : OCI_MANIFEST

@@ -29,7 +29,7 @@ export class SharedTag {
   readonly #target: PushTarget
   readonly #tag: string
   readonly #shape: TagShape
-  /** Every entry that was seen or added, by `keyOf`. */
+  /** Every entry that was seen or added, by `getKey`. */
   readonly #known = new Map<string, JsonValue>()
   #settledAt = 0
 
@@ -44,7 +44,7 @@ export class SharedTag {
     const started = Date.now()
     const { before, entries } = await this.#read()
     const entry: JsonValue = { ...descriptor }
-    const others = entries.filter((each) => keyOf(each) !== keyOf(entry))
+    const others = entries.filter((each) => getKey(each) !== getKey(entry))
     this.#remember([...others, entry])
     await this.#write([...others, entry], before, started)
   }
@@ -59,7 +59,7 @@ export class SharedTag {
       await wait(Math.max(0, this.#settledAt - Date.now()), signal)
       const started = Date.now()
       const { before, entries } = await this.#read()
-      const present = new Set(entries.map(keyOf))
+      const present = new Set(entries.map(getKey))
       const lost = [...this.#known].flatMap(([key, entry]) => (present.has(key) ? [] : [entry]))
       if (lost.length === 0) return
       this.#remember(entries)
@@ -100,12 +100,12 @@ export class SharedTag {
   }
 
   #remember(entries: readonly JsonValue[]): void {
-    for (const entry of entries) this.#known.set(keyOf(entry), entry)
+    for (const entry of entries) this.#known.set(getKey(entry), entry)
   }
 }
 
 /** All `.sig` layers of an image may have one digest: the signatures are in their annotations. */
-function keyOf(entry: JsonValue): string {
+function getKey(entry: JsonValue): string {
   return canonicalJson(
     isJsonObject(entry) ? [entry.digest ?? null, entry.annotations ?? null] : entry,
   )

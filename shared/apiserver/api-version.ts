@@ -8,16 +8,16 @@ export const ADMISSION_GROUP = 'admissionregistration.k8s.io'
 export const CONFIGURING_GROUPS = [ADMISSION_GROUP, 'apiextensions.k8s.io']
 
 /** `apps/v1`, or `v1` in the core group. */
-export function apiVersionOf({ group, version }: GroupVersion): string {
+export function formatApiVersion({ group, version }: GroupVersion): string {
   return group === '' ? version : `${group}/${version}`
 }
 
-export function groupVersionOf(apiVersion: string): GroupVersion {
+export function parseGroupVersion(apiVersion: string): GroupVersion {
   const slash = apiVersion.indexOf('/')
   return { group: apiVersion.slice(0, Math.max(slash, 0)), version: apiVersion.slice(slash + 1) }
 }
 
 /** `kind` and `apiVersion` as an object has them. */
-export function typeMetaOf(gvk: GroupVersionKind) {
-  return { kind: gvk.kind, apiVersion: apiVersionOf(gvk) }
+export function getTypeMeta(gvk: GroupVersionKind) {
+  return { kind: gvk.kind, apiVersion: formatApiVersion(gvk) }
 }

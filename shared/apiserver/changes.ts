@@ -4,12 +4,12 @@ import type { ObjectChange } from './trace.ts'
 type Side = JsonValue | undefined
 
 /** The smallest values that differ between two objects. */
-export function changesBetween(before: Side, after: Side, path = ''): ObjectChange[] {
+export function findChanges(before: Side, after: Side, path = ''): ObjectChange[] {
   if (before === after) return []
   if (isJsonObject(before) && isJsonObject(after)) {
     const keys = new Set([...Object.keys(before), ...Object.keys(after)])
     return [...keys].flatMap((key) =>
-      changesBetween(getOwn(before, key), getOwn(after, key), memberPath(path, key)),
+      findChanges(getOwn(before, key), getOwn(after, key), memberPath(path, key)),
     )
   }
   if (Array.isArray(before) && Array.isArray(after)) return listChanges(before, after, path)
@@ -26,7 +26,7 @@ function listChanges(before: JsonValue[], after: JsonValue[], path: string): Obj
   const old = before.slice(0, before.length - common)
   const now = after.slice(0, after.length - common)
   const longer = old.length > now.length ? old : now
-  return longer.flatMap((_, index) => changesBetween(old[index], now[index], `${path}[${index}]`))
+  return longer.flatMap((_, index) => findChanges(old[index], now[index], `${path}[${index}]`))
 }
 
 function memberPath(path: string, key: string): string {

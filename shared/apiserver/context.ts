@@ -1,7 +1,7 @@
 import type { Operation, UserInfo } from '../admission/types.ts'
 import type { JsonObject } from '../json.ts'
 import type { Catalog, ServedResource } from './catalog.ts'
-import { nameOf, stringAt } from './fields.ts'
+import { getName, stringAt } from './fields.ts'
 import { forbidden, type GroupResource, type StatusError } from './status.ts'
 import type { StepReport } from './trace.ts'
 
@@ -68,7 +68,7 @@ export interface AdmissionPlugin {
 /** The 403 of a plugin, which names an object by its `generateName` while it has no name. */
 export function forbiddenRequest(request: RequestAttributes, cause: string): StatusError {
   const { name, object, resource } = request
-  const known = name || nameOf(object) || stringAt(object, 'metadata', 'generateName')
+  const known = name || getName(object) || stringAt(object, 'metadata', 'generateName')
   const unknown =
     object !== null && object.metadata === undefined ? 'Unknown/errorGettingName' : 'Unknown'
   return forbidden(resource.gvr, known || unknown, cause)

@@ -33,7 +33,7 @@ export function stringsAt(holder: Holder, ...path: string[]): string[] {
   return listAt(holder, ...path).filter((item) => typeof item === 'string')
 }
 
-export function nameOf(object: Holder): string {
+export function getName(object: Holder): string {
   return stringAt(object, 'metadata', 'name')
 }
 

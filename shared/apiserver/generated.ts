@@ -13,7 +13,7 @@ export function generatedName(prefix: string, source: Random): string {
 }
 
 /** A version 4 UUID. */
-export function generatedUid(source: Random): string {
+export function generateUid(source: Random): string {
   const hex = (count: number) => drawn('0123456789abcdef', count, source)
   return `${hex(8)}-${hex(4)}-4${hex(3)}-${drawn('89ab', 1, source)}${hex(3)}-${hex(12)}`
 }
@@ -32,7 +32,7 @@ const LAST_TIME = Date.UTC(9999, 11, 31)
 let last = { epochMs: Number.NaN, text: '' }
 
 /** `metav1.Time`, which has whole seconds. */
-export function timestampOf(epochMs: number): string {
+export function toTimestamp(epochMs: number): string {
   if (epochMs !== last.epochMs)
     last = {
       epochMs,

@@ -35,18 +35,18 @@ export type RequestMatch =
 export const NAMESPACES = { group: '', resource: 'namespaces' }
 
 /** Reads a validated webhook (`rules`), or `matchConstraints` or `matchResources` (`resourceRules`). */
-export function criteriaOf(holder: JsonObject, field: 'rules' | 'resourceRules'): MatchCriteria {
-  const rules = objectsAt(holder, field).map(ruleOf)
+export function readCriteria(holder: JsonObject, field: 'rules' | 'resourceRules'): MatchCriteria {
+  const rules = objectsAt(holder, field).map(getRule)
   return {
     rules: field === 'resourceRules' && rules.length === 0 ? undefined : rules,
-    excluded: objectsAt(holder, 'excludeResourceRules').map(ruleOf),
+    excluded: objectsAt(holder, 'excludeResourceRules').map(getRule),
     isEquivalent: stringAt(holder, 'matchPolicy') !== 'Exact',
     namespaceSelector: objectAt(holder, 'namespaceSelector'),
     objectSelector: objectAt(holder, 'objectSelector'),
   }
 }
 
-function ruleOf(rule: JsonObject): NamedRule {
+function getRule(rule: JsonObject): NamedRule {
   return {
     apiGroups: stringsAt(rule, 'apiGroups'),
     apiVersions: stringsAt(rule, 'apiVersions'),
@@ -83,15 +83,15 @@ function matchedBy(
   request: RequestAttributes,
   others: readonly ServedResource[],
 ): ServedResource | undefined {
-  if (rules.some((rule) => !mismatchOf(rule, request, request.resource))) return request.resource
+  if (rules.some((rule) => !getMismatch(rule, request, request.resource))) return request.resource
   for (const rule of rules) {
-    const found = others.find((other) => !mismatchOf(rule, request, other))
+    const found = others.find((other) => !getMismatch(rule, request, other))
     if (found !== undefined) return found
   }
   return undefined
 }
 
-function mismatchOf(
+function getMismatch(
   rule: NamedRule,
   { operation, name }: RequestAttributes,
   { gvr, subresource, isNamespaced }: ServedResource,
@@ -119,7 +119,7 @@ function whyNoRule(
   if (matchedBy(rules, request, others))
     return `${none} in ${gvr.version}, and matchPolicy is Exact`
   for (const [index, rule] of rules.entries()) {
-    const field = mismatchOf(rule, request, request.resource)
+    const field = getMismatch(rule, request, request.resource)
     if (field === undefined || field === 'resources') continue
     return `${none}: rule ${index} has ${field} ${JSON.stringify(rule[field])}`
   }

@@ -1,9 +1,9 @@
 import { applyPatch } from '../admission/patch.ts'
 import { type JsonObject, parseJson, stringifyJson } from '../json.ts'
 import { MAX_PATCHED_CHARS } from '../limits/api-server.ts'
-import { typeMetaOf } from './api-version.ts'
+import { getTypeMeta } from './api-version.ts'
 import { type Catalog, DecodeError, type ServedKind } from './catalog.ts'
-import { asEncoded } from './encode.ts'
+import { toEncoded } from './encode.ts'
 import { stringAt } from './fields.ts'
 import { internalError, plainError, tooLargeToStore } from './status.ts'
 
@@ -22,7 +22,7 @@ export function withOperations(object: JsonObject, operations: readonly JsonObje
   }
   // A real object has managed fields for these operations to work on; a simulated one does not.
   const relevant = operations.filter((each) => !MANAGED_FIELDS.test(stringAt(each, 'path')))
-  return withinBounds(() => applyPatch(asEncoded(object), relevant))
+  return withinBounds(() => applyPatch(toEncoded(object), relevant))
 }
 
 /** A few copies can make an object too large or too deep for the later stages. */
@@ -46,7 +46,7 @@ export function decodePatched(
 ): ReturnType<ServedKind['decode']> {
   // A custom resource is not pruned before it is stored.
   if (kind.custom) return { object: withKind(patched), unknownFields: [] }
-  const typed = { ...typeMetaOf(kind.gvk), ...patched }
+  const typed = { ...getTypeMeta(kind.gvk), ...patched }
   return kindNamedBy(typed, kind, catalog).decode(typed)
 }
 
@@ -57,7 +57,7 @@ function withKind(object: JsonObject): JsonObject {
 
 /** The decoder believes `apiVersion` and `kind`, which a patch may have changed. */
 function kindNamedBy(object: JsonObject, sent: ServedKind, catalog: Catalog): ServedKind {
-  const own = typeMetaOf(sent.gvk)
+  const own = getTypeMeta(sent.gvk)
   const apiVersion = stringAt(object, 'apiVersion') || own.apiVersion
   const kind = stringAt(object, 'kind') || own.kind
   if (apiVersion === own.apiVersion && kind === own.kind) return sent
@@ -69,7 +69,7 @@ function kindNamedBy(object: JsonObject, sent: ServedKind, catalog: Catalog): Se
 }
 
 /** A patched object with its defaults, back in the version of the request. */
-export function convertedBack(
+export function convertBack(
   patched: JsonObject,
   sent: ServedKind,
   requested: ServedKind,
@@ -77,7 +77,7 @@ export function convertedBack(
   staysVersioned = false,
 ): JsonObject {
   if (sent.custom) {
-    return { ...sent.withDefaults(patched), apiVersion: typeMetaOf(requested.gvk).apiVersion }
+    return { ...sent.withDefaults(patched), apiVersion: getTypeMeta(requested.gvk).apiVersion }
   }
   const kind = kindNamedBy(patched, sent, catalog)
   if (kind.gvk.kind === sent.gvk.kind) {

@@ -1,10 +1,10 @@
 import type { JsonObject } from '../json.ts'
 import type { ServedResource } from './catalog.ts'
 import type { ChainContext, RequestAttributes } from './context.ts'
-import { nameOf, stringAt } from './fields.ts'
+import { getName, stringAt } from './fields.ts'
 
 /** The request with its objects in the version that a rule matched. */
-export function convertedTo(
+export function convertRequest(
   matched: ServedResource,
   request: RequestAttributes,
   context: ChainContext,
@@ -13,7 +13,7 @@ export function convertedTo(
   if (matched.kind === kind) return request
   const definition = kind.custom?.definition
   if (stringAt(definition, 'spec', 'conversion', 'strategy') === 'Webhook') {
-    context.assume(`the conversion webhook of ${nameOf(definition)} changes only apiVersion`)
+    context.assume(`the conversion webhook of ${getName(definition)} changes only apiVersion`)
   }
   const convert = (object: JsonObject | null) =>
     object && context.cluster.catalog.convert(object, kind, matched.kind)

@@ -1,4 +1,4 @@
-import { nameOf, objectAt, stringAt } from '../apiserver/fields.ts'
+import { getName, objectAt, stringAt } from '../apiserver/fields.ts'
 import type { InputObject } from '../apiserver/source.ts'
 import type { ScanPolicy } from './report.ts'
 
@@ -12,7 +12,7 @@ export function describePolicy(input: InputObject): ScanPolicy {
   const url = annotated(/(^|\/)(controlUrl|url)$/)
   const severity = annotated(/(^|\/)severity$/)
   return {
-    name: nameOf(input.object),
+    name: getName(input.object),
     kind: stringAt(input.object, 'kind'),
     ...(control && { control }),
     ...(description && { description }),

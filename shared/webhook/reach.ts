@@ -1,5 +1,5 @@
 import { objectAt, objectsAt, stringAt, stringsAt } from '../apiserver/fields.ts'
-import { criteriaOf } from '../apiserver/match.ts'
+import { readCriteria } from '../apiserver/match.ts'
 import type { JsonObject } from '../json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '../limits/review.ts'
 import type { LabelSelector, ResourceRule } from '../policy/types.ts'
@@ -18,7 +18,7 @@ export interface WebhookReach
 
 /** Reads a webhook with valid selectors, as an API server prints it or without its defaults. */
 export function readReach(webhook: JsonObject): WebhookReach {
-  const criteria = criteriaOf(webhook, 'rules')
+  const criteria = readCriteria(webhook, 'rules')
   return {
     rules: (criteria.rules ?? []).map((rule) => ({
       apiGroups: [...rule.apiGroups],

@@ -7,8 +7,8 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { evaluateState } from '#cli/pages/playground/engine/evaluate.ts'
 import { EXAMPLES } from '#cli/pages/playground/examples/all.ts'
 import { POD, validatingPolicy } from '#cli/pages/playground/examples/parts.ts'
-import { fragmentOf, readLink } from '#cli/pages/playground/link.ts'
-import { outcomeOf } from '#cli/pages/playground/outcome.ts'
+import { readLink, toFragment } from '#cli/pages/playground/link.ts'
+import { renderOutcome } from '#cli/pages/playground/outcome.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { PLAYGROUND_RUN_MS } from '#cli/pages/playground/ui/runner.ts'
 import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
@@ -23,7 +23,7 @@ beforeAll(() => {
   expect({ stdout, stderr }).toEqual({ stdout: expect.stringContaining(url), stderr: '' })
 })
 
-const linkTo = async (state: PlaygroundState) => url + (await fragmentOf({ object: POD, ...state }))
+const linkTo = async (state: PlaygroundState) => url + (await toFragment({ object: POD, ...state }))
 const verdictOn = (page: Page) => page.locator('#result[aria-busy=false] h2').first().innerText()
 const editor = (page: Page, name: string) => page.getByRole('textbox', { name, exact: true })
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
@@ -40,7 +40,7 @@ test('every example gets the same verdict in the browser as in Node', async () =
   const page = await visit(url)
   for (const { title, lesson, state } of EXAMPLES) {
     await page.getByLabel('Example').selectOption(title)
-    expect(await verdictOn(page), title).toBe(outcomeOf(await evaluateState(state, 0)).headline)
+    expect(await verdictOn(page), title).toBe(renderOutcome(await evaluateState(state, 0)).headline)
     expect(await page.locator('#lesson').innerText()).toBe(lesson)
   }
 })

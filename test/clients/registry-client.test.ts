@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { layoutFetch } from '#cli/commands/test/layouts.ts'
+import { createLayoutFetch } from '#cli/commands/test/layouts.ts'
 import { NO_FETCH } from '#cli/commands/test/live.ts'
-import { recordingFetch } from '#cli/commands/test/record.ts'
+import { createRecordingFetch } from '#cli/commands/test/record.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
@@ -150,7 +150,7 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
     test('behind the redirect of GHCR, the fallback tag that cosign wrote decides', async () => {
       const website = await startRegistry()
       onTestFinished(() => website.close())
-      website.errors.add({ kind: 'status', status: 429 })
+      website.failures.add({ kind: 'status', status: 429 })
       const page = `${website.url}/-/v2/packages/container/package/app%2Freferrers%2Fsha256`
       const proxy = await serveProxy(workspace, host, (path) =>
         path.includes('/referrers/') ? page : undefined,
@@ -170,7 +170,10 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
     const note = await attach(`${host}/recorded:1`, 'example/note')
     const front = await serveProxy(workspace, host, (path) => `http://${host}${path}`)
     const folder = path.join(workspace.folder, `layouts-${program}`)
-    for (const through of [recordingFetch(folder, nodeFetch), layoutFetch(folder, NO_FETCH)]) {
+    for (const through of [
+      createRecordingFetch(folder, nodeFetch),
+      createLayoutFetch(folder, NO_FETCH),
+    ]) {
       const session = sessionAt([front.host, host], { fetch: through })
       const resolved = await session.resolve(parseReference(`${front.host}/recorded:1`))
       expect(resolved.descriptor).toEqual(image)

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { apiVersionOf } from '#shared/apiserver/api-version.ts'
+import { formatApiVersion } from '#shared/apiserver/api-version.ts'
 import { DecodeError, type ServedResource, type TypeSchema } from '#shared/apiserver/catalog.ts'
-import { changesBetween } from '#shared/apiserver/changes.ts'
+import { findChanges } from '#shared/apiserver/changes.ts'
 import { objectAt, withMetadata } from '#shared/apiserver/fields.ts'
 import { builtInResources } from '#shared/apiserver/kinds/built-in.ts'
 import { loadCatalog, TYPES_MINOR } from '#shared/apiserver/kinds/load.ts'
@@ -49,7 +49,7 @@ const GADGETS = gadgets(withSpec(GADGET_SPEC), {}, { served: false })
 const catalog = await loadCatalog({ minor: TYPES_MINOR, definitions: [GADGETS] })
 
 const titleOf = ({ gvr, subresource }: ServedResource) =>
-  `${apiVersionOf(gvr)} ${gvr.resource}${subresource && `/${subresource}`}`
+  `${formatApiVersion(gvr)} ${gvr.resource}${subresource && `/${subresource}`}`
 const titled = (list: ServedResource[]) => list.map((each) => [titleOf(each), each] as const)
 
 const BUILT_IN = builtInResources(TYPES_MINOR).filter(
@@ -79,7 +79,7 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
   afterAll(() => workspace.close())
 
   function publishedSchema({ gvr, kind }: ServedResource): OpenApiSchema {
-    const own = documents.find(({ discovery }) => discovery.groupVersion === apiVersionOf(gvr))
+    const own = documents.find(({ discovery }) => discovery.groupVersion === formatApiVersion(gvr))
     return schemaOfKind(own!, kind.gvk.kind)
   }
 
@@ -118,7 +118,7 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
       for (const sample of samplesOf(publishedSchema(resource))) {
         const identity = { name: 'a', namespace: resource.isNamespaced ? 'default' : undefined }
         const object = withMetadata(
-          { ...sample, apiVersion: apiVersionOf(gvk), kind: gvk.kind },
+          { ...sample, apiVersion: formatApiVersion(gvk), kind: gvk.kind },
           identity,
         )
         const answer = await witness(pathOf(resource), object)
@@ -132,7 +132,7 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
 })
 
 function pathOf({ gvr, subresource, isNamespaced }: ServedResource): string {
-  const root = `/${gvr.group ? 'apis' : 'api'}/${apiVersionOf(gvr)}`
+  const root = `/${gvr.group ? 'apis' : 'api'}/${formatApiVersion(gvr)}`
   return `${root}${isNamespaced ? '/namespaces/default' : ''}/${gvr.resource}${subresource && `/a/${subresource}`}`
 }
 
@@ -146,9 +146,9 @@ function differencesFrom(
     const ours = kind.withDefaults(kind.decode(written).object)
     const versions = [resource, ...catalog.equivalents(resource)]
     return versions.flatMap(({ gvr, kind: to }) => {
-      const theirs = seen.find((each) => apiVersionOf(each.resource) === apiVersionOf(gvr))
+      const theirs = seen.find((each) => formatApiVersion(each.resource) === formatApiVersion(gvr))
       if (theirs === undefined) return `not shown in ${gvr.version}: ${message}`
-      return changesBetween(
+      return findChanges(
         comparable(theirs.object),
         comparable(catalog.convert(ours, kind, to)),
       ).map((change) => stringifyJson({ ...change }))

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { changesBetween } from '#shared/apiserver/changes.ts'
+import { findChanges } from '#shared/apiserver/changes.ts'
 import type { ObjectChange } from '#shared/apiserver/trace.ts'
 import { parseJson, stringifyJson } from '#shared/json.ts'
 import type { SuiteResult } from './cel.ts'
@@ -38,7 +38,7 @@ export async function runChain(casesDir: string): Promise<SuiteResult> {
 
 async function differencesOf(recorded: Recorded) {
   try {
-    return changesBetween(expectedOf(recorded), observedOf(await playCase(recorded), recorded))
+    return findChanges(expectedOf(recorded), observedOf(await playCase(recorded), recorded))
   } catch (thrown) {
     return [{ path: 'error', after: String(thrown) }]
   }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { changesBetween } from '#shared/apiserver/changes.ts'
-import { fieldAt, nameOf, objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import { findChanges } from '#shared/apiserver/changes.ts'
+import { fieldAt, getName, objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import { readObjects } from '#shared/apiserver/input/objects.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
 import { type JsonObject, type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
@@ -83,7 +83,7 @@ async function runRecords(
     const got = await observed(record, definition ? [definition] : []).catch((error) => ({
       error: `${error}`,
     }))
-    const changes = changesBetween(expected(record), got)
+    const changes = findChanges(expected(record), got)
     const side = (key: 'before' | 'after') =>
       changes
         .map(
@@ -143,7 +143,7 @@ export function namespaceOf(object: JsonObject, given: JsonObject[]): JsonObject
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default', namespace } },
-  ].filter((own) => !given.some((each) => each.kind === own.kind && nameOf(each) === nameOf(own)))
+  ].filter((own) => !given.some((each) => each.kind === own.kind && getName(each) === getName(own)))
 }
 
 /** An expression that is true if `text` has the recorded value, and fails where `text` does. */

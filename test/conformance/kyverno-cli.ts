@@ -9,8 +9,8 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { liveFor } from '#cli/commands/test/live.ts'
-import { clusterOf } from '#cli/commands/test/requests.ts'
+import { createTestClients } from '#cli/commands/test/live.ts'
+import { getCluster } from '#cli/commands/test/requests.ts'
 import { runTest, type TestRun } from '#cli/commands/test/run.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
@@ -119,14 +119,14 @@ export async function runCliCase(
     load: { trustedRoot: () => trustedRoot },
     warn: () => undefined,
     engine: async (_, { existing }) => {
-      const { live } = await liveFor({
+      const { live } = await createTestClients({
         fetch: registries.fetch,
         env: {},
         plainHttp: [],
         offline: true,
         now,
       })
-      const cluster = clusterOf(existing)
+      const cluster = getCluster(existing)
       return { live: async () => live, context: async () => ({ cluster: () => cluster }), now }
     },
     pin: false,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type PolicyPrograms, programsOf } from '#shared/apiserver/policies/compile.ts'
+import { getPrograms, type PolicyPrograms } from '#shared/apiserver/policies/compile.ts'
 import { type JsonObject, parseJson } from '#shared/json.ts'
 import { findFailingFields } from '#shared/scan/attribution/fields.ts'
 import { toWrittenFields } from '#shared/scan/attribution/written.ts'
@@ -61,7 +61,7 @@ export async function runScanFields(casesDir: string): Promise<SuiteResult> {
  * reach each list item that it names, and have each of its fixes that changes something.
  */
 function libraryCase({ id, object, policy, params, paths }: Recorded, library: Recorded): Outcome {
-  const programs = programsOf(library.policies[policy], MINOR)
+  const programs = getPrograms(library.policies[policy], MINOR)
   const creation = (manifest: JsonObject) => creationOf(manifest, library.params[params])
   const input = creation(object)
   const errors: string[] = []
@@ -135,7 +135,7 @@ function resolveCase(
   const policy = Object.values<Recorded>(library.policies).find(
     ({ metadata }) => metadata.labels?.controlId === policyControl,
   )
-  const programs = expr ? programsFor(expr, variables) : programsOf(policy, MINOR)
+  const programs = expr ? programsFor(expr, variables) : getPrograms(policy, MINOR)
   return [id, hints.map(hintText), rawFields(programs, object)]
 }
 

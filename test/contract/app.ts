@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { acceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#cli/http/admission-response.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -305,7 +305,7 @@ export async function bothPhases(target: Target, { images, registry }: World): P
 /** The answer after every check the API server makes. */
 function verified({ status, text }: Answer, phase: Phase, uid = UID) {
   expect(status).toBe(200)
-  return acceptedResponse(text, uid, phase)
+  return readAcceptedResponse(text, uid, phase)
 }
 
 function expectDenial(answer: Answer, phase: Phase, code: number): void {

@@ -63,7 +63,7 @@ describe('policies from bundles', () => {
 
   describe.each(Object.entries(TARGETS))('%s', (_, open) => {
     test('has them with the first review, takes the next ones over, and keeps the last good ones', async () => {
-      store.errors.clear()
+      store.failures.clear()
       await put('first', { sequence: 1, issuedAt: Date.now() })
       const target = await open(served)
       try {
@@ -76,7 +76,7 @@ describe('policies from bundles', () => {
         for (let asked = 0; asked < 10; asked++) {
           expect(await said(target, 'evil')).toBe('admitted')
         }
-        store.errors.add({ kind: 'status', status: 403 })
+        store.failures.add({ kind: 'status', status: 403 })
         for (let asked = 0; asked < 10; asked++) {
           expect(await said(target, 'second')).toBe(second)
         }
@@ -86,7 +86,7 @@ describe('policies from bundles', () => {
     }, 60_000)
 
     test('has those of its build where there are none', async () => {
-      store.errors.clear()
+      store.failures.clear()
       store.delete(PLACE)
       const target = await open(served)
       try {
@@ -99,7 +99,7 @@ describe('policies from bundles', () => {
   })
 
   test('a Worker answers reviews that come at once while it looks', async () => {
-    store.errors.clear()
+    store.failures.clear()
     await put('first', { sequence: 1, issuedAt: Date.now() })
     const worker = await startWorker(served.bundles.worker, ENV)
     try {

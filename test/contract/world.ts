@@ -76,7 +76,7 @@ export async function createUnbuiltWorld(
   await signImage({ url: registry.url, repository: 'signed' }, image, [signer], 'tag')
   const built = await pushBuilt(registry, signer, 'built', 'tag')
   const homemade = await pushBuilt(registry, signer, 'homemade', 'dsse')
-  registry.errors.add({ kind: 'stall' }, { on: /\/v2\/stalled\// })
+  registry.failures.add({ kind: 'stall' }, { on: /\/v2\/stalled\// })
   return {
     deployment,
     registry,

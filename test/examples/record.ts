@@ -6,7 +6,7 @@ import path from 'node:path'
 import { toPem } from '#cli/crypto/pem.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
-import { authorityCertificate } from '#cli/emulators/sigstore/certificate.ts'
+import { createAuthorityCertificate } from '#cli/emulators/sigstore/certificate.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import { mint, mintRoot, NOTARY_NAME, VALID } from '#test/fakes/pki.ts'
 import { type PublishOptions, publish, workflow } from '#test/fakes/publish.ts'
@@ -84,7 +84,7 @@ const signedOn = (branch: string): PublishOptions => {
   return { cosign: [workflow(sigstore, subject, issuer)], layout: 'dsse' }
 }
 // The emulator's own authorities expire within weeks, which `lint` would report.
-const ca = authorityCertificate({
+const ca = createAuthorityCertificate({
   subject: 'Example CA',
   key: sigstore.ca,
   serial: 1,

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage } from 'node:http'
 import { InjectedFailures } from '#cli/emulators/registry/failures.ts'
 import { answer, type RegistryReply } from '#cli/emulators/registry/routes.ts'
 import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 
 /** The accounts that the fake providers accept. */
@@ -34,7 +34,7 @@ export interface CloudEmulator {
   readonly url: string
   readonly logins: CloudLogins
   /** Matched against strings such as `POST oauth2.googleapis.com/token`. */
-  readonly errors: InjectedFailures
+  readonly failures: InjectedFailures
   readonly requests: RecordedRequest[]
   close(): Promise<void>
 }
@@ -70,23 +70,23 @@ export async function startClouds(
     azure: secret('azure'),
     acr: secret('acr'),
   }
-  const errors = new InjectedFailures()
+  const failures = new InjectedFailures()
   const requests: RecordedRequest[] = []
   const server = createServer(async (request, response) => {
-    const body = (await bodyOf(request)).toString('utf8')
+    const body = (await readRequestBody(request)).toString('utf8')
     const { method = '', url = '/', headers } = request
     const host = String(headers['x-forwarded-host'])
     requests.push({ method, url: `${host}${url}`, headers, body })
     const { pathname } = new URL(url, 'http://cloud')
-    const error = errors.strike(`${method} ${host}${pathname}`)
+    const failure = failures.take(`${method} ${host}${pathname}`)
     const call = { host, pathname, headers, body }
     const reply = () => toReply(method, handle(call, { accounts, logins, now }))
-    answer(response, method, url, reply, error)
+    answer(response, method, url, reply, failure)
   })
   return {
     url: `http://127.0.0.1:${await listenLocally(server)}`,
     logins,
-    errors,
+    failures,
     requests,
     close: () => closeServer(server),
   }

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:https'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, streamForever } from '#cli/http/loopback.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { ClusterStore, hasLabels, identityOf, RESOURCES } from './cluster-store.ts'
 
@@ -147,5 +147,5 @@ const WRONG: Readonly<Record<'malformed JSON' | 'html' | 'another object', Reply
 
 function sendForever(response: ServerResponse): void {
   response.writeHead(200, { 'content-type': 'application/json' })
-  pour(response)
+  streamForever(response)
 }

@@ -2,8 +2,8 @@ import { buildReportDocuments } from '#cli/commands/report/documents.ts'
 import { isEvent } from '#cli/commands/report/event-guard.ts'
 import { Fold } from '#cli/commands/report/fold.ts'
 import { tryParseJson } from '#cli/commands/report/json-extent.ts'
-import { clusterOf } from '#cli/commands/test/requests.ts'
-import { hashOf } from '#cli/common/token.ts'
+import { getCluster } from '#cli/commands/test/requests.ts'
+import { hashToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { type Admission, createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
@@ -73,7 +73,7 @@ export async function createCluster(
     clusters: [
       {
         name: 'prod',
-        tokens: [await hashOf(TOKEN)],
+        tokens: [await hashToken(TOKEN)],
         api: { server: `https://${API_SERVER}`, tokenEnv: 'KUBERNETES' },
       },
     ],
@@ -173,7 +173,7 @@ async function answerAsApiServer(stored: readonly JsonObject[], url: string): Pr
       pathname,
     ) ?? []
   const apiVersion = (group ?? '').replace(/^apis?\//, '')
-  const session = clusterOf(stored).session({
+  const session = getCluster(stored).session({
     signal: AbortSignal.timeout(1000),
     limit: (run) => run(),
     onRequest: () => undefined,

@@ -1,5 +1,5 @@
 import { createServer, type IncomingHttpHeaders } from 'node:http'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 
 export interface EndpointRequest {
   params: URLSearchParams
@@ -16,7 +16,7 @@ export async function startEndpoints(endpoints: Readonly<Record<string, Endpoint
   const errors = new Map<string, Endpoint>()
   const server = createServer(async (request, response) => {
     const { pathname, searchParams: params } = new URL(request.url!, 'http://localhost')
-    const body = await bodyOf(request)
+    const body = await readRequestBody(request)
     calls.push(pathname)
     const endpoint = errors.get(pathname) ?? endpoints[pathname]
     let answer: Response

@@ -1,5 +1,11 @@
 import * as der from '#cli/crypto/der.ts'
-import { digestOf, type Pair, signWith, spkiOf, uint } from '#cli/emulators/sigstore/keys.ts'
+import {
+  computeDigest,
+  exportSpki,
+  type Pair,
+  signWith,
+  uint,
+} from '#cli/emulators/sigstore/keys.ts'
 import { concat, utf8 } from '#shared/bytes.ts'
 import { type CertificateOptions, extension, type Minted, mint } from '#test/fakes/pki.ts'
 import { ISSUER, type Json, SigstoreWorld, SUBJECT } from '#test/fakes/sigstore.ts'
@@ -66,7 +72,7 @@ function sctOf(precertificate: Uint8Array, sct: SctOptions, issuer: Minted): Uin
     Uint8Array.of(0, 0),
     stamp,
     uint(1, 2),
-    digestOf(spkiOf(sct.issuer ?? issuer.keys)),
+    computeDigest(exportSpki(sct.issuer ?? issuer.keys)),
     uint(precertificate.length, 3),
     precertificate,
     uint(extensions.length, 2),
@@ -75,7 +81,7 @@ function sctOf(precertificate: Uint8Array, sct: SctOptions, issuer: Minted): Uin
   const signature = signWith(signed, log, sct.hash)
   return concat(
     Uint8Array.of(version),
-    sct.logId ?? digestOf(spkiOf(log)),
+    sct.logId ?? computeDigest(exportSpki(log)),
     stamp,
     uint(extensions.length, 2),
     extensions,

@@ -21,7 +21,7 @@ export interface ObjectStore {
   put(path: string, content: string | Uint8Array): string
   delete(path: string): void
   /** Matched against strings such as `GET /bucket/key`. */
-  readonly errors: InjectedFailures
+  readonly failures: InjectedFailures
   readonly requests: RecordedRequest[]
   close(): Promise<void>
 }
@@ -34,13 +34,13 @@ interface StoredObject {
 /** Starts an object store on the loopback interface. */
 export async function startObjects(options: ObjectStoreOptions = {}): Promise<ObjectStore> {
   const objects = new Map<string, StoredObject>()
-  const errors = new InjectedFailures()
+  const failures = new InjectedFailures()
   const requests: RecordedRequest[] = []
   const server = createServer((request, response) => {
     const { method = '', url = '/', headers } = request
     requests.push({ method, url, headers, body: '' })
-    const error = errors.strike(`${method} ${url}`)
-    answer(response, method, url, () => reply(request, objects, options), error)
+    const failure = failures.take(`${method} ${url}`)
+    answer(response, method, url, () => reply(request, objects, options), failure)
   })
   return {
     url: `http://127.0.0.1:${await listenLocally(server, options.port)}`,
@@ -51,7 +51,7 @@ export async function startObjects(options: ObjectStoreOptions = {}): Promise<Ob
       return etag
     },
     delete: (path) => void objects.delete(path),
-    errors,
+    failures,
     requests,
     close: () => closeServer(server),
   }

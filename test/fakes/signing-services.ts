@@ -2,7 +2,7 @@ import { ok } from 'node:assert'
 import { createPublicKey, verify, X509Certificate } from 'node:crypto'
 import { toPem } from '#cli/crypto/pem.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
-import { digestOf, newPair } from '#cli/emulators/sigstore/keys.ts'
+import { computeDigest, newPair } from '#cli/emulators/sigstore/keys.ts'
 import type { LogSubmission } from '#cli/emulators/sigstore/log.ts'
 import { toHex } from '#shared/bytes.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
@@ -121,7 +121,7 @@ function envelopeEntry({ envelope, verifiers }: { envelope: string; verifiers: s
   const { payload, payloadType, signatures } = JSON.parse(envelope)
   const message = preAuthenticationEncoding(payloadType, bytes(payload))
   const signed = submissionOf(bytes(verifiers[0]!).toString(), signatures[0].sig)
-  const envelopeHash = { algorithm: 'sha256', value: toHex(digestOf(Buffer.from(envelope))) }
+  const envelopeHash = { algorithm: 'sha256', value: toHex(computeDigest(Buffer.from(envelope))) }
   return { about: { ...signed, payload: bytes(payload), message }, logged: { envelopeHash } }
 }
 

@@ -8,7 +8,7 @@ import type { LogSubmission } from '#cli/emulators/sigstore/log.ts'
 
 export { ARTIFACT, ISSUER, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
 export type { LeafOptions, Names } from '#cli/emulators/sigstore/certificate.ts'
-export { pairOf } from '#cli/emulators/sigstore/keys.ts'
+export { generatePair } from '#cli/emulators/sigstore/keys.ts'
 
 /** Seconds: when everything here is signed. */
 export const SIGNED_AT = 1_750_000_000

@@ -1,6 +1,6 @@
 import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 import { createServer } from 'node:http'
-import { closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, streamForever } from '#cli/http/loopback.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { canonicalJson, type JsonValue } from '#shared/json.ts'
 
@@ -147,7 +147,7 @@ export async function startTufMirror({ files }: TufRepository): Promise<TufMirro
     const name = decodeURIComponent((request.url ?? '/').slice(1))
     requests.push(name)
     const error = errors.get(name)
-    if (error === 'endless') return pour(response)
+    if (error === 'endless') return streamForever(response)
     const file = files.get(name)
     const status = error ?? (file === undefined ? 404 : 200)
     response.writeHead(status).end(status === 200 ? file : '')

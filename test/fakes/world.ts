@@ -1,5 +1,10 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { catchAll, chainOf, type OtherWebhook, replyOf } from '#cli/emulators/apiserver/server.ts'
+import {
+  catchAll,
+  createChain,
+  type OtherWebhook,
+  toReply,
+} from '#cli/emulators/apiserver/server.ts'
 import { localSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import type { SignedImage } from '#cli/emulators/publish/formats.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -118,7 +123,7 @@ export async function createWorld(): Promise<World> {
       })
     },
     reset() {
-      registry.errors.clear()
+      registry.failures.clear()
       registry.requests.length = 0
       clock.now = START
     },
@@ -223,11 +228,11 @@ export async function admit(
   object: JsonObject,
   options: { between?: OtherWebhook } & Partial<Record<Phase, Partial<EngineCall>>> = {},
 ): Promise<{ mutated: EngineDecision; final: JsonObject; validated: EngineDecision }> {
-  loading ??= chainOf([catchAll('mutate', [OURS, BETWEEN]), catchAll('validate', [OURS])])
+  loading ??= createChain([catchAll('mutate', [OURS, BETWEEN]), catchAll('validate', [OURS])])
   const chain = await loading
   const decisions: EngineDecision[] = []
   const answer: WebhookClient = async (call) => {
-    if (call.webhook === BETWEEN.name) return replyOf(options.between ?? ((same) => same), call)
+    if (call.webhook === BETWEEN.name) return toReply(options.between ?? ((same) => same), call)
     const request = parseReview(call.review!)
     const decision = await engine[call.phase](request, callFor(options[call.phase]))
     decisions.push(decision)

@@ -290,7 +290,7 @@ describe('images', () => {
 describe('what stands in the way', () => {
   test('a registry that is down denies, and the log says that nobody could tell', async () => {
     const { ask, lines } = await backend()
-    world.registry.errors.add({ kind: 'status', status: 503 })
+    world.registry.failures.add({ kind: 'status', status: 503 })
     const answer = await ask([signed.pinned])
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(answer.reason).toMatch(
@@ -312,11 +312,11 @@ describe('what stands in the way', () => {
 
   test('time that is up denies with HTTP 200', async () => {
     const { ask, lines } = await backend()
-    world.registry.errors.add({ kind: 'stall' })
+    world.registry.failures.add({ kind: 'stall' })
     const answer = await ask([signed.pinned], {}, '?timeout=1s')
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(lastRequestIn(lines)).toMatchObject({ verdict: 'deny', cause: 'inconclusive' })
-    world.registry.errors.clear()
+    world.registry.failures.clear()
   })
 
   test.each<[string, string | Uint8Array, RegExp]>([

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
-import { acceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#cli/http/admission-response.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
@@ -437,7 +437,7 @@ describe('whatever comes', () => {
         }
         const value = parseJson(text)
         const { uid } = JSON.parse(text).response
-        expect(acceptedResponse(JSON.stringify(value), uid, 'validate').allowed).toBe(
+        expect(readAcceptedResponse(JSON.stringify(value), uid, 'validate').allowed).toBe(
           calls.length === 1,
         )
       }),

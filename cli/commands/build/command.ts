@@ -5,7 +5,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
-import { placeholderNotes } from '#cli/common/placeholder.ts'
+import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
 import { knownFileReason } from '#cli/files/file-reason.ts'
 import { makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
@@ -55,7 +55,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   const selected = cluster === undefined ? read : await selectClusters(read, cluster, config)
   const deployment = pinKeys ? await withKeys(io, selected) : selected
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
-  const placeholders = placeholderNotes(deployment.config)
+  const placeholders = findPlaceholders(deployment.config)
   if (placeholders.length > 0) io.err(`notes on ${config}:\n${listErrors(placeholders)}`)
   const withoutWorker = explainMissingWorker(deployment)
   if (withoutWorker !== undefined) io.err(`${withoutWorker}\n`)

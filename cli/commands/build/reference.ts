@@ -1,5 +1,5 @@
 import { generateKeyPairSync, randomBytes, randomUUID } from 'node:crypto'
-import { hashOf, newToken } from '#cli/common/token.ts'
+import { hashToken, newToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
@@ -101,7 +101,7 @@ async function describeProject(
     endpoint: 'https://127.0.0.1',
     outcomes: { key: { secrets: [{ id: 'reference', env: 'SEAL' }] } },
     registries: { plainHttp: [host] },
-    clusters: [{ name: CLUSTER, tokens: [await hashOf(token)], imageReview }],
+    clusters: [{ name: CLUSTER, tokens: [await hashToken(token)], imageReview }],
   }
   return { config, files }
 }

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { type Line, linesOf } from '#cli/common/lines.ts'
+import { type Line, readLines } from '#cli/common/lines.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { formatIssues } from '#shared/cel/compile/compile.ts'
 import { formatValue } from '#shared/cel/library/value-text.ts'
@@ -244,7 +244,7 @@ const BATCH_CHARS = 64 * 1024
 async function evaluateLines(io: Io, session: CelSession, profile: Profile): Promise<ExitCode> {
   let bad = 0
   let count = 0
-  for await (const lines of linesOf(io.input, CEL_MAX_LINE_BYTES)) {
+  for await (const lines of readLines(io.input, CEL_MAX_LINE_BYTES)) {
     let batch = ''
     for (const line of lines) {
       if (io.signal.aborted) return 1

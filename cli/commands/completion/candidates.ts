@@ -7,7 +7,7 @@ type Offer = 'files' | 'folders' | readonly Candidate[]
  * Returns the completions for the last of `words`, from the commands' own definitions. The first
  * line is `files`, `folders` or `words`; each further line is a word, a tab and its description.
  */
-export function candidates(program: Command, words: readonly string[]): string {
+export function listCandidates(program: Command, words: readonly string[]): string {
   const current = words.at(-1) ?? ''
   const offer = offerAfter(program, words.slice(0, -1), current)
   if (typeof offer === 'string') return `${offer}\n`
@@ -43,8 +43,8 @@ function offerAfter(program: Command, typed: readonly string[], current: string)
     }
   }
   const help = command.createHelp()
-  if (hasOptions && !isValueDue && current.startsWith('-')) return optionsOf(command)
-  if (open !== undefined) return valuesOf(open, /[<[](.*)[>\]]/.exec(open.flags)?.[1] ?? '')
+  if (hasOptions && !isValueDue && current.startsWith('-')) return getOptions(command)
+  if (open !== undefined) return getValues(open, /[<[](.*)[>\]]/.exec(open.flags)?.[1] ?? '')
   if (command.commands.length > 0) {
     return help
       .visibleCommands(command)
@@ -52,11 +52,11 @@ function offerAfter(program: Command, typed: readonly string[], current: string)
   }
   const all = command.registeredArguments
   const argument = all[operands] ?? all.find(({ variadic }) => variadic)
-  if (argument !== undefined) return valuesOf(argument, argument.name())
-  return hasOptions ? optionsOf(command) : []
+  if (argument !== undefined) return getValues(argument, argument.name())
+  return hasOptions ? getOptions(command) : []
 }
 
-function optionsOf(command: Command): Candidate[] {
+function getOptions(command: Command): Candidate[] {
   const options = command.createHelp().visibleOptions(command)
   return options.flatMap(({ long, short, description }) =>
     [long, short].flatMap((flag): Candidate[] => (flag ? [[flag, description]] : [])),
@@ -64,7 +64,7 @@ function optionsOf(command: Command): Candidate[] {
 }
 
 /** The placeholder in the help, such as `<file|reference>`, tells whether a value is a path. */
-function valuesOf({ argChoices }: Option | Argument, placeholder: string): Offer {
+function getValues({ argChoices }: Option | Argument, placeholder: string): Offer {
   if (argChoices !== undefined) return argChoices.map((choice) => [choice, ''])
   if (/\b(files?|paths?|reference|patch)\b/.test(placeholder)) return 'files'
   return /\bfolders?\b/.test(placeholder) ? 'folders' : []

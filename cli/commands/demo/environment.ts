@@ -1,4 +1,4 @@
-import { hashOf, newToken } from '#cli/common/token.ts'
+import { hashToken, newToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import type { OtherWebhook } from '#cli/emulators/apiserver/server.ts'
@@ -144,7 +144,7 @@ async function compilePolicies(kms: KmsEmulator, sigstore: LocalSigstore) {
 async function createConfig(registry: LocalRegistry, kms: KmsEmulator, tokens: Tokens) {
   const clusters = Object.entries(tokens).map(async ([name, token]) => ({
     name,
-    tokens: [await hashOf(token)],
+    tokens: [await hashToken(token)],
     imageReview: { policies: [REVIEWED_POLICY] },
   }))
   return parseConfig({

@@ -2,10 +2,10 @@ import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { type DeploymentFiles, readDeployment } from '#cli/common/deployment.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
-import { hostOf, listen, portOf } from '#cli/common/listen.ts'
+import { listen, parseHost, parsePort } from '#cli/common/listen.ts'
 import { listErrors, printError } from '#cli/common/output.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
-import { hashOf } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/token.ts'
 import { DiskWatch } from '#cli/common/watch.ts'
 import { jsonLog } from '#functions/adapters/log.ts'
 import { createApp } from '#functions/app.ts'
@@ -66,8 +66,8 @@ async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
   const isJson = options.output === 'json'
   const io = isJson ? { ...terminal, out: terminal.err } : terminal
   const log = isJson ? jsonLog((line) => terminal.out(`${line}\n`)) : undefined
-  const port = portOf('--port', options.port)
-  const host = hostOf('--listen', options.listen)
+  const port = parsePort('--port', options.port)
+  const host = parseHost('--listen', options.listen)
   // The printed URLs use the listen address, so the certificate must include it.
   const bound = host === undefined || ['0.0.0.0', '::', ...HOSTS].includes(host) ? [] : [host]
   const files = await readDeployment(options.config)
@@ -153,7 +153,7 @@ class DevServer implements App {
  * development seals are invalid in production and need no KMS.
  */
 async function toDevConfig(config: Config, token: string): Promise<Config> {
-  const hash = await hashOf(token)
+  const hash = await hashToken(token)
   const clusters = config.clusters.map((cluster) => ({
     ...cluster,
     tokens: [...cluster.tokens, hash],

@@ -1,7 +1,7 @@
 import { createSecureContext } from 'node:tls'
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
-import { clusterNamed, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
@@ -85,7 +85,7 @@ async function toProbeTarget(
   }
   const { deployment } = await loadDeployment(options.config, onStderr(io, 'doctor'))
   const { config } = deployment
-  const cluster = clusterNamed(config, options.cluster, options.config)
+  const cluster = findCluster(config, options.cluster, options.config)
   const token = await readToken(io, options.tokenFile)
   if (token === undefined || token === '') {
     throw refusal(

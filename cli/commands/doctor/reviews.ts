@@ -1,4 +1,4 @@
-import { type AcceptedResponse, acceptedResponse } from '#cli/http/admission-response.ts'
+import { type AcceptedResponse, readAcceptedResponse } from '#cli/http/admission-response.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
@@ -53,7 +53,7 @@ export async function review(
   try {
     return {
       status: 'answered',
-      response: acceptedResponse(answered.text, uid, phase),
+      response: readAcceptedResponse(answered.text, uid, phase),
       answered,
     }
   } catch (thrown) {

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
-import { hashOf, newToken } from '#cli/common/token.ts'
+import { hashToken, newToken } from '#cli/common/token.ts'
 import { isThere } from '#cli/files/write.ts'
 import {
   CONFIG_FILE,
@@ -58,7 +58,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   const keys = isLocal ? generateKeys() : undefined
   const project: Project = {
     cluster: options.cluster,
-    tokenHash: await hashOf(token),
+    tokenHash: await hashToken(token),
     endpoint: options.endpoint ?? EXAMPLE_ENDPOINT,
     region: resolveRegion(options),
     kms:

@@ -5,7 +5,7 @@ import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { formatOption } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
 import { packageVersion } from '#cli/common/package.ts'
-import { escapeOutput, ioFor } from '#cli/common/terminal.ts'
+import { escapeOutput, getSafeIo } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
@@ -58,12 +58,12 @@ async function lint(
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const counts = { errors, warnings: diagnostics.length - errors }
   // The report is the documents, so diagnostics go to standard error.
-  const shown = ioFor(io, diagnostics)
+  const shown = getSafeIo(io, diagnostics)
   if (output === 'yaml') io.err(escapeOutput(shown, lines(shown, diagnostics, result)))
   const report = (to: Io): string => {
     switch (output) {
       case 'json':
-        return `${JSON.stringify({ ...summaryOf(result), ...counts, findings: diagnostics }, null, 2)}\n`
+        return `${JSON.stringify({ ...getSummary(result), ...counts, findings: diagnostics }, null, 2)}\n`
       case 'sarif':
         return toSarif(diagnostics)
       case 'yaml':
@@ -82,7 +82,7 @@ function asError(diagnostic: LintDiagnostic): LintDiagnostic {
   return { ...diagnostic, severity: 'error' }
 }
 
-function summaryOf({ files, policies }: LintResult) {
+function getSummary({ files, policies }: LintResult) {
   return { files: files.length, policies: policies.size }
 }
 
@@ -98,7 +98,7 @@ function lines(io: Io, diagnostics: readonly LintDiagnostic[], result: LintResul
   })
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const verdict = errors === 0 ? green('no errors') : red(counted(errors, 'error'))
-  const { files, policies } = summaryOf(result)
+  const { files, policies } = getSummary(result)
   const looked = `${counted(files, 'file')}, ${policies === 1 ? '1 policy' : `${policies} policies`}`
   return `${texts.join('')}${looked}: ${verdict}, ${counted(diagnostics.length - errors, 'warning')}\n`
 }
@@ -130,13 +130,13 @@ function withStatus(files: readonly TextFile[]): object[] {
         // The document is JSON. The round trip drops the int/double distinction, which YAML output
         // does not need.
         const policy = JSON.parse(stringifyJson(value as JsonValue)) as Record<string, unknown>
-        return [{ ...policy, ...specOf(policy), status: { autogen: autogenStatus(policy) } }]
+        return [{ ...policy, ...getSpec(policy), status: { autogen: autogenStatus(policy) } }]
       }),
     ),
   )
 }
 
-function specOf(policy: Record<string, unknown>): object {
+function getSpec(policy: Record<string, unknown>): object {
   const { spec } = policy
   return isRecord(spec) ? { spec: withDefaults(spec) } : {}
 }

@@ -1,4 +1,4 @@
-import { placeholderNotes } from '#cli/common/placeholder.ts'
+import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
@@ -16,7 +16,7 @@ import {
   type PolicyError,
   policyKey,
 } from '#shared/policy/types.ts'
-import { kyvernoNotes } from './kyverno-notes.ts'
+import { findKyvernoNotes } from './kyverno-notes.ts'
 
 export interface LintDiagnostic extends Omit<PolicyError, 'code'> {
   severity: 'error' | 'warning'
@@ -48,8 +48,8 @@ export async function lintFiles(
   const config = named === undefined ? undefined : await lintConfig(named)
   const fallback =
     named !== undefined && config?.read === undefined ? await readPolicySettings(named) : undefined
-  const folders = paths.length > 0 ? paths : foldersOf(config?.read, fallback)
-  const { files, unread } = await filesOf(folders, fallback !== undefined)
+  const folders = paths.length > 0 ? paths : getFolders(config?.read, fallback)
+  const { files, unread } = await readFiles(folders, fallback !== undefined)
   const options = config?.read?.policyOptions ?? fallback?.options ?? (await defaultLoadOptions())
   const loaded = await loadPolicies(
     files.map(({ file, text }) => ({ name: file, text })),
@@ -59,7 +59,7 @@ export async function lintFiles(
     ...(config?.diagnostics ?? []),
     ...unread,
     ...loaded.errors.map((error): LintDiagnostic => ({ severity: 'error', ...error })),
-    ...[...loaded.warnings, ...kyvernoNotes(files)].map(
+    ...[...loaded.warnings, ...findKyvernoNotes(files)].map(
       (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(paths.length > 0 || named === undefined
@@ -72,12 +72,12 @@ export async function lintFiles(
   ]
   const policies = new Set(loaded.policies.map(policyKey))
   const placeholders =
-    config?.read && paths.length === 0 ? placeholderNotes(config.read.config) : []
+    config?.read && paths.length === 0 ? findPlaceholders(config.read.config) : []
   return { files, policies, diagnostics: inOrder(diagnostics), placeholders }
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */
-async function filesOf(
+async function readFiles(
   folders: readonly string[],
   hasOtherErrors: boolean,
 ): Promise<{ files: readonly TextFile[]; unread: readonly LintDiagnostic[] }> {
@@ -96,7 +96,7 @@ async function filesOf(
   }
 }
 
-function foldersOf(read: ConfigFiles | undefined, fallback: PolicySettings | undefined): string[] {
+function getFolders(read: ConfigFiles | undefined, fallback: PolicySettings | undefined): string[] {
   if (read !== undefined) return [resolveFrom(read.folder, read.config.policies)]
   return fallback === undefined ? [] : [fallback.policies]
 }

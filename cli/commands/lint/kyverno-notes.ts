@@ -68,12 +68,12 @@ const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
   },
 ]
 
-export function kyvernoNotes(files: readonly TextFile[]): PolicyError[] {
+export function findKyvernoNotes(files: readonly TextFile[]): PolicyError[] {
   return files.flatMap(({ file, text }) =>
     readDocuments(text).documents.flatMap((document) =>
       // Errors are discarded here because the loader reports them.
       objectsOf(document, new Diagnostics()).flatMap((object) =>
-        notesOf(object).map(({ at, message }): PolicyError => {
+        getNotes(object).map(({ at, message }): PolicyError => {
           const place = placeOf(document, { code: 'POLICY_NOTE', path: at, message, at: 'key' })
           return { code: 'POLICY_NOTE', file, ...place, path: formatPath(at), message }
         }),
@@ -82,11 +82,11 @@ export function kyvernoNotes(files: readonly TextFile[]): PolicyError[] {
   )
 }
 
-function notesOf({ value, path }: SourceObject): { at: Path; message: string }[] {
+function getNotes({ value, path }: SourceObject): { at: Path; message: string }[] {
   const [group, version] = String(own(value, 'apiVersion')).split('/')
   if (group !== POLICY_GROUP) return []
   const kind = own(value, 'kind')
-  const fields = fieldsOf(kind)
+  const fields = getFields(kind)
   const found = fields.flatMap((field) =>
     valuesAt(value, field.path, path).flatMap(({ at, found: each }) => {
       const message = field.note(each)
@@ -99,7 +99,7 @@ function notesOf({ value, path }: SourceObject): { at: Path; message: string }[]
   return [{ at: [...path, 'apiVersion'], message }, ...found]
 }
 
-function fieldsOf(kind: unknown): readonly UnenforcedField[] {
+function getFields(kind: unknown): readonly UnenforcedField[] {
   if (kind === 'PolicyException') return EXCEPTION_FIELDS
   return typeof kind === 'string' && isPolicyKind(kind) ? POLICY_FIELDS : []
 }

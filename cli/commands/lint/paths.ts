@@ -4,7 +4,7 @@ import { readPolicySettings } from '#cli/config/files.ts'
 import { fileNote, leftOutNotes, POLICY_NAME } from '#cli/config/left-out.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
-import { filesBelow } from '#cli/files/walk.ts'
+import { listFiles } from '#cli/files/walk.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { isTypo } from '#shared/policy/document/kinds.ts'
@@ -37,7 +37,10 @@ export async function lintPaths(
 ): Promise<LintResult> {
   if (paths.length === 0) return lintFiles(paths, named)
   const settings = named === undefined ? undefined : await readPolicySettings(named)
-  const { configs, tests, policies, outside, unread } = await sortOut(paths, settings?.policies)
+  const { configs, tests, policies, outside, unread } = await classifyPaths(
+    paths,
+    settings?.policies,
+  )
   const results: LintResult[] = []
   for (const config of configs) results.push(await lintFiles([], config))
   // Tests and drafts may reuse the name of a policy, so they are not loaded with the deployed ones.
@@ -125,7 +128,7 @@ const KIND = /\bkind["']?\s*:\s*["']?(\w+)/g
  * Separates a project's config, tests and other files from its policies. As in `build`, every file
  * in `policyFolder` is a policy. Throws `POLICY_INVALID` for an unreadable folder.
  */
-async function sortOut(
+async function classifyPaths(
   paths: readonly string[],
   policyFolder: string | undefined,
 ): Promise<SortedPaths> {
@@ -136,7 +139,7 @@ async function sortOut(
       sorted.policies.push(each)
     } else if (found.isDirectory()) await sortFolder(each, sorted)
     else {
-      const role = await roleOf(each, path.basename(each))
+      const role = await detectRole(each, path.basename(each))
       sorted[role === 'config' ? 'configs' : role === 'test' ? 'tests' : 'policies'].push(each)
     }
   }
@@ -144,18 +147,18 @@ async function sortOut(
 }
 
 async function sortFolder(folder: string, into: SortedPaths): Promise<void> {
-  const all = await filesBelow(folder, {
+  const all = await listFiles(folder, {
     skips: ({ name }) => TOOL_FOLDER.test(name),
     followsLinks: true,
     code: 'POLICY_INVALID',
   })
   const roles = new Map<string, Role>()
   for (const file of all.filter((each) => POLICY_NAME.test(each))) {
-    roles.set(file, await roleOf(file, path.relative(folder, file).replaceAll(path.sep, '/')))
+    roles.set(file, await detectRole(file, path.relative(folder, file).replaceAll(path.sep, '/')))
   }
   const having = (role: Role) => [...roles.keys()].filter((file) => roles.get(file) === role)
   const [configs, tests] = [having('config'), having('test')]
-  const deployed = await Promise.all(configs.map(policyFolderOf))
+  const deployed = await Promise.all(configs.map(getPolicyFolder))
   const named = await Promise.all(tests.map(namedBy))
   const tested = named.flatMap((each) => each.all)
   const underTest = named.flatMap((each) => each.policies)
@@ -174,8 +177,8 @@ async function sortFolder(folder: string, into: SortedPaths): Promise<void> {
   }
 }
 
-async function roleOf(file: string, name: string): Promise<Role> {
-  const text = await textOf(file)
+async function detectRole(file: string, name: string): Promise<Role> {
+  const text = await readTextOrEmpty(file)
   // Names are only hints: a policy may be called anything.
   if (holdsPolicy(text)) return 'policy'
   if (TEST_NAME.test(path.basename(file))) return 'test'
@@ -202,13 +205,13 @@ function isConfig(name: string, text: string): boolean {
 }
 
 /** An invalid config defaults to `policies/`, so that those files are not reported as outside. */
-async function policyFolderOf(config: string): Promise<string> {
+async function getPolicyFolder(config: string): Promise<string> {
   return (await readPolicySettings(config))?.policies ?? path.join(path.dirname(config), 'policies')
 }
 
 /** Returns the policy paths of a test, and all its paths: its folder and those in any field. */
 async function namedBy(test: string): Promise<{ policies: string[]; all: string[] }> {
-  const value = readDocuments(await textOf(test)).documents[0]?.value
+  const value = readDocuments(await readTextOrEmpty(test)).documents[0]?.value
   const fields = isRecord(value) ? value : {}
   const paths = (names: readonly unknown[]) =>
     names
@@ -222,7 +225,7 @@ async function namedBy(test: string): Promise<{ policies: string[]; all: string[
 }
 
 /** Empty for a file that cannot be read, which is reported if it turns out to be needed. */
-async function textOf(file: string): Promise<string> {
+async function readTextOrEmpty(file: string): Promise<string> {
   const isFile = (await stat(file).catch(() => undefined))?.isFile()
   const read = isFile ? await readText(file, 'POLICY_INVALID').catch(() => undefined) : undefined
   return read?.text ?? ''

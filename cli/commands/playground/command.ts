@@ -56,8 +56,8 @@ async function writePlayground(io: Io, { out, ...files }: Options): Promise<Exit
   const { state, notes, inputs } = await readPanes(io, files)
   await refuseOverwrite([path.resolve(out)], inputs)
   for (const note of notes) io.err(`note: ${note}\n`)
-  const { playgroundPage } = await import('./playground-page.ts')
-  await writeWhole([{ file: out, content: await playgroundPage(state) }])
+  const { renderPlaygroundPage } = await import('./playground-page.ts')
+  await writeWhole([{ file: out, content: await renderPlaygroundPage(state) }])
   io.out(`Wrote ${out}. Open it in a browser:\n${pathToFileURL(path.resolve(out))}\n`)
   return 0
 }

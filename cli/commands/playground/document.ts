@@ -15,16 +15,16 @@ interface PageParts {
 const TRACE_STYLES = ['trace/report.css', 'trace/timeline.css']
 
 /** Renders a self-contained HTML page. */
-export async function htmlDocument({
+export async function renderDocument({
   title,
   body,
   styles = [],
   script,
 }: PageParts): Promise<string> {
-  const sheets = await Promise.all(
+  const contents = await Promise.all(
     [...TRACE_STYLES, ...styles].map((file) => readFile(browserFile(file), 'utf8')),
   )
-  const head = renderHead({ title, version: packageVersion(), style: sheets.join('\n'), script })
+  const head = renderHead({ title, version: packageVersion(), style: contents.join('\n'), script })
   return `${head}
 <body>
 ${body.html}

@@ -1,13 +1,13 @@
-import { headlineOf, reportView, worstOf } from '#cli/pages/trace/report.ts'
+import { findWorst, formatHeadline, renderReport } from '#cli/pages/trace/report.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { renderMasthead } from '#shared/reports/html/masthead.ts'
 import { html } from '#shared/reports/html/template.ts'
-import { htmlDocument } from './document.ts'
+import { renderDocument } from './document.ts'
 
 /** The page of `simulate --html`. It has no script, so it also works where CI systems block them. */
-export function tracePage(simulations: readonly Simulation[]): Promise<string> {
-  return htmlDocument({
-    title: `${headlineOf(simulations)} · ${worstOf(simulations)[0]?.title ?? 'countersign simulate'}`,
-    body: html`${renderMasthead('simulate')}<main class="report">${reportView(simulations)}</main>`,
+export function renderTracePage(simulations: readonly Simulation[]): Promise<string> {
+  return renderDocument({
+    title: `${formatHeadline(simulations)} · ${findWorst(simulations)[0]?.title ?? 'countersign simulate'}`,
+    body: html`${renderMasthead('simulate')}<main class="report">${renderReport(simulations)}</main>`,
   })
 }

@@ -4,17 +4,17 @@ import { badInput } from '#cli/common/errors.ts'
 import { packageRoot } from '#cli/common/package.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { TOUR } from '#cli/pages/playground/examples/webhooks.ts'
-import { playgroundLayout } from '#cli/pages/playground/layout.ts'
+import { renderLayout } from '#cli/pages/playground/layout.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
-import { htmlDocument } from './document.ts'
+import { renderDocument } from './document.ts'
 
 /** The playground with these texts in its editors, or with an example if there are none. */
-export async function playgroundPage(given: PlaygroundState): Promise<string> {
+export async function renderPlaygroundPage(given: PlaygroundState): Promise<string> {
   const state = Object.keys(given).length > 0 ? given : TOUR.state
   const { script, licences } = await readBuiltScript()
-  return htmlDocument({
+  return renderDocument({
     title: 'countersign playground',
-    body: playgroundLayout(state, licences),
+    body: renderLayout(state, licences),
     styles: ['playground/layout.css', 'playground/ui/editor.css'],
     script,
   })

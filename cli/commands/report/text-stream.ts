@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { pipeline, Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
-import { encodingOf } from '#cli/files/encoding.ts'
+import { detectEncoding } from '#cli/files/encoding.ts'
 
 /** Stands for bytes that are no text. It is a control character, so no JSON that has it parses. */
 export const NO_TEXT = '\u001a'
@@ -25,7 +25,7 @@ export async function* decodeText(
     return
   }
   // A file that was rotated under its writer starts with zeros, and is not UTF-16 for that.
-  const encoding = start[0] === 0 && start[1] === 0 ? 'utf-8' : encodingOf(start)
+  const encoding = start[0] === 0 && start[1] === 0 ? 'utf-8' : detectEncoding(start)
   let endedInReturn = false
   for await (const piece of encoding === 'utf-8' ? getUtf8(whole) : decode(whole, encoding)) {
     if (piece === '') continue

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { chainFlags, repeatable } from '#cli/common/flags.ts'
+import { createChainFlags, repeatable } from '#cli/common/flags.ts'
 import type { Cli } from '#cli/common/io.ts'
 import { outputFileOption } from '#cli/common/output-file.ts'
 import { REPORT_FORMATS } from '#shared/scan/reports/formats.ts'
@@ -34,7 +34,7 @@ export function scanCommand(cli: Cli): Command {
 }
 
 function addPolicyOptions(command: Command): void {
-  const flags = chainFlags()
+  const flags = createChainFlags()
   command
     .optionsGroup('The cluster:')
     .addOption(
@@ -54,7 +54,7 @@ function addPolicyOptions(command: Command): void {
 }
 
 function addRequestOptions(command: Command): void {
-  const flags = chainFlags()
+  const flags = createChainFlags()
   command
     .optionsGroup('The request:')
     .addOption(flags.namespace)

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { decodeText, encodeLike, encodingOf } from '#cli/files/encoding.ts'
+import { decodeText, detectEncoding, encodeLike } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
@@ -74,7 +74,7 @@ function getDiff(changes: readonly Change[]) {
   for (const { name, before, after } of changes) {
     const bytes = readFileSync(name)
     const stored = (text: string) => encodeLike(bytes, text).toString()
-    if (encodingOf(bytes) === 'utf-8')
+    if (detectEncoding(bytes) === 'utf-8')
       diff.push(
         formatUnifiedDiff(toDiskPath(resolveRealPath(name)).name, stored(before), stored(after)),
       )

@@ -1,6 +1,6 @@
 import { badInput } from '#cli/common/errors.ts'
-import { operationOf } from '#cli/common/flags.ts'
-import { contradictionIn } from '#shared/apiserver/input/flags.ts'
+import { parseOperation } from '#cli/common/flags.ts'
+import { findContradiction } from '#shared/apiserver/input/flags.ts'
 import { userNamed } from '#shared/apiserver/input/user.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import { minorOf } from '../webhooks/version.ts'
@@ -45,8 +45,8 @@ export interface ScanFlags {
 
 /** What the options say without reading a file. Throws `CONFIG_INVALID` if they make no sense. */
 export function toScanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
-  const operation = operationOf(flags.operation, ['CREATE', 'UPDATE', 'DELETE'])
-  const contradiction = contradictionIn(flags, operation)
+  const operation = parseOperation(flags.operation, ['CREATE', 'UPDATE', 'DELETE'])
+  const contradiction = findContradiction(flags, operation)
   if (contradiction !== undefined) throw badInput(contradiction)
   if (flags.dryRun && !flags.fix) throw badInput('--dry-run needs --fix')
   // A made-up name could pass a check that the real one fails.

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { badInput } from '#cli/common/errors.ts'
-import { hostOf, portOf, wholeNumber } from '#cli/common/listen.ts'
+import { parseHost, parsePort, parseWholeNumber } from '#cli/common/listen.ts'
 import type { TlsFiles } from './tls.ts'
 
 /** Processes of one server: more than any machine has cores for, and less than a mistyped port. */
@@ -44,26 +44,26 @@ export const ADDRESS_FLAGS = { host: '--host', port: '--port' }
 export function settingsOf(options: ServeOptions): ServeSettings {
   const { workers, metricsPort, metricsHost } = options
   // Tokens are in the URL, so they cross a network in the clear only if somebody says so.
-  const host = hostOf('--host', options.host) ?? (options.plainHttp && '127.0.0.1')
+  const host = parseHost('--host', options.host) ?? (options.plainHttp && '127.0.0.1')
   if (metricsHost !== undefined && metricsPort === undefined) {
     throw badInput('--metrics-host needs --metrics-port')
   }
   const ms = (flag: string, text: string, least: number) =>
-    wholeNumber(flag, text, least, MAX_SHUTDOWN_SECONDS) * 1000
+    parseWholeNumber(flag, text, least, MAX_SHUTDOWN_SECONDS) * 1000
   return {
     tlsFiles: tlsFilesOf(options),
     host,
-    port: portOf('--port', options.port),
+    port: parsePort('--port', options.port),
     workers:
       workers === 'auto'
         ? Math.min(availableParallelism(), MAX_WORKERS)
-        : wholeNumber('--workers', workers, 1, MAX_WORKERS),
+        : parseWholeNumber('--workers', workers, 1, MAX_WORKERS),
     metrics:
       metricsPort === undefined
         ? undefined
         : {
-            host: hostOf('--metrics-host', metricsHost) ?? host,
-            port: portOf('--metrics-port', metricsPort),
+            host: parseHost('--metrics-host', metricsHost) ?? host,
+            port: parsePort('--metrics-port', metricsPort),
           },
     shutdownDelayMs: ms('--shutdown-delay', options.shutdownDelay, 0),
     shutdownTimeoutMs: ms('--shutdown-timeout', options.shutdownTimeout, 1),

@@ -27,10 +27,10 @@ export interface Claim {
 }
 
 /** The claim of `countersign sign`. Throws `CommandError` for a bad annotation. */
-export function signatureClaim(
+export function createSignatureClaim(
   options: SigningOptions & { annotation?: string[]; force?: true },
 ): Claim {
-  const annotations = options.annotation && annotationsOf(options.annotation)
+  const annotations = options.annotation && parseAnnotations(options.annotation)
   return {
     command: 'sign',
     predicateType: SIGN_PREDICATE,
@@ -45,14 +45,14 @@ export function signatureClaim(
 }
 
 /** The claim of `countersign attest`. Throws `CommandError` for a bad type or predicate. */
-export async function attestationClaim(
+export async function createAttestationClaim(
   io: Io,
   options: SigningOptions & { type: string; predicate: string },
 ): Promise<Claim> {
-  const predicateType = predicateTypeOf(options.type)
+  const predicateType = getPredicateType(options.type)
   const { file, text } = await readInput(io, options.predicate)
   if (text.trim() === '') throw badInput(`${file} is empty`)
-  const predicate = predicateOf(options, file, text)
+  const predicate = getPredicate(options, file, text)
   return {
     command: 'attest',
     predicateType,
@@ -64,7 +64,7 @@ export async function attestationClaim(
   }
 }
 
-function annotationsOf(pairs: readonly string[]): Record<string, string> {
+function parseAnnotations(pairs: readonly string[]): Record<string, string> {
   const annotations: Record<string, string> = Object.create(null)
   for (const pair of pairs) {
     const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(pair) ?? []
@@ -78,7 +78,7 @@ function annotationsOf(pairs: readonly string[]): Record<string, string> {
 }
 
 /** Expands cosign's short names. Any other single word is a typo that no policy would match. */
-function predicateTypeOf(type: string): string {
+function getPredicateType(type: string): string {
   const [expanded] = attestationsOf([{ name: '', intoto: { type } }])
   const full = expanded !== undefined && 'intoto' in expanded ? expanded.intoto : type
   if (full === SIGN_PREDICATE) throw badInput(`--type ${type} is a signature: use countersign sign`)
@@ -89,7 +89,7 @@ function predicateTypeOf(type: string): string {
 }
 
 /** The predicate as JSON. Policies read it the same whether cosign or this command wrapped it. */
-function predicateOf(
+function getPredicate(
   { type, layout }: { type: string; layout: SigningOptions['layout'] },
   file: string,
   text: string,

@@ -24,9 +24,9 @@ export function signCommand(cli: Cli): Command {
     .addHelpText('after', `${HELP}${SIGN_EXAMPLES}`)
     .action(
       cli.action('sign', async (images: string[], options: SignOptions) => {
-        const { signImages, signatureClaim } = await import('./run.ts')
+        const { signImages, createSignatureClaim } = await import('./run.ts')
         return signImages(cli.io, images, withConfigSource(options, command), async () =>
-          signatureClaim(options),
+          createSignatureClaim(options),
         )
       }),
     )
@@ -45,9 +45,9 @@ export function attestCommand(cli: Cli): Command {
     .addHelpText('after', `${HELP}${ATTEST_EXAMPLES}`)
     .action(
       cli.action('attest', async (images: string[], options: AttestOptions) => {
-        const { signImages, attestationClaim } = await import('./run.ts')
+        const { signImages, createAttestationClaim } = await import('./run.ts')
         return signImages(cli.io, images, withConfigSource(options, command), () =>
-          attestationClaim(cli.io, options),
+          createAttestationClaim(cli.io, options),
         )
       }),
     )

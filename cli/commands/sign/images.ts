@@ -41,18 +41,23 @@ export class Images {
   readonly #options: SigningOptions
   readonly #addresses: AddressPolicy
   readonly #io: Io
-  readonly #logins: CredentialsPort
+  readonly #credentials: CredentialsPort
   readonly #targets = new Map<string, PushTarget>()
   /** A new session, so that each image has a budget of its own. */
   readonly session: () => RegistrySession
 
   /** Throws `IMAGE_REFERENCE_INVALID` or `CommandError`. Calls no registry. */
-  constructor(io: Io, named: readonly string[], options: SigningOptions, logins: CredentialsPort) {
+  constructor(
+    io: Io,
+    named: readonly string[],
+    options: SigningOptions,
+    credentials: CredentialsPort,
+  ) {
     this.#references = named.map(imageNamed)
-    this.#store = storeOf(options.signatureRepository ?? (io.env.COSIGN_REPOSITORY || undefined))
+    this.#store = getStore(options.signatureRepository ?? (io.env.COSIGN_REPOSITORY || undefined))
     this.#options = options
     this.#io = io
-    this.#logins = logins
+    this.#credentials = credentials
     const repositories = [...this.#references.map(repositoryOf), this.#store ?? []].flat()
     // The user named these hosts, so they are allowed even if private.
     const { tokenHost = [] } = options
@@ -62,7 +67,7 @@ export class Images {
     const client = createRegistryClient({
       fetch,
       now: Date.now,
-      credentials: logins,
+      credentials: credentials,
       ...reach,
       tokenHosts: Object.fromEntries(repositories.map(({ host }) => [host, tokenHost])),
       callTimeoutMs: SIGNING_CALL_MS,
@@ -76,10 +81,10 @@ export class Images {
     for (const reference of this.#references) {
       const session = this.session()
       const repository = repositoryOf(reference)
-      const manifestOf = async (wanted: string) => {
-        const manifest = await session.manifest(repository, wanted)
+      const manifestOf = async (requested: string) => {
+        const manifest = await session.manifest(repository, requested)
         if (manifest !== undefined) return manifest
-        const message = `${reference.text}: manifest ${wanted} not found in the registry`
+        const message = `${reference.text}: manifest ${requested} not found in the registry`
         throw new AdmissionError('REGISTRY_NOT_FOUND', message)
       }
       const { descriptor } = await manifestOf(reference.digest ?? reference.tag ?? 'latest')
@@ -111,7 +116,7 @@ export class Images {
     const target = this.#targets.get(key) ?? {
       url,
       repository,
-      login: this.#logins,
+      login: this.#credentials,
       tokenHosts: this.#options.tokenHost ?? [],
       signal: this.#io.signal,
     }
@@ -122,7 +127,7 @@ export class Images {
 }
 
 /** `registry/repository@digest`. */
-export function pinnedOf({ name, descriptor }: SigningSubject): string {
+export function formatPinned({ name, descriptor }: SigningSubject): string {
   return `${name}@${descriptor.digest}`
 }
 
@@ -132,7 +137,7 @@ function imageNamed(text: string): ImageReference {
   throw badInput(`${text} is a host, not an image`)
 }
 
-function storeOf(text: string | undefined): Repository | undefined {
+function getStore(text: string | undefined): Repository | undefined {
   if (text === undefined) return undefined
   const reference = parseReference(text)
   if (reference.digest === undefined && !text.endsWith(`:${reference.tag}`)) {

@@ -66,8 +66,8 @@ function readBox(base64: string, name: string) {
   const damaged = `${name} is not a cosign key file, or is damaged`
   const box = orInvalid(damaged, () => parseJson(Buffer.from(base64, 'base64').toString()))
   const [N, r, p] = ['N', 'r', 'p'].map((each) => dig(box, 'kdf', 'params', each))
-  const salt = bytesOf(dig(box, 'kdf', 'salt'))
-  const nonce = bytesOf(dig(box, 'cipher', 'nonce'))
+  const salt = getBytes(dig(box, 'kdf', 'salt'))
+  const nonce = getBytes(dig(box, 'cipher', 'nonce'))
   const isKnown =
     dig(box, 'kdf', 'name') === 'scrypt' && dig(box, 'cipher', 'name') === 'nacl/secretbox'
   if (!isKnown || nonce.length !== 24 || !isCount(N) || !isCount(r) || !isCount(p)) {
@@ -77,10 +77,10 @@ function readBox(base64: string, name: string) {
     const bound = `${MAX_SCRYPT_BYTES} bytes or ${MAX_SCRYPT_PASSES} passes`
     throw invalid(`${name} takes more than ${bound} of scrypt to open`)
   }
-  return { salt, nonce, ciphertext: bytesOf(dig(box, 'ciphertext')), cost: { N, r, p } }
+  return { salt, nonce, ciphertext: getBytes(dig(box, 'ciphertext')), cost: { N, r, p } }
 }
 
-function bytesOf(value: JsonValue | undefined): Buffer {
+function getBytes(value: JsonValue | undefined): Buffer {
   return Buffer.from(typeof value === 'string' ? value : '', 'base64')
 }
 

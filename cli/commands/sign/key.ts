@@ -35,17 +35,17 @@ export async function openKey(
   logs: readonly RekorService[],
 ): Promise<SigningKey> {
   const isInService = /^[a-z0-9]+:\/\//i.test(key) && !key.startsWith('env://')
-  if (isInService) return checkedKey(await keyInKms(io, key, options))
+  if (isInService) return toSigningKey(await keyInKms(io, key, options))
   const privateKey = await openPrivateKey(await keyText(io, key), key, () =>
-    passwordOf(io, key, options),
+    readPassword(io, key, options),
   )
   const hashOfCurve = CURVE_HASHES[privateKey.asymmetricKeyDetails?.namedCurve ?? '']
   const isForRekor2 = logs.some(({ version }) => version === 2)
-  return checkedKey(localSigner(privateKey, isForRekor2 ? hashOfCurve : 'sha256'))
+  return toSigningKey(localSigner(privateKey, isForRekor2 ? hashOfCurve : 'sha256'))
 }
 
 /** Wraps a signer to verify each of its signatures, because a KMS alias may move between calls. */
-export async function checkedKey(signer: KeySigner): Promise<SigningKey> {
+export async function toSigningKey(signer: KeySigner): Promise<SigningKey> {
   const spki = new Uint8Array(signer.publicKey.export({ type: 'spki', format: 'der' }))
   const verifying = await importVerifyingKey(spki)
   return {
@@ -68,7 +68,7 @@ async function keyText(io: Io, key: string): Promise<string> {
   throw badInput('--key env://NAME: the environment variable is not set')
 }
 
-async function passwordOf(io: Io, key: string, { passwordFile }: KeyOptions): Promise<string> {
+async function readPassword(io: Io, key: string, { passwordFile }: KeyOptions): Promise<string> {
   if (passwordFile !== undefined) return readSecret(io, '--password-file', passwordFile)
   const password = io.env.COSIGN_PASSWORD ?? (await io.ask?.(`Password of ${key}: `, 'secret'))
   if (password !== undefined) return password

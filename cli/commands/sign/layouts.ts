@@ -8,10 +8,10 @@ import {
 import { toPem } from '#cli/crypto/pem.ts'
 import { type Attached, attachLayer, attachReferrer } from '#cli/signing/attach.ts'
 import {
-  bundleReferrer,
   envelopeLayer,
   evidenceAnnotations,
   signatureLayer,
+  toBundleReferrer,
   toBytes,
 } from '#cli/signing/formats.ts'
 import { digestBytes, fromBase64 } from '#shared/bytes.ts'
@@ -21,7 +21,7 @@ import type { BundleVerdict, Expectation } from '#shared/signature/sigstore/type
 import { verifyBundle, verifyLayer } from '#shared/signature/sigstore/verify.ts'
 import type { Claim } from './claim.ts'
 import type { SigningSubject } from './images.ts'
-import { timestampOf, timestampWitness } from './sigstore/timestamp.ts'
+import { createTimestampWitness, requestTimestamp } from './sigstore/timestamp.ts'
 
 /** The signer, with the logs and timestamp authorities that record its signatures. */
 export interface Signatory {
@@ -50,17 +50,20 @@ export async function signAsBundle(
   { signer, hint, logs, timestampAuthorities, signal }: Signatory,
 ): Promise<MadeSignature> {
   const { digest } = descriptor
-  const witnesses = [...logs, ...timestampAuthorities.map((url) => timestampWitness(url, signal))]
+  const witnesses = [
+    ...logs,
+    ...timestampAuthorities.map((url) => createTimestampWitness(url, signal)),
+  ]
   const statement = { data: claim.payload({ name, digest }), type: IN_TOTO }
   const bundle = bundleToJSON(await new DSSEBundleBuilder({ signer, witnesses }).create(statement))
   const { publicKey } = bundle.verificationMaterial
   if (publicKey !== undefined) publicKey.hint = hint
-  const referrer = bundleReferrer(bundle, 'dsse', claim.predicateType)
+  const referrer = toBundleReferrer(bundle, 'dsse', claim.predicateType)
   // With milliseconds, so that attestations made in a row keep their order.
   const created = { 'org.opencontainers.image.created': new Date().toISOString() }
   const value = digestBytes(digest) ?? new Uint8Array()
   return {
-    ...materialOf(bundle),
+    ...getMaterial(bundle),
     verify: (expected) =>
       verifyBundle(toBytes(bundle), {
         ...expected,
@@ -90,11 +93,12 @@ export async function signAsLayer(
   const envelope = dsseEnvelope && toBytes(dsseEnvelope)
   // In this layout cosign timestamps the envelope; in a Sigstore bundle, the signature.
   const stamped = new Uint8Array(envelope ?? signature)
-  const material = materialOf(bundle)
+  const material = getMaterial(bundle)
   const evidence = evidenceAnnotations({
     certificate: material.certificate && toPem('CERTIFICATE', material.certificate),
     entry: verificationMaterial.tlogEntries?.[0],
-    timestamp: authority === undefined ? undefined : await timestampOf(stamped, authority, signal),
+    timestamp:
+      authority === undefined ? undefined : await requestTimestamp(stamped, authority, signal),
   })
   return {
     ...material,
@@ -103,7 +107,7 @@ export async function signAsLayer(
       const content = envelope
         ? { message: preAuthenticationEncoding(IN_TOTO, payload), statement: payload }
         : { message: payload }
-      const layer = layerEvidenceOf(evidence, stamped)
+      const layer = getLayerEvidence(evidence, stamped)
       return verifyLayer({ ...content, signature }, layer, expected)
     },
     attach() {
@@ -115,7 +119,7 @@ export async function signAsLayer(
   }
 }
 
-function layerEvidenceOf(annotations: Record<string, string>, stamped: Uint8Array<ArrayBuffer>) {
+function getLayerEvidence(annotations: Record<string, string>, stamped: Uint8Array<ArrayBuffer>) {
   const [certificate, bundle, timestamp] = ['certificate', 'bundle', 'rfc3161timestamp'].map(
     (name) => annotations[`dev.sigstore.cosign/${name}`],
   )
@@ -127,7 +131,7 @@ function layerEvidenceOf(annotations: Record<string, string>, stamped: Uint8Arra
   }
 }
 
-function materialOf({ verificationMaterial: material }: SerializedBundle) {
+function getMaterial({ verificationMaterial: material }: SerializedBundle) {
   const leaf = material.certificate ?? material.x509CertificateChain?.certificates[0]
   // The JSON of protocol buffers omits empty lists and zeros.
   const { tlogEntries = [] } = material

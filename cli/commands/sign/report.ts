@@ -2,7 +2,7 @@ import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { print } from '#cli/common/output.ts'
 import type { Claim } from './claim.ts'
-import { type NamedImage, pinnedOf, type SigningSubject } from './images.ts'
+import { formatPinned, type NamedImage, type SigningSubject } from './images.ts'
 import type { SigningOptions } from './options.ts'
 import type { PushedSignature } from './signing.ts'
 
@@ -28,7 +28,7 @@ export class SigningReport {
   }
 
   record(subject: SigningSubject, outcome: Outcome): void {
-    const pinned = pinnedOf(subject)
+    const pinned = formatPinned(subject)
     this.#outcomes.set(pinned, outcome)
     if (outcome.status === 'failed') this.note(`${pinned}: ${outcome.reason}`)
     if (outcome.status === 'unchanged') this.#io.err(`already signed by this key: ${pinned}\n`)
@@ -64,10 +64,10 @@ export class SigningReport {
   }
 
   #describe(subject: SigningSubject) {
-    const outcome = this.#outcomes.get(pinnedOf(subject))
+    const outcome = this.#outcomes.get(formatPinned(subject))
     const signature = outcome?.status === 'signed' ? outcome.signature : undefined
     return {
-      reference: pinnedOf(subject),
+      reference: formatPinned(subject),
       digest: subject.descriptor.digest,
       status: outcome?.status ?? 'skipped',
       ...(outcome?.status === 'failed' && { reason: outcome.reason }),
@@ -78,7 +78,7 @@ export class SigningReport {
 }
 
 /** Returns a hint to append to the message of a registry error. */
-export function hintOf(reason: string): string {
+export function getHint(reason: string): string {
   if (reason.includes('its token service is at')) return '; allow that host with --token-host'
   if (reason.endsWith('there is no credential for it')) return '; log in with docker login'
   return plainHttpHint(reason)

@@ -1,4 +1,4 @@
-import { dockerLogins, oncePerHost } from '#cli/common/credential-helpers.ts'
+import { loadDockerCredentials, oncePerHost } from '#cli/common/credential-helpers.ts'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
@@ -15,17 +15,17 @@ import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import type { Claim } from './claim.ts'
-import { Images, pinnedOf, type SigningSubject } from './images.ts'
+import { formatPinned, Images, type SigningSubject } from './images.ts'
 import { openKey, type SigningKey } from './key.ts'
 import type { SigningOptions } from './options.ts'
-import { hintOf, SigningReport } from './report.ts'
+import { getHint, SigningReport } from './report.ts'
 import { refuseSecretArguments } from './secrets.ts'
 import { createSigning, type PushedSignature, type SigningPlan } from './signing.ts'
-import { tokenSourceOf } from './sigstore/identity.ts'
-import { agreesToPublish, instanceOf, isWitnessed } from './sigstore/instance.ts'
-import { ephemeralKey } from './sigstore/signer.ts'
+import { findTokenSource } from './sigstore/identity.ts'
+import { confirmPublishing, isWitnessed, resolveInstance } from './sigstore/instance.ts'
+import { createEphemeralKey } from './sigstore/signer.ts'
 
-export { attestationClaim, signatureClaim } from './claim.ts'
+export { createAttestationClaim, createSignatureClaim } from './claim.ts'
 
 /** Runs `sign` or `attest`. Throws for an error that comes before the first signature. */
 export async function signImages(
@@ -41,8 +41,8 @@ export async function signImages(
     return await signAll(io, named, options, await readClaim())
   } catch (cause) {
     refuseInterrupted(io.signal)
-    if (!(cause instanceof AdmissionError) || hintOf(cause.message) === '') throw cause
-    throw new AdmissionError(cause.code, `${cause.message}${hintOf(cause.message)}`, { cause })
+    if (!(cause instanceof AdmissionError) || getHint(cause.message) === '') throw cause
+    throw new AdmissionError(cause.code, `${cause.message}${getHint(cause.message)}`, { cause })
   }
 }
 
@@ -59,8 +59,13 @@ async function signAll(
   const report = new SigningReport(io, claim)
   const note = (text: string) => report.note(text)
   const plainHttp = [...(options.plainHttp ?? []), ...(await readPlainHttpHosts(options, note))]
-  const images = new Images(io, named, { ...options, plainHttp }, await signerLogins(io, note))
-  const plan = await planOf(io, claim, options)
+  const images = new Images(
+    io,
+    named,
+    { ...options, plainHttp },
+    await loadSignerCredentials(io, note),
+  )
+  const plan = await createPlan(io, claim, options)
   const sign = await createSigning(io, plan)
   const resolved = await images.resolve()
 
@@ -68,14 +73,14 @@ async function signAll(
   const all = resolved.flatMap(({ subject, below }) => [...below, subject])
   const repeats = isWitnessed(plan.instance) ? undefined : claim.repeats
   const open: SigningSubject[] = []
-  for (const subject of new Map(all.map((each) => [pinnedOf(each), each])).values()) {
+  for (const subject of new Map(all.map((each) => [formatPinned(each), each])).values()) {
     if (repeats && (await isSignedAlready(subject, { ...plan, ...repeats }, images.session()))) {
       report.record(subject, { status: 'unchanged' })
     } else {
       open.push(subject)
     }
   }
-  if (!(await agreesToPublish(io, plan.instance, claim, options))) {
+  if (!(await confirmPublishing(io, plan.instance, claim, options))) {
     report.note('nothing was published')
     return 1
   }
@@ -91,16 +96,18 @@ async function signAll(
   return report.has('failed') ? 2 : 0
 }
 
-async function planOf(io: Io, claim: Claim, options: SigningOptions): Promise<SigningPlan> {
+async function createPlan(io: Io, claim: Claim, options: SigningOptions): Promise<SigningPlan> {
   const { key, layout } = options
-  const tokenAt = key === undefined ? tokenSourceOf(io, options) : undefined
-  const instance = await instanceOf(io, options)
+  const tokenAt = key === undefined ? findTokenSource(io, options) : undefined
+  const instance = await resolveInstance(io, options)
   return {
     claim,
     layout,
     instance,
     token: tokenAt?.(instance.oidc),
-    key: await (key === undefined ? ephemeralKey() : openKey(io, key, options, instance.logs)),
+    key: await (key === undefined
+      ? createEphemeralKey()
+      : openKey(io, key, options, instance.logs)),
   }
 }
 
@@ -128,8 +135,11 @@ async function signEach(
 }
 
 /** Uses Docker's credentials, and for ECR falls back to the available AWS credentials. */
-async function signerLogins(io: Io, note: (text: string) => void): Promise<CredentialsPort> {
-  const docker = await dockerLogins(io, note)
+async function loadSignerCredentials(
+  io: Io,
+  note: (text: string) => void,
+): Promise<CredentialsPort> {
+  const docker = await loadDockerCredentials(io, note)
   const amazon = oncePerHost(async (host) => {
     const api = ecrApi(host)
     if (api === undefined) return undefined

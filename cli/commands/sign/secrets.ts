@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { badInput } from '#cli/common/errors.ts'
-import { boundedBytes } from '#cli/common/input.ts'
+import { readBoundedBytes } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { knownFileReason } from '#cli/files/file-reason.ts'
@@ -14,7 +14,7 @@ import type { SigningOptions } from './options.ts'
 export async function readSecret(io: Io, option: string, file: string): Promise<string> {
   try {
     const stream = file === '-' ? io.input : createReadStream(file)
-    return decodeText(await boundedBytes(stream, MAX_SECRET_BYTES)).replace(/\r?\n$/, '')
+    return decodeText(await readBoundedBytes(stream, MAX_SECRET_BYTES)).replace(/\r?\n$/, '')
   } catch (thrown) {
     const reason = thrown instanceof RangeError ? thrown.message : knownFileReason(thrown)
     throw badInput(`cannot read the file of ${option}: ${reason ?? 'it is not readable'}`)

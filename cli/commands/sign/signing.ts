@@ -16,8 +16,8 @@ import { signAsBundle, signAsLayer } from './layouts.ts'
 import type { SigningOptions } from './options.ts'
 import type { IdentitySource } from './sigstore/identity.ts'
 import type { SigstoreInstance } from './sigstore/instance.ts'
-import { logWitness } from './sigstore/rekor.ts'
-import { certifiedSigner, plainSigner } from './sigstore/signer.ts'
+import { createLogWitness } from './sigstore/rekor.ts'
+import { createCertifiedSigner, createPlainSigner } from './sigstore/signer.ts'
 
 /** The settings shared by all images of a run. */
 export interface SigningPlan {
@@ -47,13 +47,13 @@ export async function createSigning(
   refuseUnloggable(plan)
   const { fulcio, timestampAuthorities } = instance
   const signatory = {
-    signer: token && fulcio ? certifiedSigner(key, fulcio, token) : plainSigner(key),
+    signer: token && fulcio ? createCertifiedSigner(key, fulcio, token) : createPlainSigner(key),
     hint: key.hint,
-    logs: instance.logs.map((log) => logWitness(log, key, io.signal)),
+    logs: instance.logs.map((log) => createLogWitness(log, key, io.signal)),
     timestampAuthorities,
     signal: io.signal,
   }
-  const expected = await expectationOf(plan)
+  const expected = await getExpectation(plan)
   const sign = layout === 'tag' ? signAsLayer : signAsBundle
   return async (subject) => {
     // The calls of @sigstore/sign cannot be aborted, and nothing has been written yet.
@@ -92,7 +92,7 @@ function refuseUnloggable({ claim, key, instance, layout }: SigningPlan): void {
 }
 
 /** Every log that was used must be in the trusted root. Any identity is accepted: it is our own. */
-async function expectationOf({
+async function getExpectation({
   key,
   token,
   instance: { trustedRoot, logs, timestampAuthorities },

@@ -1,12 +1,12 @@
 import { Command, Option } from 'commander'
-import { chainFlags, repeatable } from '#cli/common/flags.ts'
+import { createChainFlags, repeatable } from '#cli/common/flags.ts'
 import type { Cli } from '#cli/common/io.ts'
 import { formatOption } from '#cli/common/output.ts'
 import type { SimulateOptions } from './options.ts'
 
 /** `countersign simulate`: the API server's admission chain, without an API server. */
 export function simulateCommand(cli: Cli): Command {
-  const flags = chainFlags()
+  const flags = createChainFlags()
   const command = new Command('simulate')
     .description('Show what the API server would do with a manifest, step by step.')
     .argument('[paths...]', 'files or folders with what the cluster holds, - for standard input')
@@ -35,7 +35,7 @@ export function simulateCommand(cli: Cli): Command {
 }
 
 function addRequestOptions(command: Command): void {
-  const flags = chainFlags()
+  const flags = createChainFlags()
   command
     .optionsGroup('The request:')
     .addOption(flags.namespace)
@@ -70,7 +70,7 @@ function addRequestOptions(command: Command): void {
 }
 
 function addAnswerOptions(command: Command): void {
-  const flags = chainFlags()
+  const flags = createChainFlags()
   command
     .optionsGroup("Countersign's webhooks:")
     .addOption(flags.config)

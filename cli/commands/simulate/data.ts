@@ -1,5 +1,5 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
-import { forTerminal } from '#cli/common/terminal.ts'
+import { escapeForTerminal } from '#cli/common/terminal.ts'
 import { mapScalars } from '#shared/apiserver/display/data.ts'
 import { JsonDouble, stringifyJson } from '#shared/json.ts'
 
@@ -14,5 +14,5 @@ export function jsonText(data: unknown): string {
   const mark = crypto.randomUUID()
   const marked = (_: string, value: unknown) =>
     typeof value === 'bigint' || value instanceof JsonDouble ? mark + stringifyJson(value) : value
-  return `${forTerminal(JSON.stringify(data, marked, 2).replaceAll(new RegExp(`"${mark}([^"]+)"`, 'g'), '$1'))}\n`
+  return `${escapeForTerminal(JSON.stringify(data, marked, 2).replaceAll(new RegExp(`"${mark}([^"]+)"`, 'g'), '$1'))}\n`
 }

@@ -6,7 +6,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { MANIFEST_NAME, readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { TextFile } from '#cli/files/read.ts'
-import { filesBelow, type WalkOptions } from '#cli/files/walk.ts'
+import { listFiles, type WalkOptions } from '#cli/files/walk.ts'
 import { KIB } from '#shared/limits/units.ts'
 
 /** The first line of what `--record` writes. */
@@ -51,7 +51,7 @@ export class PathReader {
   }
 
   async *#folder(folder: string): AsyncGenerator<TextFile> {
-    const files = await filesBelow(folder, WALK)
+    const files = await listFiles(folder, WALK)
     if (!files.some((file) => MANIFEST_NAME.test(file)))
       throw badInput(`${folder} has no .yaml, .yml or .json file`)
     for (const file of files.filter((each) => !this.inputs.has(path.resolve(each)))) {

@@ -1,4 +1,4 @@
-import { nameOf, stringAt } from '#shared/apiserver/fields.ts'
+import { getName, stringAt } from '#shared/apiserver/fields.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { isSecretPath, type PublicTexts } from './mask.ts'
@@ -10,7 +10,7 @@ export function collectPublicTexts(
 ): PublicTexts {
   const { namespace = '', resource } = request
   const object = request.object ?? result.oldObject ?? request.patch?.body
-  const name = request.name || nameOf(request.object)
+  const name = request.name || getName(request.object)
   // In round 1, plugins can repeat what a webhook or policy has put into the object.
   const filledIn = result.steps
     .filter(({ stage, round }) => round === 0 && !/webhook|policy/.test(stage))

@@ -1,11 +1,11 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
-import { operationOf } from '#cli/common/flags.ts'
+import { parseOperation } from '#cli/common/flags.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { parseDuration } from '#functions/middleware/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
 import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
-import { contradictionIn, settingsFrom } from '#shared/apiserver/input/flags.ts'
+import { findContradiction, toSettings } from '#shared/apiserver/input/flags.ts'
 import type { SimulationInput } from '#shared/apiserver/input/options.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
 import type { SimulateOptions } from './options.ts'
@@ -17,15 +17,15 @@ export async function readRequestSettings(
   io: Io,
   options: SimulateOptions,
 ): Promise<Omit<SimulationInput, 'manifests' | 'cluster'>> {
-  const operation = operationOf(options.operation, OPERATIONS)
-  const contradiction = contradictionIn(options, operation)
+  const operation = parseOperation(options.operation, OPERATIONS)
+  const contradiction = findContradiction(options, operation)
   if (contradiction !== undefined) throw badInput(contradiction)
   if (options.ca && !options.service) throw badInput('--ca needs --service')
   const patch = await valueGiven(io, '--patch', options.patch)
   const body = await valueGiven(io, '--body', options.body)
   if (body !== undefined && !isJsonObject(body)) throw badInput('--body: expected a map')
   return {
-    ...settingsFrom({ ...options, operation, patch, body }),
+    ...toSettings({ ...options, operation, patch, body }),
     isCollection: options.all,
     timeoutMs: getTimeout(options),
   }

@@ -154,8 +154,8 @@ async function renderPage(
   simulations: readonly Simulation[],
   notes: readonly string[],
 ): Promise<string> {
-  const { tracePage } = await import('../playground/page.ts')
-  return tracePage(
+  const { renderTracePage } = await import('../playground/page.ts')
+  return renderTracePage(
     simulations.map(({ result, ...rest }) => ({
       ...rest,
       result: { ...result, assumptions: [...result.assumptions, ...notes] },

@@ -1,4 +1,4 @@
-import { nameOf, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
+import { getName, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import { lastApplied } from '#shared/apiserver/merge/last-applied.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
@@ -25,7 +25,7 @@ export class SecretMasker {
     const tokens = findHooks(objects).flatMap(({ own }) => own?.token ?? [])
     this.#tokens = tokens.filter(({ length }) => length >= MIN_TOKEN_CHARS)
     this.#names = objects.flatMap(({ object }) => [
-      nameOf(object),
+      getName(object),
       stringAt(object, 'metadata', 'namespace'),
     ])
     this.#secrets = objects.map(({ object }) => object).filter(({ kind }) => kind === 'Secret')
@@ -38,7 +38,7 @@ export class SecretMasker {
 
   /** The Secrets that may be the parameter of this step. */
   paramsOf({ param }: TraceStep): JsonObject[] {
-    return param ? this.#secrets.filter((secret) => param.endsWith(`/${nameOf(secret)}`)) : []
+    return param ? this.#secrets.filter((secret) => param.endsWith(`/${getName(secret)}`)) : []
   }
 
   /** For messages about the input as a whole. */

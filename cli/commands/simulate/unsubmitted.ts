@@ -1,5 +1,5 @@
 import { CONFIGURING_GROUPS } from '#shared/apiserver/api-version.ts'
-import { nameOf, stringAt } from '#shared/apiserver/fields.ts'
+import { getName, stringAt } from '#shared/apiserver/fields.ts'
 import { isImagePolicy } from '#shared/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
 
@@ -25,7 +25,7 @@ function configuresAdmission(input: InputObject): boolean {
 export function describeUnsubmitted(objects: readonly InputObject[]): string {
   const named = objects
     .slice(0, MAX_NAMED)
-    .map(({ object, locate }) => `${object.kind} ${nameOf(object)} (${locate?.('').file})`)
+    .map(({ object, locate }) => `${object.kind} ${getName(object)} (${locate?.('').file})`)
   const more = objects.length > MAX_NAMED ? ` and ${objects.length - MAX_NAMED} more` : ''
   return `not submitted, but taken to be in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --with if the cluster does hold them`
 }

@@ -3,18 +3,18 @@ import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
-import { ioFor } from '#cli/common/terminal.ts'
+import { getSafeIo } from '#cli/common/terminal.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { findTests, TEST_FILE, type TestDocument } from './document.ts'
 import type { Inputs } from './inputs.ts'
-import { layoutFetch } from './layouts.ts'
-import { kmsSettingsOf, liveFor, NO_FETCH } from './live.ts'
-import { recordingFetch } from './record.ts'
-import { testText, toJunit, totalsOf } from './report.ts'
-import { clusterOf } from './requests.ts'
+import { createLayoutFetch } from './layouts.ts'
+import { createTestClients, NO_FETCH, readKmsSettings } from './live.ts'
+import { createRecordingFetch } from './record.ts'
+import { countTotals, formatTests, toJunit } from './report.ts'
+import { getCluster } from './requests.ts'
 import { runTest, type TestRun } from './run.ts'
 
 const FORMATS = ['text', 'json', 'junit'] as const
@@ -64,22 +64,22 @@ async function test(io: Io, paths: readonly string[], options: TestOptions): Pro
   const notes = new Set<string>()
   const warn = (note: string) => notes.add(note)
   for (const file of files) {
-    const engine = engineFor(io, options, read, notes)
+    const engine = createEngineFactory(io, options, read, notes)
     tests.push(await runTest(file, { load, engine, pin, strict, signal: io.signal, warn }))
   }
   for (const note of notes) io.err(`countersign test: ${note}\n`)
   io.err(listErrors(read?.trust.notes() ?? []))
-  await writeOutput(ioFor(io, tests), options.outputFile, (to) => [
-    rendered(to, options.output, tests),
+  await writeOutput(getSafeIo(io, tests), options.outputFile, (to) => [
+    render(to, options.output, tests),
   ])
-  const { passed, failed, errors } = totalsOf(tests)
+  const { passed, failed, errors } = countTotals(tests)
   return failed === 0 && errors === 0 && passed > 0 ? 0 : 1
 }
 
 /** Without a config, keys and trusted roots are those that `countersign verify` would use. */
 async function defaultLoadOptions(env: Io['env']): Promise<LoadOptions> {
   const trust = await loadTrust([], '', Date.now())
-  const { region, vault } = kmsSettingsOf(env)
+  const { region, vault } = readKmsSettings(env)
   return {
     ...trust.options,
     ...(region !== undefined && { kmsRegion: region }),
@@ -87,7 +87,7 @@ async function defaultLoadOptions(env: Io['env']): Promise<LoadOptions> {
   }
 }
 
-function engineFor(
+function createEngineFactory(
   io: Io,
   options: TestOptions,
   read: ConfigFiles | undefined,
@@ -99,37 +99,37 @@ function engineFor(
     const {
       live,
       http,
-      notes: told,
-    } = await liveFor({
-      ...fetchFor(options, document),
+      notes: clientNotes,
+    } = await createTestClients({
+      ...createFetch(options, document),
       env: io.env,
       config: read?.config,
       plainHttp: options.plainHttp ?? [],
       offline: options.offline === true,
       now,
     })
-    for (const note of told) notes.add(note)
-    const cluster = clusterOf(existing)
+    for (const note of clientNotes) notes.add(note)
+    const cluster = getCluster(existing)
     const context = { cluster: () => cluster, ...(http !== undefined && { http }) }
     return { live: async () => live, context: async () => context, now }
   }
 }
 
-function fetchFor({ offline, record, registry }: TestOptions, document: TestDocument) {
+function createFetch({ offline, record, registry }: TestOptions, document: TestDocument) {
   const world: FetchPort = offline ? NO_FETCH : (url, init) => fetch(url, init)
-  if (record !== undefined) return { fetch: recordingFetch(record, world) }
+  if (record !== undefined) return { fetch: createRecordingFetch(record, world) }
   const layouts = registry ?? document.registry
-  return { fetch: layouts === undefined ? world : layoutFetch(layouts, world), layouts }
+  return { fetch: layouts === undefined ? world : createLayoutFetch(layouts, world), layouts }
 }
 
-function rendered(io: Io, output: TestOptions['output'], tests: readonly TestRun[]): string {
+function render(io: Io, output: TestOptions['output'], tests: readonly TestRun[]): string {
   switch (output) {
     case 'json':
-      return `${JSON.stringify({ ...totalsOf(tests), tests }, null, 2)}\n`
+      return `${JSON.stringify({ ...countTotals(tests), tests }, null, 2)}\n`
     case 'junit':
       return toJunit(tests)
     case 'text':
-      return testText(io, tests)
+      return formatTests(io, tests)
   }
 }
 

@@ -5,7 +5,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import { countErrors, readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
-import { filesBelow } from '#cli/files/walk.ts'
+import { listFiles } from '#cli/files/walk.ts'
 import type { AdmissionError, Diagnostic } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import {
@@ -162,7 +162,7 @@ async function testsIn(where: string, name: string): Promise<string[]> {
     throw new CommandError(`cannot read ${where}: no such file or folder`)
   }
   if (found.isFile()) return [where]
-  const files = await filesBelow(where, {
+  const files = await listFiles(where, {
     skips: ({ name }) => name === 'node_modules',
     followsLinks: true,
     code: 'CONFIG_INVALID',
@@ -181,7 +181,7 @@ export async function readTest(file: string): Promise<TestDocument> {
   const settings = existsSync(side) ? await readShaped(side, sideShape) : undefined
   const { metadata } = fields
   const named = isRecord(metadata) ? own(metadata, 'name') : undefined
-  const at = settings?.now === undefined ? undefined : timeOf(settings.now, side)
+  const at = settings?.now === undefined ? undefined : parseTime(settings.now, side)
   return {
     ...fields,
     file,
@@ -193,7 +193,7 @@ export async function readTest(file: string): Promise<TestDocument> {
   }
 }
 
-function timeOf(written: string, file: string): number {
+function parseTime(written: string, file: string): number {
   const at = Date.parse(written)
   if (!Number.isNaN(at)) return at
   const errors = [{ path: file, message: `now: ${JSON.stringify(written)} is not a valid time` }]
@@ -218,10 +218,14 @@ export async function readShaped<T>(file: string, shape: Shape<T>): Promise<T> {
   const errors = new Diagnostics()
   const value = shape(document.value, [], errors)
   if (value !== undefined && errors.count === 0) return value
-  throw refusal(located(file, document, errors))
+  throw refusal(locateErrors(file, document, errors))
 }
 
-function located(file: string, document: SourceDocument, { found }: Diagnostics): Diagnostic[] {
+function locateErrors(
+  file: string,
+  document: SourceDocument,
+  { found }: Diagnostics,
+): Diagnostic[] {
   return found.map((error) =>
     toDiagnostic({
       code: error.code,

@@ -92,7 +92,7 @@ export async function readInputs(test: TestDocument, warn: Warn): Promise<Inputs
   return {
     policies: texts.flat().map((each) => ({ name: each.file, text: each.text })),
     resources: resources.flat(),
-    existing: [...clusters.flat(), ...values.flatMap(namespacesOf)].map(asObject),
+    existing: [...clusters.flat(), ...values.flatMap(getNamespaces)].map(asObject),
     ...(payload !== undefined && { payload }),
     ...(user !== undefined && { userInfo: user.userInfo as UserInfo }),
   }
@@ -104,7 +104,7 @@ async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
     warn(`${file} has no resources: it is empty, or its name does not end in .yaml, .yml or .json`),
   )
   return files.flatMap(({ file, text: content }) =>
-    documentsOf(file, content).flatMap((value) => {
+    parseDocuments(file, content).flatMap((value) => {
       const items =
         isJsonObject(value) && getOwn(value, 'kind') === 'List' ? getOwn(value, 'items') : undefined
       return (Array.isArray(items) ? items : [value]).map((each) => {
@@ -117,12 +117,12 @@ async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
 
 async function readPayload(file: string): Promise<{ name: string; value: JsonObject }> {
   const { text: content } = await readText(file, 'CONFIG_INVALID')
-  const [value, ...more] = documentsOf(file, content)
+  const [value, ...more] = parseDocuments(file, content)
   if (isJsonObject(value) && more.length === 0) return { name: path.basename(file), value }
   throw new CommandError(`${file} must contain exactly one JSON object`)
 }
 
-function documentsOf(file: string, content: string): JsonValue[] {
+function parseDocuments(file: string, content: string): JsonValue[] {
   try {
     return parseJsonOrYaml(content)
   } catch (thrown) {
@@ -133,7 +133,7 @@ function documentsOf(file: string, content: string): JsonValue[] {
 }
 
 /** Namespace objects from `namespaces` and from the labels in `namespaceSelector`. */
-function namespacesOf({
+function getNamespaces({
   namespaceSelector = [],
   namespaces = [],
 }: NonNullable<TestDocument['values']>): unknown[] {

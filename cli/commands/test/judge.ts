@@ -1,7 +1,10 @@
+import type { AppliedPolicy } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { type ExpectedResult, type ExpectedStatus, OTHER_FLAGS } from './document.ts'
-import { metadataOf, pluralOf, textAt } from './requests.ts'
-import type { Verdicts } from './run.ts'
+import { getMetadata, pluralize, textAt } from './requests.ts'
+
+/** The result of each policy that applies to an object. */
+export type Verdicts = readonly AppliedPolicy[]
 
 export interface Row {
   policy: string
@@ -43,7 +46,7 @@ export function isForOtherKind(result: ExpectedResult, { keys, others }: TestEva
 }
 
 /** Compares one expected result. Returns at least one row, so that an unknown name fails. */
-export function rowsOf(result: ExpectedResult, evaluation: TestEvaluation): Row[] {
+export function compareResult(result: ExpectedResult, evaluation: TestEvaluation): Row[] {
   const expected = result.result ?? result.status ?? 'pass'
   const nothing = (message: string, resource = '-'): Row => ({
     policy: result.policy,
@@ -66,22 +69,22 @@ export function rowsOf(result: ExpectedResult, evaluation: TestEvaluation): Row[
       ),
     ]
   }
-  const wanted = selectorsOf(result)
-  const rows = wanted.flatMap(({ text, matches }) => {
+  const selectors = getSelectors(result)
+  const rows = selectors.flatMap(({ text, matches }) => {
     const found = evaluation.judged.filter(matches)
     if (found.length === 0) return [nothing(`the test has no resource ${text}`, text)]
-    return keys.flatMap((key) => found.map((each) => rowOf(key, each, expected, evaluation)))
+    return keys.flatMap((key) => found.map((each) => toRow(key, each, expected, evaluation)))
   })
   return rows.length > 0 ? rows : [nothing('the test has no resources')]
 }
 
-function rowOf(
+function toRow(
   key: string,
   judged: JudgedResource,
   expected: ExpectedStatus,
   { strict, unscored }: TestEvaluation,
 ): Row {
-  const about = { policy: key, resource: nameOf(judged), expected }
+  const about = { policy: key, resource: getName(judged), expected }
   const verdict = judged.verdicts.find(({ policy }) => policy === key)
   if (verdict === undefined) {
     const ok = !strict && (expected === 'pass' || expected === 'skip')
@@ -104,7 +107,7 @@ interface Selector {
 }
 
 /** Selects an expected result's resources: those it lists, or else all of its kind. */
-function selectorsOf(result: ExpectedResult): Selector[] {
+function getSelectors(result: ExpectedResult): Selector[] {
   const { kind, resources = [], resourceSpecs = [], resource } = result
   const isKind = ({ object, name }: JudgedResource) =>
     kind === undefined || kind === '' || name !== undefined || textAt(object, 'kind') === kind
@@ -125,7 +128,7 @@ function selectorsOf(result: ExpectedResult): Selector[] {
 }
 
 function isNamed({ object, name: file }: JudgedResource, text: string): boolean {
-  const metadata = metadataOf(object)
+  const metadata = getMetadata(object)
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName')
   const namespace = textAt(metadata, 'namespace') ?? 'default'
   return text === file || text === name || text === `${namespace}/${name}`
@@ -136,20 +139,20 @@ function fits(
   spec: NonNullable<ExpectedResult['resourceSpecs']>[number],
 ): boolean {
   const [version = '', group = ''] = (textAt(object, 'apiVersion') ?? '').split('/').reverse()
-  const metadata = metadataOf(object)
+  const metadata = getMetadata(object)
   return (
     textAt(metadata, 'name') === spec.name &&
     (spec.namespace === undefined ||
       (textAt(metadata, 'namespace') ?? 'default') === spec.namespace) &&
     (spec.group === undefined || spec.group === group) &&
     (spec.version === undefined || spec.version === version) &&
-    (spec.resource === undefined || spec.resource === pluralOf(textAt(object, 'kind') ?? ''))
+    (spec.resource === undefined || spec.resource === pluralize(textAt(object, 'kind') ?? ''))
   )
 }
 
-function nameOf({ object, name: file }: JudgedResource): string {
+function getName({ object, name: file }: JudgedResource): string {
   if (file !== undefined) return file
-  const metadata = metadataOf(object)
+  const metadata = getMetadata(object)
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName') ?? '-'
   const namespace = textAt(metadata, 'namespace')
   return [

@@ -32,7 +32,7 @@ export interface LayoutEntry {
  * A fetch that serves repositories from OCI image layouts at `<folder>/<registry>/<repository>` and
  * delegates other requests. A layout is authoritative for its repository: missing content is a 404.
  */
-export function layoutFetch(folder: string, otherwise: FetchPort): FetchPort {
+export function createLayoutFetch(folder: string, otherwise: FetchPort): FetchPort {
   const layouts = new Map<string, Promise<Layout>>()
   const layoutAt = (root: string) => {
     const known = layouts.get(root) ?? readLayout(root)
@@ -41,7 +41,7 @@ export function layoutFetch(folder: string, otherwise: FetchPort): FetchPort {
   }
   return async (address, init) => {
     const url = new URL(address)
-    const root = layoutOf(folder, url)
+    const root = findLayout(folder, url)
     if (root === undefined) return otherwise(address, init)
     const [, , kind = '', reference = ''] = ROUTE.exec(url.pathname) ?? []
     const answer = await layoutAt(root).then((layout) =>
@@ -52,7 +52,7 @@ export function layoutFetch(folder: string, otherwise: FetchPort): FetchPort {
 }
 
 /** The path of the layout that answers a request, if there is one. */
-export function layoutOf(folder: string, url: URL): string | undefined {
+export function findLayout(folder: string, url: URL): string | undefined {
   const repository = ROUTE.exec(url.pathname)?.[1]
   if (repository === undefined) return undefined
   const root = layoutRoot(folder, url.host, repository)
@@ -75,7 +75,7 @@ class Layout {
     this.#root = root
     this.#entries = entries
     this.#tags = new Map(
-      entries.flatMap((entry) => tagsOf(entry, entries).map((tag) => [tag, entry])),
+      entries.flatMap((entry) => getTags(entry, entries).map((tag) => [tag, entry])),
     )
   }
 
@@ -107,7 +107,7 @@ class Layout {
     { mediaType, digest, size }: LayoutEntry,
     subject: string,
   ): Promise<LayoutEntry[]> {
-    const manifest = parsed(await this.#blob(digest))
+    const manifest = parseManifest(await this.#blob(digest))
     if (manifest?.subject?.digest !== subject) return []
     const artifactType = manifest.artifactType ?? manifest.config?.mediaType
     const { annotations } = manifest
@@ -125,7 +125,9 @@ class Layout {
   #typeOf(digest: string, bytes: Uint8Array): string {
     const entry = this.#entries.find((each) => each.digest === digest)
     return (
-      entry?.mediaType ?? parsed(bytes)?.mediaType ?? 'application/vnd.oci.image.manifest.v1+json'
+      entry?.mediaType ??
+      parseManifest(bytes)?.mediaType ??
+      'application/vnd.oci.image.manifest.v1+json'
     )
   }
 
@@ -145,7 +147,7 @@ class Layout {
 }
 
 async function readLayout(root: string): Promise<Layout> {
-  const index = parsed(await readFile(path.join(root, 'index.json')))
+  const index = parseManifest(await readFile(path.join(root, 'index.json')))
   if (Array.isArray(index?.manifests)) return new Layout(root, index.manifests)
   throw new CommandError(`${path.join(root, 'index.json')} is not a valid OCI layout index`)
 }
@@ -154,7 +156,7 @@ async function readLayout(root: string): Promise<Layout> {
  * The tags of an index entry: its ref name after any colon, or for signatures and attestations from
  * `cosign save` the tags derived from the image digests.
  */
-function tagsOf({ annotations = {} }: LayoutEntry, all: readonly LayoutEntry[]): string[] {
+function getTags({ annotations = {} }: LayoutEntry, all: readonly LayoutEntry[]): string[] {
   const name = annotations[REF_NAME]
   const end = COSIGN_KINDS[annotations.kind ?? '']
   if (end === undefined) return name === undefined ? [] : [name.slice(name.lastIndexOf(':') + 1)]
@@ -172,7 +174,7 @@ interface Parsed {
 }
 
 /** Parses the members of a manifest or index that layouts use; undefined for invalid JSON. */
-export function parsed(bytes: Uint8Array | undefined): Parsed | undefined {
+export function parseManifest(bytes: Uint8Array | undefined): Parsed | undefined {
   try {
     // Not validated: these are the test author's files, and a wrong shape reads as not found.
     return bytes === undefined

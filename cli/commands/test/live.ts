@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises'
-import { readDockerLogins } from '#cli/common/docker-config.ts'
+import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createLive } from '#functions/adapters/live.ts'
@@ -20,7 +20,7 @@ import { type AddressOptions, createAddressPolicy } from '#shared/registry/addre
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
-import { layoutOf } from './layouts.ts'
+import { findLayout } from './layouts.ts'
 
 export interface TestClientOptions {
   fetch: FetchPort
@@ -33,7 +33,7 @@ export interface TestClientOptions {
   /** Make no network requests and load no credentials. */
   offline: boolean
   /** Use the user's Docker logins even if there is a config. */
-  hasOwnLogins?: boolean
+  usesDockerCredentials?: boolean
   now: () => number
 }
 
@@ -48,9 +48,9 @@ export interface TestClients {
 /**
  * Creates registry client, verifier and HTTP client. Throws `CONFIG_INVALID` for invalid logins.
  */
-export async function liveFor(options: TestClientOptions): Promise<TestClients> {
+export async function createTestClients(options: TestClientOptions): Promise<TestClients> {
   const { env, config, offline, now } = options
-  const { fetch, plainHttpHosts, allowedHosts } = await reachOf(options)
+  const { fetch, plainHttpHosts, allowedHosts } = await getReach(options)
   const platform: Platform = {
     env,
     fetch,
@@ -60,7 +60,7 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
     maxBodyBytes: MAX_BODY_BYTES,
   }
   const http = config && !offline ? createContextPorts(config, platform).http : undefined
-  if (config !== undefined && !offline && !options.hasOwnLogins) {
+  if (config !== undefined && !offline && !options.usesDockerCredentials) {
     const registries = {
       ...config.registries,
       plainHttp: plainHttpHosts,
@@ -71,9 +71,9 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
     const live = createLive({ ...config, registries }, platform, kmsFrom(platform))
     return { live, notes: [], ...(http !== undefined && { http }) }
   }
-  const logins = offline ? ANONYMOUS : await readDockerLogins(env)
-  const { credentials } = logins
-  const kms = config?.kms ?? kmsSettingsOf(env)
+  const docker = offline ? ANONYMOUS : await readDockerCredentials(env)
+  const { credentials } = docker
+  const kms = config?.kms ?? readKmsSettings(env)
   const live: Live = {
     registry: createRegistryClient({
       fetch,
@@ -95,39 +95,44 @@ export async function liveFor(options: TestClientOptions): Promise<TestClients> 
       revocation: { fetch, allowedHosts: config?.revocation?.allow ?? [] },
     }),
   }
-  return { live, notes: logins.notes, ...(http !== undefined && { http }) }
+  return { live, notes: docker.notes, ...(http !== undefined && { http }) }
 }
 
 /** Returns the hosts that the registry client may contact, and the fetch to use. */
-async function reachOf({ fetch, config, plainHttp, layouts: folder, offline }: TestClientOptions) {
+async function getReach({ fetch, config, plainHttp, layouts: folder, offline }: TestClientOptions) {
   const named = {
     plainHttpHosts: [...(config?.registries.plainHttp ?? []), ...plainHttp],
     allowedHosts: config?.registries.allow ?? [],
   }
   if (folder === undefined) return { ...named, fetch }
-  const hosts = await recordedHosts(folder)
+  const hosts = await listRecordedHosts(folder)
   return {
     ...named,
     allowedHosts: [...named.allowedHosts, ...hosts],
-    fetch: offline ? fetch : keptToLayouts(fetch, { folder, hosts }, named),
+    fetch: offline ? fetch : restrictToLayouts(fetch, { folder, hosts }, named),
   }
 }
 
 /** Clients with the logins of a config, or with the user's own if its variables are not all set. */
-export async function projectClients(
+export async function createProjectClients(
   options: Pick<TestClientOptions, 'fetch' | 'env' | 'offline' | 'layouts'> & { config: Config },
   isConfigured: boolean,
 ): Promise<TestClients> {
   const missing = options.offline ? [] : missingVariables(options.config, options.env)
-  const hasOwnLogins = !isConfigured || missing.length > 0
-  const clients = await liveFor({ ...options, hasOwnLogins, plainHttp: [], now: Date.now })
+  const usesDockerCredentials = !isConfigured || missing.length > 0
+  const clients = await createTestClients({
+    ...options,
+    usesDockerCredentials,
+    plainHttp: [],
+    now: Date.now,
+  })
   if (missing.length === 0) return clients
   const note = `${missing.join(', ')} not set: using your Docker credentials for registries`
   return { ...clients, notes: [note, ...clients.notes] }
 }
 
 /** The AWS region and Vault address from the environment, as `countersign verify` reads them. */
-export function kmsSettingsOf(env: EnvVars): { region?: string; vault?: { address: string } } {
+export function readKmsSettings(env: EnvVars): { region?: string; vault?: { address: string } } {
   const region = env.AWS_REGION ?? env.AWS_DEFAULT_REGION
   const address = env.VAULT_ADDR
   return {
@@ -149,7 +154,7 @@ const refuse = async (): Promise<never> => {
 const NO_KMS: KmsPort = { getPublicKey: refuse, verify: refuse, generateMac: refuse }
 
 /** The registries that a folder of OCI layouts stands in for, as `host` or `host:port`. */
-async function recordedHosts(folder: string): Promise<string[]> {
+async function listRecordedHosts(folder: string): Promise<string[]> {
   const names = await readdir(folder).catch(() => [])
   return names.map((name) => name.replace(/^(\[[^_]*)_|_(?=\d+$)/, '$1:')).filter(isHost)
 }
@@ -167,7 +172,7 @@ function isHost(name: string): boolean {
  * Recorded hosts are allowed only so that their layouts can be read. Requests without a layout are
  * checked against the hosts that the user allowed.
  */
-function keptToLayouts(
+function restrictToLayouts(
   fetch: FetchPort,
   { folder, hosts }: { folder: string; hosts: readonly string[] },
   named: AddressOptions,
@@ -176,7 +181,7 @@ function keptToLayouts(
   const recorded = new Set(hosts.map((host) => new URL(`https://${host}`).host))
   return async (address, init) => {
     const url = new URL(address)
-    if (recorded.has(url.host) && layoutOf(folder, url) === undefined) addresses.check(url)
+    if (recorded.has(url.host) && findLayout(folder, url) === undefined) addresses.check(url)
     return fetch(address, init)
   }
 }

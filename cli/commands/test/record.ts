@@ -5,7 +5,7 @@ import type { FetchPort } from '#shared/ports.ts'
 import { readStart } from '#shared/registry/body.ts'
 import { redirectOf } from '#shared/registry/fetch.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
-import { type LayoutEntry, layoutRoot, parsed, REF_NAME } from './layouts.ts'
+import { type LayoutEntry, layoutRoot, parseManifest, REF_NAME } from './layouts.ts'
 
 const ROUTE = /^\/v2\/(.+)\/(manifests|blobs)\/([^/]+)$/
 const DIGEST = /^sha256:[0-9a-f]{64}$/
@@ -20,14 +20,14 @@ interface Destination {
  * Wraps a fetch to record every manifest and blob in an OCI layout at
  * `<folder>/<registry>/<repository>`. Requests, tokens and headers are not recorded.
  */
-export function recordingFetch(folder: string, fetch: FetchPort): FetchPort {
+export function createRecordingFetch(folder: string, fetch: FetchPort): FetchPort {
   /** Maps a redirect's target URL to the destinations of the requests that were sent there. */
   const redirected = new Map<string, Destination[]>()
   let writing = Promise.resolve()
   return async (address, init) => {
     // Declined, so that the client follows with a GET: a layout needs the manifest's bytes.
     if (init.method === 'HEAD') return new Response(null, { status: 405 })
-    const destination = redirected.get(address)?.shift() ?? destinationOf(folder, address)
+    const destination = redirected.get(address)?.shift() ?? getDestination(folder, address)
     const response = await fetch(address, init)
     if (destination === undefined || init.method === 'POST') return response
     const location = redirectOf(response)
@@ -47,7 +47,7 @@ export function recordingFetch(folder: string, fetch: FetchPort): FetchPort {
   }
 }
 
-function destinationOf(folder: string, address: string): Destination | undefined {
+function getDestination(folder: string, address: string): Destination | undefined {
   const url = new URL(address)
   const [, repository, kind, reference = ''] = ROUTE.exec(url.pathname) ?? []
   if (repository === undefined) return undefined
@@ -66,7 +66,7 @@ async function store(
   const tag = DIGEST.test(reference) ? undefined : reference
   const entry: LayoutEntry = {
     // The storage service behind a redirect may not know the type.
-    mediaType: parsed(bytes)?.mediaType ?? (type.split(';')[0]?.trim() || OCI_INDEX),
+    mediaType: parseManifest(bytes)?.mediaType ?? (type.split(';')[0]?.trim() || OCI_INDEX),
     digest,
     size: bytes.length,
     ...(tag !== undefined && { annotations: { [REF_NAME]: tag } }),

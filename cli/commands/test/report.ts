@@ -17,7 +17,7 @@ export interface Totals {
   skipped: number
 }
 
-export function totalsOf(tests: readonly TestRun[]): Totals {
+export function countTotals(tests: readonly TestRun[]): Totals {
   const rows = tests.flatMap((test) => test.rows)
   return {
     passed: rows.filter(({ ok }) => ok).length,
@@ -29,7 +29,7 @@ export function totalsOf(tests: readonly TestRun[]): Totals {
 }
 
 /** Text output: a line per row, with the reason for each mismatch. */
-export function testText(io: Io, tests: readonly TestRun[]): string {
+export function formatTests(io: Io, tests: readonly TestRun[]): string {
   const { bold, dim, red } = io.colors
   const parts = tests.map(({ title, file, rows, others, error, faults: errors = [] }) => {
     const head = `${bold(title)} ${dim(file)}\n`
@@ -59,7 +59,7 @@ function table(io: Io, rows: readonly Row[]): string {
 
 function totalText(io: Io, tests: readonly TestRun[]): string {
   const { green, red } = io.colors
-  const { passed, failed, excluded, errors, skipped } = totalsOf(tests)
+  const { passed, failed, excluded, errors, skipped } = countTotals(tests)
   const without =
     excluded > 0 ? ` (${excluded} only because the policy does not match the resource)` : ''
   const parts = [
@@ -74,7 +74,7 @@ function totalText(io: Io, tests: readonly TestRun[]): string {
 /** The tests as JUnit XML: a suite for each test file, a case for each row. */
 export function toJunit(tests: readonly TestRun[]): string {
   const suites = tests.map(({ title, file, rows, error }) => {
-    const cases = rows.map(caseOf)
+    const cases = rows.map(toCase)
     if (error !== undefined)
       cases.push({ classname: title, name: 'run', result: { element: 'error', message: error } })
     return { name: title, attributes: { file }, cases: () => cases }
@@ -82,7 +82,7 @@ export function toJunit(tests: readonly TestRun[]): string {
   return [...withLineEnds(writeJunit({ suites }))].join('')
 }
 
-function caseOf({ policy, resource, expected, got, ok, message }: Row): JunitCase {
+function toCase({ policy, resource, expected, got, ok, message }: Row): JunitCase {
   const mismatch = `expected ${expected}, got ${got}: ${message}`
   return {
     classname: policy,

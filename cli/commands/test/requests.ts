@@ -38,19 +38,19 @@ const CLUSTER_KINDS: ReadonlySet<string> = new Set([
 const PLURALS: Readonly<Record<string, string>> = { Endpoints: 'endpoints' }
 
 /** The AdmissionRequest that the API server would send for creating this object. */
-export function creationOf(object: JsonObject, userInfo: UserInfo = ADMIN): AdmissionRequest {
-  const inNamespace = { ...object, metadata: { ...metadataOf(object), ...namespaceOf(object) } }
+export function toCreateRequest(object: JsonObject, userInfo: UserInfo = ADMIN): AdmissionRequest {
+  const inNamespace = { ...object, metadata: { ...getMetadata(object), ...getNamespace(object) } }
   const request = toAdmissionRequest({ operation: 'CREATE', object: inNamespace, userInfo })
-  const resource = { ...request.resource, resource: pluralOf(request.kind.kind) }
+  const resource = { ...request.resource, resource: pluralize(request.kind.kind) }
   return { ...request, resource, requestResource: resource }
 }
 
 /** Wraps a payload in an AdmissionRequest for JSON-mode policies, which involve no cluster. */
-export function payloadOf(payload: JsonObject): AdmissionRequest {
+export function toPayloadRequest(payload: JsonObject): AdmissionRequest {
   return toAdmissionRequest({ operation: 'CREATE', object: payload })
 }
 
-export function metadataOf(object: JsonObject): JsonObject {
+export function getMetadata(object: JsonObject): JsonObject {
   const metadata = getOwn(object, 'metadata')
   return isJsonObject(metadata) ? metadata : {}
 }
@@ -61,13 +61,13 @@ export function textAt(object: JsonObject, key: string): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined
 }
 
-function namespaceOf(object: JsonObject): { namespace?: string } {
+function getNamespace(object: JsonObject): { namespace?: string } {
   if (CLUSTER_KINDS.has(textAt(object, 'kind') ?? '')) return {}
-  return { namespace: textAt(metadataOf(object), 'namespace') ?? 'default' }
+  return { namespace: textAt(getMetadata(object), 'namespace') ?? 'default' }
 }
 
 /** The resource of a kind by the rules that Kubernetes' own names follow: `networkpolicies`, `ingresses`, `pods`. */
-export function pluralOf(kind: string): string {
+export function pluralize(kind: string): string {
   const known = PLURALS[kind]
   if (known !== undefined) return known
   const name = kind.toLowerCase()
@@ -76,7 +76,7 @@ export function pluralOf(kind: string): string {
 }
 
 /** An in-memory ClusterClient over the objects that a test declares. */
-export function clusterOf(existing: readonly JsonObject[]): ClusterClient {
+export function getCluster(existing: readonly JsonObject[]): ClusterClient {
   const session: ClusterSession = {
     // A resource is being created in the namespace, so it exists even if undeclared.
     namespace: async (name) => found(existing, NAMESPACES, name) ?? bareNamespace(name),
@@ -87,7 +87,7 @@ export function clusterOf(existing: readonly JsonObject[]): ClusterClient {
       return { apiVersion: place.apiVersion, kind: `${kind}List`, metadata: {}, items }
     },
     async resourceOf(apiVersion, kind) {
-      if (/^[A-Z][A-Za-z0-9]*$/.test(kind)) return pluralOf(kind)
+      if (/^[A-Z][A-Za-z0-9]*$/.test(kind)) return pluralize(kind)
       throw new AdmissionError('CLUSTER_REFUSED', `${apiVersion} has no kind ${kind}`)
     },
   }
@@ -107,22 +107,22 @@ function found(
   name: string,
 ): JsonRecord | undefined {
   return existing.find(
-    (object) => isAt(object, place) && textAt(metadataOf(object), 'name') === name,
+    (object) => isAt(object, place) && textAt(getMetadata(object), 'name') === name,
   )
 }
 
 function isAt(object: JsonObject, { apiVersion, resource, namespace }: Collection): boolean {
   return (
     textAt(object, 'apiVersion') === apiVersion &&
-    pluralOf(textAt(object, 'kind') ?? '') === resource &&
-    (namespace === '' || (textAt(metadataOf(object), 'namespace') ?? 'default') === namespace)
+    pluralize(textAt(object, 'kind') ?? '') === resource &&
+    (namespace === '' || (textAt(getMetadata(object), 'namespace') ?? 'default') === namespace)
   )
 }
 
-function hasLabels(object: JsonObject, wanted: JsonValue): boolean {
-  const { labels } = metadataOf(object)
-  if (!isJsonObject(wanted)) return true
-  return Object.entries(wanted).every(
+function hasLabels(object: JsonObject, selector: JsonValue): boolean {
+  const { labels } = getMetadata(object)
+  if (!isJsonObject(selector)) return true
+  return Object.entries(selector).every(
     ([name, value]) => isJsonObject(labels) && labels[name] === value,
   )
 }

@@ -4,7 +4,7 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { createEngine } from '#shared/engine/engine.ts'
 import type { EngineOptions } from '#shared/engine/instance.ts'
-import type { AppliedPolicy, Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
+import type { Engine, EngineCall, EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
@@ -17,8 +17,9 @@ import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { readTest, type TestDocument } from './document.ts'
 import { type Inputs, readInputs } from './inputs.ts'
-import { isForOtherKind, type JudgedResource, type Row, rowsOf } from './judge.ts'
-import { creationOf, payloadOf } from './requests.ts'
+import type { Verdicts } from './judge.ts'
+import { compareResult, isForOtherKind, type JudgedResource, type Row } from './judge.ts'
+import { toCreateRequest, toPayloadRequest } from './requests.ts'
 
 export interface TestRun {
   file: string
@@ -53,7 +54,7 @@ export async function runTest(file: string, options: RunOptions): Promise<TestRu
   try {
     const test = await readTest(file)
     title = test.title
-    const rows = await rowsOfTest(test, options)
+    const rows = await evaluateTest(test, options)
     return { file, title, ...rows }
   } catch (thrown) {
     const { message, errors } = toAdmissionError(thrown, 'running the test')
@@ -68,14 +69,14 @@ export async function runTest(file: string, options: RunOptions): Promise<TestRu
   }
 }
 
-async function rowsOfTest(
+async function evaluateTest(
   test: TestDocument,
   { load, engine, pin, strict, signal, warn }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test, warn)
   const found = classifyPolicies(inputs)
   const options = await engine(test, inputs)
-  const policies = await policiesOf(inputs, { ...load, now: options.now() })
+  const policies = await loadTestPolicies(inputs, { ...load, now: options.now() })
   const judged = await judgeAll(
     policies,
     inputs,
@@ -88,14 +89,17 @@ async function rowsOfTest(
   const results = test.results ?? []
   const ours = results.filter((result) => !isForOtherKind(result, evaluation))
   const others = results.length - ours.length
-  const rows = ours.flatMap((result) => rowsOf(result, evaluation))
+  const rows = ours.flatMap((result) => compareResult(result, evaluation))
   if (rows.length > 0 || (others > 0 && policies.length === 0)) return { rows, others }
   const error = 'the test has no expected result for an image policy, so it could never fail'
   return { rows, others, error }
 }
 
 /** Loads the test's image policies; an error in any of them fails the test. */
-async function policiesOf(inputs: Inputs, load: LoadOptions): Promise<readonly CompiledPolicy[]> {
+async function loadTestPolicies(
+  inputs: Inputs,
+  load: LoadOptions,
+): Promise<readonly CompiledPolicy[]> {
   const { policies, errors } = await loadPolicies(inputs.policies, {
     ...load,
     ignoreOtherKinds: true,
@@ -123,13 +127,13 @@ async function judgeAll(
   const engine = engineOf(policies.filter((policy) => !isJson(policy)))
   const judged: JudgedResource[] = []
   for (const object of resources) {
-    const request = creationOf(object, userInfo)
+    const request = toCreateRequest(object, userInfo)
     judged.push({ object, verdicts: await engine.evaluate(request, how) })
   }
   if (payload !== undefined) {
     const { name, value: object } = payload
     const payloads = engineOf(policies.filter(isJson).map(matchingEverything))
-    const verdicts = await payloads.evaluate(payloadOf(object), { pin: false })
+    const verdicts = await payloads.evaluate(toPayloadRequest(object), { pin: false })
     judged.push({ object, name, verdicts })
   }
   return judged
@@ -149,7 +153,7 @@ function classifyPolicies({ policies }: Inputs) {
   for (const { text } of policies) {
     for (const document of readDocuments(text).documents) {
       for (const { value } of objectsOf(document, new Diagnostics())) {
-        const key = keyOf(value)
+        const key = getKey(value)
         if (key === undefined) continue
         if (!isOurs(value)) others.add(key)
         else if (isJsonMode(value)) json.add(key)
@@ -172,7 +176,7 @@ function isScored(value: Record<string, unknown>): boolean {
   return !isRecord(annotations) || own(annotations, 'policies.kyverno.io/scored') !== 'false'
 }
 
-function keyOf(value: Record<string, unknown>): string | undefined {
+function getKey(value: Record<string, unknown>): string | undefined {
   const metadata = own(value, 'metadata')
   const name = isRecord(metadata) ? own(metadata, 'name') : undefined
   if (!isRecord(metadata) || typeof name !== 'string') return undefined
@@ -184,9 +188,6 @@ function keyOf(value: Record<string, unknown>): string | undefined {
 /** Deadline for evaluating one object, milliseconds. */
 const TIMEOUT_MS = 30_000
 const CLUSTER = 'test'
-
-/** The result of each policy that applies to an object. */
-export type Verdicts = readonly AppliedPolicy[]
 
 /** Evaluates requests with the real engine, as the `ivpol` and `nivpol` webhooks would. */
 class TestEngine {

@@ -3,7 +3,7 @@ import { isAlias, isMap, isNode, isSeq, type Node, visit, type YAMLMap } from 'y
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Format } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
-import { hashOf, newToken } from '#cli/common/token.ts'
+import { hashToken, newToken } from '#cli/common/token.ts'
 import { configIn } from '#cli/config/default-path.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
@@ -72,7 +72,7 @@ async function issue(cli: Cli, options: TokenOptions): Promise<ExitCode> {
     )
   }
   const token = newToken()
-  const config = await setHashes(yaml, existing ?? options.cluster, [await hashOf(token)])
+  const config = await setHashes(yaml, existing ?? options.cluster, [await hashToken(token)])
   report(cli, options, {
     yaml,
     config,
@@ -93,7 +93,7 @@ async function rotate(cli: Cli, options: TokenOptions): Promise<ExitCode> {
     )
   }
   const token = newToken()
-  const config = await setHashes(yaml, cluster, [...hashes, await hashOf(token)])
+  const config = await setHashes(yaml, cluster, [...hashes, await hashToken(token)])
   const next = `Deploy, apply what ${webhooksInvocation(config, options)} writes, then \`countersign tokens revoke --cluster ${options.cluster}${configFlag(options.config)}\`.`
   report(cli, options, { yaml, config, token, next })
   return 0
@@ -105,7 +105,7 @@ async function revoke(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   const hashes = hashesOf(cluster)
   if (options.all) {
     // The config requires at least one hash, so store that of a token that is discarded.
-    const config = await setHashes(yaml, cluster, [await hashOf(newToken())])
+    const config = await setHashes(yaml, cluster, [await hashToken(newToken())])
     const next = 'Deploy to lock the cluster out. `tokens rotate` lets it in again.'
     report(cli, options, { yaml, config, revoked: hashes.length, next })
     return 0

@@ -24,7 +24,7 @@ import type { TrustEntry } from '#functions/deployment/config.ts'
 import { equal } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
-import { type TrustReport, trustText } from './text.ts'
+import { formatTrustReport, type TrustReport } from './text.ts'
 
 interface TrustOptions {
   config?: string
@@ -71,12 +71,12 @@ export function trustCommand(cli: Cli): Command {
 async function trust(io: Io, options: TrustOptions): Promise<ExitCode> {
   const now = Date.now()
   const reports: TrustReport[] = []
-  for (const target of await targetsOf(options)) {
+  for (const target of await getTargets(options)) {
     const work = options.offline ? offline(target, options, now) : online(io, target, options, now)
     reports.push(await work)
   }
   print(io, options.output, { trust: reports }, () =>
-    reports.map((each) => trustText(io, each)).join(''),
+    reports.map((each) => formatTrustReport(io, each)).join(''),
   )
   return reports.every((report) => isFine(report, options)) ? 0 : 1
 }
@@ -87,17 +87,17 @@ function isFine({ status, notes }: TrustReport, { check }: TrustOptions): boolea
 }
 
 /** The trusted root named by the options, else all in the config, else the public-good one. */
-async function targetsOf(options: TrustOptions): Promise<Target[]> {
+async function getTargets(options: TrustOptions): Promise<Target[]> {
   const { mirror, root, out } = options
   const configured = await configTargets(options.config)
   if (mirror === undefined && root === undefined && out === undefined) {
     return configured.length > 0 ? configured : [{ mirror: PUBLIC_GOOD, file: DEFAULT_OUT }]
   }
-  const wanted = checkMirror(mirror)
-  const entry = configured.find((target) => target.mirror === wanted)
+  const requested = checkMirror(mirror)
+  const entry = configured.find((target) => target.mirror === requested)
   const file = out ?? entry?.file ?? DEFAULT_OUT
   const start = root ?? entry?.root
-  return [{ mirror: wanted, file, ...(start === undefined ? {} : { root: start }) }]
+  return [{ mirror: requested, file, ...(start === undefined ? {} : { root: start }) }]
 }
 
 /** The config's `trust` entries. Their files are not loaded, because they may need repair. */
@@ -119,7 +119,7 @@ async function online(
   now: number,
 ): Promise<TrustReport> {
   const { mirror, file } = target
-  const root = await rootOf(target)
+  const root = await readInitialRoot(target)
   const refreshed = await readable(await refresh({ mirror, root, file, signal: io.signal }))
   if (refreshed.status !== 'verified') {
     const metadata = await readState(metadataFolder(file))
@@ -154,7 +154,7 @@ async function readable(refreshed: Refreshed): Promise<Refreshed> {
 /**
  * The initial TUF root: the named file, the packaged copy, or the one an earlier refresh stored.
  */
-async function rootOf({ mirror, file, root }: Target): Promise<Uint8Array> {
+async function readInitialRoot({ mirror, file, root }: Target): Promise<Uint8Array> {
   if (root !== undefined) {
     const bytes = await readBytesIfThere(root)
     if (bytes !== undefined && stateOf(bytes, 'root') !== undefined) return bytes

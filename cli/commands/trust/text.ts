@@ -20,7 +20,7 @@ export interface TrustReport {
   notes: readonly string[]
 }
 
-export function trustText(io: Io, report: TrustReport): string {
+export function formatTrustReport(io: Io, report: TrustReport): string {
   const { bold, dim, green, red, yellow } = io.colors
   const { mirror, file, status, reason, changes, metadata, notes } = report
   const paint = {

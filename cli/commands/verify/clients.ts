@@ -1,4 +1,4 @@
-import { dockerLogins } from '#cli/common/credential-helpers.ts'
+import { loadDockerCredentials } from '#cli/common/credential-helpers.ts'
 import type { Io } from '#cli/common/io.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -92,7 +92,7 @@ async function loginsOf({
   signal,
   warn,
 }: ClientOptions): Promise<RegistryLogins> {
-  const docker = await dockerLogins({ env, signal }, warn)
+  const docker = await loadDockerCredentials({ env, signal }, warn)
   if (config === undefined)
     return { credentials: docker, credentialsFor: () => docker, tokenHosts: {} }
   const said = new Set<string>()

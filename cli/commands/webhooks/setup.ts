@@ -1,6 +1,6 @@
-import { clusterNamed, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
-import { placeholderNotes } from '#cli/common/placeholder.ts'
+import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
@@ -65,7 +65,7 @@ export async function setUpCluster(
 ): Promise<ClusterSetup> {
   const { deployment } = await loadDeployment(options.config, onStderr(io, 'webhooks'))
   const { clusters } = deployment.config
-  const cluster = clusterNamed(deployment.config, options.cluster, options.config)
+  const cluster = findCluster(deployment.config, options.cluster, options.config)
   const refusals = new Refusals(cluster.name)
   const checked = await checkOptions(refusals, options, cluster, clusters.indexOf(cluster))
   refusals.add(expiryErrors(cluster, clusters.indexOf(cluster), now))
@@ -97,7 +97,7 @@ export async function setUpCluster(
     credentials: inputs.credentials,
     ...(ca && { ca }),
     notes: [
-      ...(target.kind === 'url' ? placeholderNotes(deployment.config, [cluster]) : []),
+      ...(target.kind === 'url' ? findPlaceholders(deployment.config, [cluster]) : []),
       ...notesOn(inputs, parts, [...checked.notes, ...token.notes]),
     ],
   }

@@ -1,6 +1,6 @@
-import { boundedBytes } from '#cli/common/input.ts'
+import { readBoundedBytes } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
-import { hashOf } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/token.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { readText } from '#cli/files/read.ts'
@@ -56,7 +56,7 @@ export async function urlToken(
       `the config has only the hash of the token of ${cluster.name}: give the token with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}, or write the URLs with --token-placeholder. \`countersign tokens rotate\` makes another one`,
     )
   }
-  const place = cluster.tokens.indexOf(await hashOf(given))
+  const place = cluster.tokens.indexOf(await hashToken(given))
   if (place < 0) {
     throw refusal(
       `the token is none of the ${cluster.tokens.length} of cluster ${cluster.name}: it was revoked, it is one of another cluster, or the config is not the one it was made with`,
@@ -84,7 +84,7 @@ export async function readToken(io: Io, file: string | undefined): Promise<strin
 
 async function readInput({ input }: Io): Promise<string> {
   try {
-    return decodeText(await boundedBytes(input, MAX_TOKEN_INPUT_BYTES))
+    return decodeText(await readBoundedBytes(input, MAX_TOKEN_INPUT_BYTES))
   } catch (thrown) {
     const reason = thrown instanceof RangeError ? 'is too long' : fileReason(thrown)
     throw refusal(`standard input is no token: it ${reason}`)

@@ -1,4 +1,4 @@
-import { type AcceptedResponse, acceptedResponse } from '#cli/http/admission-response.ts'
+import { type AcceptedResponse, readAcceptedResponse } from '#cli/http/admission-response.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
@@ -24,7 +24,7 @@ export interface WebhookCall {
 }
 
 /** The calls of a trace that went over the network: those whose reply has a reading. */
-export function callsOf(
+export function listCalls(
   steps: readonly TraceStep[],
   readings: ReadonlyMap<HookReply, MeterReading>,
 ): WebhookCall[] {
@@ -39,7 +39,7 @@ export function callsOf(
     if (reply.type !== 'response' || outcome === 'failed' || outcome === 'ignored') {
       return [{ ...made, patch: [], failure: reason }]
     }
-    const response = acceptedResponse(reply.body, request.uid, sent.phase)
+    const response = readAcceptedResponse(reply.body, request.uid, sent.phase)
     return [{ ...made, response, patch: response.patch }]
   })
 }
@@ -48,7 +48,7 @@ export function callsOf(
 export type MeterReading = Readonly<Record<string, number>>
 
 /** The result of `work`, and by how much each counter grew in the meantime. */
-export async function metered<T>(
+export async function measure<T>(
   meter: (() => MeterReading) | undefined,
   work: () => Promise<T>,
 ): Promise<[T, MeterReading]> {

@@ -18,7 +18,7 @@ import {
   parseJson,
   stringifyJson,
 } from '#shared/json.ts'
-import { type MeterReading, metered } from './calls.ts'
+import { type MeterReading, measure } from './calls.ts'
 
 /** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */
 export interface ImagePolicyWebhookOptions {
@@ -88,19 +88,19 @@ export function createImagePolicyWebhook(
   return (onCall: (call: ImagePolicyWebhookCall) => void): AdmissionPlugin => ({
     name: 'ImagePolicyWebhook',
     async validate(request, context) {
-      const containers = containersOf(request)
+      const containers = getContainers(request)
       if (containers === undefined) return
-      const call = await ask(specOf(request, containers), network, cache, options)
+      const call = await ask(getSpec(request, containers), network, cache, options)
       onCall(call)
       if (call.status) enforce(call.status, request, context)
       else if (options.defaultAllow) context.annotate(`${AUDIT_PREFIX}failed-open`, 'true')
-      else throw unanswered(call, request)
+      else throw toCallError(call, request)
     },
   })
 }
 
 /** Containers, then init containers; ephemeral ones on their own subresource. Undefined for everything else. */
-function containersOf({ resource: { gvr, subresource }, operation, object }: RequestAttributes) {
+function getContainers({ resource: { gvr, subresource }, operation, object }: RequestAttributes) {
   if (operation !== 'CREATE' && operation !== 'UPDATE') return undefined
   if (resourceText(gvr) !== 'pods') return undefined
   const listed = (name: string) => listAt(object, 'spec', name)
@@ -109,7 +109,7 @@ function containersOf({ resource: { gvr, subresource }, operation, object }: Req
 }
 
 /** Members in the order of the Go structs, empty ones left out; maps are written in the order of their keys. */
-function specOf({ object, namespace }: RequestAttributes, containers: readonly JsonValue[]) {
+function getSpec({ object, namespace }: RequestAttributes, containers: readonly JsonValue[]) {
   const images = containers.map((container) => ({ image: stringAt(container, 'image') }))
   const sent = Object.entries(objectAt(object, 'metadata', 'annotations'))
     .filter(([key]) => key.includes(ANNOTATION))
@@ -135,10 +135,10 @@ async function ask(
     cache.set(key, known)
     return { ...call, status: known.status, cached: true }
   }
-  const [{ reply, tries }, used] = await metered(options.meter, () =>
+  const [{ reply, tries }, used] = await measure(options.meter, () =>
     postWithRetries(spec, network, options),
   )
-  const asked = {
+  const sent = {
     ...call,
     cached: false,
     tries,
@@ -147,15 +147,15 @@ async function ask(
   }
   if (reply.type !== 'response') {
     const cause = reply.type === 'failure' ? reply.message : 'context deadline exceeded'
-    return { ...asked, failure: `Post "${options.url}": ${cause}` }
+    return { ...sent, failure: `Post "${options.url}": ${cause}` }
   }
-  if (reply.status > 206) return { ...asked, failure: httpErrorText(reply), code: reply.status }
+  if (reply.status > 206) return { ...sent, failure: httpErrorText(reply), code: reply.status }
   try {
-    const status = readAnswer(reply.body)
+    const status = readStatus(reply.body)
     cacheStatus(cache, key, status, options)
-    return { ...asked, status }
+    return { ...sent, status }
   } catch (thrown) {
-    return { ...asked, failure: toAdmissionError(thrown, 'reading the answer').message }
+    return { ...sent, failure: toAdmissionError(thrown, 'reading the answer').message }
   }
 }
 
@@ -203,11 +203,11 @@ function isRetryable(reply: HookReply): boolean {
 }
 
 /** Parses a response. `kind` and `apiVersion` must match if present; a missing status denies. */
-function readAnswer(body: string): ReviewStatus {
+function readStatus(body: string): ReviewStatus {
   const answer = parseJson(body)
   if (!isJsonObject(answer)) throw new TypeError('the response is not an object')
-  const wanted = { kind: 'ImageReview', apiVersion: 'imagepolicy.k8s.io/v1alpha1' }
-  for (const [name, expected] of Object.entries(wanted)) {
+  const typeMeta = { kind: 'ImageReview', apiVersion: 'imagepolicy.k8s.io/v1alpha1' }
+  for (const [name, expected] of Object.entries(typeMeta)) {
     const found = getOwn(answer, name) ?? expected
     if (found !== expected) throw new TypeError(`${name} is ${JSON.stringify(found)}`)
   }
@@ -233,7 +233,7 @@ function enforce(status: ReviewStatus, request: RequestAttributes, context: Chai
   if (!status.allowed) throw forbiddenRequest(request, denialText(status.reason))
 }
 
-function unanswered(
+function toCallError(
   { failure = 'no answer', code }: ImagePolicyWebhookCall,
   request: RequestAttributes,
 ) {

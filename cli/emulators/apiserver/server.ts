@@ -8,7 +8,7 @@ import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { isJsonEqual, isJsonObject, type JsonObject } from '#shared/json.ts'
-import { callsOf, type MeterReading, metered, type WebhookCall } from './calls.ts'
+import { listCalls, type MeterReading, measure, type WebhookCall } from './calls.ts'
 import {
   createImagePolicyWebhook,
   type ImagePolicyWebhookCall,
@@ -70,27 +70,27 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
       const others = new Map(later.map((change, at) => [`later-${at}.example.com`, change]))
       const imageReviews: ImagePolicyWebhookCall[] = []
       const plugins = plugin ? [plugin((call) => imageReviews.push(call))] : []
-      const chain = await chainOf(clusterObjects(options, [...others.keys()]), plugins)
+      const chain = await createChain(clusterObjects(options, [...others.keys()]), plugins)
       const readings = new Map<HookReply, MeterReading>()
       const answer: WebhookClient = async (call) => {
         const other = others.get(call.webhook)
-        if (other) return replyOf(other, call)
-        const [reply, used] = await metered(meter, () => network.answer(call))
+        if (other) return toReply(other, call)
+        const [reply, used] = await measure(meter, () => network.answer(call))
         readings.set(reply, used)
         return reply
       }
       const started = performance.now()
       const request = toChainRequest(submission, chain.cluster.catalog)
       const result = await chain.admit(request, { answer, startedAt: now(), random: Math.random })
-      const calls = callsOf(result.steps, readings)
-      return { ...verdictOf(result), calls, imageReviews, ms: performance.now() - started }
+      const calls = listCalls(result.steps, readings)
+      return { ...getVerdict(result), calls, imageReviews, ms: performance.now() - started }
     },
     close: network.close,
   }
 }
 
 /** The chain of a cluster that is written in code, where an error is a `TypeError`. */
-export async function chainOf(
+export async function createChain(
   objects: readonly JsonObject[],
   plugins: readonly AdmissionPlugin[] = [],
 ): Promise<AdmissionChain> {
@@ -109,7 +109,7 @@ function clusterObjects(options: ApiServerOptions, later: readonly string[]): Js
   ]
 }
 
-function verdictOf({ verdict, status, object, warnings, auditAnnotations }: ChainResult) {
+function getVerdict({ verdict, status, object, warnings, auditAnnotations }: ChainResult) {
   const allowed = verdict === 'admitted'
   const code = allowed ? 0 : status.code
   return { allowed, code, message: status.message, object, warnings, auditAnnotations }
@@ -119,7 +119,7 @@ function verdictOf({ verdict, status, object, warnings, auditAnnotations }: Chai
 export type OtherWebhook = (object: JsonObject) => JsonObject
 
 /** Allows, with a patch that replaces each of `metadata`, `spec` and the like that has changed. */
-export function replyOf(change: OtherWebhook, call: HookCall): HookReply {
+export function toReply(change: OtherWebhook, call: HookCall): HookReply {
   const before = fieldAt(call.review, 'request', 'object')
   if (!isJsonObject(before)) return scriptedReply({}, call)
   const after = change(before)

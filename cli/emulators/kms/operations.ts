@@ -1,12 +1,12 @@
 import { createHash, sign, timingSafeEqual, verify } from 'node:crypto'
 import { type DigestScheme, signDigest, verifyDigest } from '#cli/crypto/digest.ts'
 import {
+  computeMac,
+  getPrivateKey,
+  getPublicKey,
   type KeyStore,
   KmsError,
   type LocalKey,
-  macOf,
-  privateKeyOf,
-  publicKeyOf,
 } from './store.ts'
 
 /** The body of a request after `JSON.parse`: an object, its members unchecked. */
@@ -26,27 +26,27 @@ export const OPERATIONS: Readonly<
       description: optionalText(input, 'Description') ?? '',
       multiRegion: input.MultiRegion === true,
     })
-    return { KeyMetadata: metadataOf(key) }
+    return { KeyMetadata: getMetadata(key) }
   },
 
-  DescribeKey: (store, input) => ({ KeyMetadata: metadataOf(keyOf(store, input)) }),
+  DescribeKey: (store, input) => ({ KeyMetadata: getMetadata(getKey(store, input)) }),
 
   GetPublicKey(store, input) {
     const key = store.findUsable(text(input, 'KeyId'))
-    const spki = publicKeyOf(key).export({ type: 'spki', format: 'der' })
+    const spki = getPublicKey(key).export({ type: 'spki', format: 'der' })
     return {
       KeyId: key.arn,
       PublicKey: spki.toString('base64'),
       CustomerMasterKeySpec: key.spec,
       KeySpec: key.spec,
       KeyUsage: key.usage,
-      ...algorithmsOf(key),
+      ...getAlgorithms(key),
     }
   },
 
   Sign(store, input) {
     const { key, algorithm, scheme, hash, message, isDigest } = signatureCall(store, input)
-    const privateKey = privateKeyOf(key)
+    const privateKey = getPrivateKey(key)
     const signature =
       scheme === 'ED25519'
         ? sign(null, message, privateKey)
@@ -61,7 +61,7 @@ export const OPERATIONS: Readonly<
   Verify(store, input) {
     const { key, algorithm, scheme, hash, message, isDigest } = signatureCall(store, input)
     const signature = blob(input, 'Signature')
-    const publicKey = publicKeyOf(key)
+    const publicKey = getPublicKey(key)
     const valid =
       scheme === 'ED25519'
         ? verify(null, message, publicKey, signature)
@@ -72,12 +72,16 @@ export const OPERATIONS: Readonly<
 
   GenerateMac(store, input) {
     const { key, algorithm, message } = macCall(store, input)
-    return { KeyId: key.arn, Mac: macOf(key, message).toString('base64'), MacAlgorithm: algorithm }
+    return {
+      KeyId: key.arn,
+      Mac: computeMac(key, message).toString('base64'),
+      MacAlgorithm: algorithm,
+    }
   },
 
   VerifyMac(store, input) {
     const { key, algorithm, message } = macCall(store, input)
-    const expected = macOf(key, message)
+    const expected = computeMac(key, message)
     const actual = blob(input, 'Mac')
     if (actual.length !== expected.length || !timingSafeEqual(actual, expected)) {
       throw new KmsError('KMSInvalidMacException', '')
@@ -105,11 +109,11 @@ export const OPERATIONS: Readonly<
     Truncated: false,
   }),
 
-  DisableKey: (store, input) => setState(keyOf(store, input), 'Disabled'),
-  EnableKey: (store, input) => setState(keyOf(store, input), 'Enabled'),
+  DisableKey: (store, input) => setState(getKey(store, input), 'Disabled'),
+  EnableKey: (store, input) => setState(getKey(store, input), 'Enabled'),
 
   ScheduleKeyDeletion(store, input) {
-    const key = keyOf(store, input)
+    const key = getKey(store, input)
     const days = input.PendingWindowInDays ?? 30
     if (typeof days !== 'number' || days < 7 || days > 30) {
       throw new KmsError('ValidationException', 'PendingWindowInDays must be 7 to 30')
@@ -133,11 +137,11 @@ function setState(key: LocalKey, state: LocalKey['state']): Output {
   return {}
 }
 
-function keyOf(store: KeyStore, input: KmsRequestBody): LocalKey {
+function getKey(store: KeyStore, input: KmsRequestBody): LocalKey {
   return store.find(text(input, 'KeyId'))
 }
 
-function metadataOf(key: LocalKey): Output {
+function getMetadata(key: LocalKey): Output {
   return {
     AWSAccountId: key.arn.split(':')[4],
     KeyId: key.id,
@@ -153,11 +157,11 @@ function metadataOf(key: LocalKey): Output {
     CustomerMasterKeySpec: key.spec,
     KeySpec: key.spec,
     MultiRegion: key.multiRegion,
-    ...algorithmsOf(key),
+    ...getAlgorithms(key),
   }
 }
 
-function algorithmsOf({ usage, algorithms }: LocalKey): Output {
+function getAlgorithms({ usage, algorithms }: LocalKey): Output {
   switch (usage) {
     case 'SIGN_VERIFY':
       return { SigningAlgorithms: algorithms }
@@ -183,8 +187,8 @@ interface SignatureCall {
 /** The checked parameters that Sign and Verify share. */
 function signatureCall(store: KeyStore, input: KmsRequestBody): SignatureCall {
   const algorithm = text(input, 'SigningAlgorithm')
-  const key = usableFor(store, input, 'SIGN_VERIFY', algorithm)
-  const message = messageOf(input)
+  const key = getUsable(store, input, 'SIGN_VERIFY', algorithm)
+  const message = getMessage(input)
   const isDigest = (optionalText(input, 'MessageType') ?? 'RAW') === 'DIGEST'
   const [, scheme = '', bits = ''] = /^(.+)_SHA_(\d+)$/.exec(algorithm) ?? []
   if (scheme === 'ED25519_PH') {
@@ -199,7 +203,7 @@ function signatureCall(store: KeyStore, input: KmsRequestBody): SignatureCall {
       `Digest is invalid length for algorithm ${algorithm}.`,
     )
   }
-  // `usableFor` checked the algorithm against the key's list, so its prefix is a known scheme.
+  // `getUsable` checked the algorithm against the key's list, so its prefix is a known scheme.
   return {
     key,
     algorithm,
@@ -215,11 +219,11 @@ function macCall(
   input: KmsRequestBody,
 ): { key: LocalKey; algorithm: string; message: Buffer } {
   const algorithm = text(input, 'MacAlgorithm')
-  const key = usableFor(store, input, 'GENERATE_VERIFY_MAC', algorithm)
-  return { key, algorithm, message: messageOf(input) }
+  const key = getUsable(store, input, 'GENERATE_VERIFY_MAC', algorithm)
+  return { key, algorithm, message: getMessage(input) }
 }
 
-function usableFor(
+function getUsable(
   store: KeyStore,
   input: KmsRequestBody,
   usage: string,
@@ -241,7 +245,7 @@ function usableFor(
   return key
 }
 
-function messageOf(input: KmsRequestBody): Buffer {
+function getMessage(input: KmsRequestBody): Buffer {
   const message = blob(input, 'Message')
   if (message.length === 0 || message.length > MAX_MESSAGE_BYTES) {
     throw new KmsError('ValidationException', `Message must have 1 to ${MAX_MESSAGE_BYTES} bytes`)

@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { isRecord } from '#shared/json.ts'
 import { type KmsRequestBody, OPERATIONS } from './operations.ts'
 import { type KeyRequest, KeyStore, KmsError, type LocalKey } from './store.ts'
@@ -31,14 +31,14 @@ export interface KmsEmulator {
   /** The replica in this region of a multi-region key of another emulator. */
   replicate(primary: LocalKey): LocalKey
   /** Injects a failure, or removes it with undefined. */
-  fail(error: InjectedKmsFailure | undefined): void
+  fail(failure: InjectedKmsFailure | undefined): void
   close(): Promise<void>
 }
 
 export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmulator> {
   const { region = 'eu-central-1', account = '111122223333', port = 0 } = options
   const store = new KeyStore(region, account)
-  const state: State = { store, calls: {}, error: undefined }
+  const state: State = { store, calls: {}, failure: undefined }
   const server = createServer((request, response) => void handle(request, response, state))
   return {
     url: `http://127.0.0.1:${await listenLocally(server, port)}`,
@@ -53,8 +53,8 @@ export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmu
       return key
     },
     replicate: (primary) => store.replicate(primary),
-    fail(error) {
-      state.error = error === undefined ? undefined : { ...error }
+    fail(failure) {
+      state.failure = failure && { ...failure }
     },
     close: () => closeServer(server),
   }
@@ -63,7 +63,7 @@ export async function startKms(options: KmsEmulatorOptions = {}): Promise<KmsEmu
 interface State {
   store: KeyStore
   calls: Record<string, number>
-  error: InjectedKmsFailure | undefined
+  failure: InjectedKmsFailure | undefined
 }
 
 async function handle(
@@ -72,23 +72,23 @@ async function handle(
   state: State,
 ): Promise<void> {
   try {
-    const body = (await bodyOf(request)).toString('utf8')
-    const operation = operationOf(request)
+    const body = (await readRequestBody(request)).toString('utf8')
+    const operation = parseOperation(request)
     state.calls[operation] = (state.calls[operation] ?? 0) + 1
-    if (await misbehave(operation, state)) {
+    if (await applyFailure(operation, state)) {
       response.destroy()
       return
     }
     checkAuthorization(request, state.store.region)
-    answer(response, 200, await run(operation, body, state.store))
+    sendJson(response, 200, await run(operation, body, state.store))
   } catch (thrown) {
     const error =
       thrown instanceof KmsError ? thrown : new KmsError('KMSInternalException', String(thrown))
-    answer(response, error.status, { __type: error.type, message: error.message })
+    sendJson(response, error.status, { __type: error.type, message: error.message })
   }
 }
 
-function operationOf({ method, headers }: IncomingMessage): string {
+function parseOperation({ method, headers }: IncomingMessage): string {
   const target = headers['x-amz-target']
   const [, operation] = /^TrentService\.([A-Za-z]+)$/.exec(String(target)) ?? []
   if (method !== 'POST' || operation === undefined) {
@@ -122,17 +122,17 @@ function parseInput(body: string): KmsRequestBody {
 }
 
 /** Applies the injected failure: throws, delays, or returns true to drop the connection. */
-async function misbehave(operation: string, state: State): Promise<boolean> {
-  const { error } = state
-  if (error === undefined || (error.operation ?? operation) !== operation) return false
-  switch (error.kind) {
+async function applyFailure(operation: string, state: State): Promise<boolean> {
+  const { failure } = state
+  if (failure === undefined || (failure.operation ?? operation) !== operation) return false
+  switch (failure.kind) {
     case 'down':
       return true
     case 'slow':
-      await new Promise((resolve) => setTimeout(resolve, error.ms).unref())
+      await new Promise((resolve) => setTimeout(resolve, failure.ms).unref())
       return false
     case 'throttle':
-      if (error.times-- > 0) {
+      if (failure.times-- > 0) {
         throw new KmsError(
           'ThrottlingException',
           'You have exceeded the rate at which you may call KMS.',
@@ -140,7 +140,7 @@ async function misbehave(operation: string, state: State): Promise<boolean> {
       }
       return false
     case 'error':
-      if (error.times-- > 0) throw new KmsError(error.type, 'an injected failure')
+      if (failure.times-- > 0) throw new KmsError(failure.type, 'an injected failure')
       return false
   }
 }
@@ -163,7 +163,7 @@ function checkAuthorization({ headers }: IncomingMessage, region: string): void 
   }
 }
 
-function answer(response: ServerResponse, status: number, body: object): void {
+function sendJson(response: ServerResponse, status: number, body: object): void {
   response.writeHead(status, { 'content-type': 'application/x-amz-json-1.1' })
   response.end(JSON.stringify(body))
 }

@@ -194,9 +194,9 @@ export class KeyStore {
     return key?.shared === true ? key : undefined
   }
 
-  #find(name: string, asked: string): LocalKey {
-    if (name.startsWith('alias/')) return this.#key(this.#alias(name).target, asked)
-    return this.#key(name.replace(/^key\//, ''), asked)
+  #find(name: string, requested: string): LocalKey {
+    if (name.startsWith('alias/')) return this.#key(this.#alias(name).target, requested)
+    return this.#key(name.replace(/^key\//, ''), requested)
   }
 
   /** Like `find`, but throws for a key that is disabled or pending deletion. */
@@ -253,10 +253,10 @@ export class KeyStore {
     return alias
   }
 
-  #key(id: string, asked: string): LocalKey {
+  #key(id: string, requested: string): LocalKey {
     const key = this.#keys.get(id)
     if (key !== undefined) return key
-    throw new KmsError('NotFoundException', `Key '${asked}' does not exist`)
+    throw new KmsError('NotFoundException', `Key '${requested}' does not exist`)
   }
 
   #arn(resource: string): string {
@@ -284,17 +284,17 @@ export class KeyStore {
   }
 }
 
-export function publicKeyOf({ material, arn }: LocalKey): KeyObject {
+export function getPublicKey({ material, arn }: LocalKey): KeyObject {
   if (material.kind === 'pair') return createPublicKey(material.privateKey)
   throw new KmsError('UnsupportedOperationException', `${arn} has no public key.`)
 }
 
-export function privateKeyOf({ material, arn }: LocalKey): KeyObject {
+export function getPrivateKey({ material, arn }: LocalKey): KeyObject {
   if (material.kind === 'pair') return material.privateKey
   throw new KmsError('UnsupportedOperationException', `${arn} has no private key.`)
 }
 
-export function macOf({ material, arn }: LocalKey, message: Uint8Array): Buffer {
+export function computeMac({ material, arn }: LocalKey, message: Uint8Array): Buffer {
   if (material.kind === 'mac') return createHmac('sha256', material.secret).update(message).digest()
   throw new KmsError('UnsupportedOperationException', `${arn} is not a MAC key.`)
 }

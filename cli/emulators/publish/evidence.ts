@@ -76,10 +76,10 @@ export function layerAnnotations(signer: Signer, signed: EvidenceInput): Record<
   const { certificates, timestamp } = signer.evidence ?? {}
   const [leaf, ...chain] = certificates ?? []
   return evidenceAnnotations({
-    certificate: leaf && pemOf([leaf]),
-    chain: pemOf(chain),
+    certificate: leaf && toPemChain([leaf]),
+    chain: toPemChain(chain),
     // The entry comes from LocalSigstore, so its shape is known.
-    entry: entryOf(signer, signed) as PromisedEntry | undefined,
+    entry: getEntry(signer, signed) as PromisedEntry | undefined,
     timestamp: timestamp?.(signed.stamped),
   })
 }
@@ -92,7 +92,7 @@ export function verificationMaterial(
 ): Document {
   const { certificates = [], timestamp } = signer.evidence ?? {}
   const raw = certificates.map((der) => ({ rawBytes: toBase64(der) }))
-  const entry = entryOf(signer, signed)
+  const entry = getEntry(signer, signed)
   return {
     ...(raw.length === 0
       ? { publicKey: { hint: signer.hint } }
@@ -110,11 +110,11 @@ export function verificationMaterial(
   }
 }
 
-export function pemOf(certificates: readonly Uint8Array[]): string {
+export function toPemChain(certificates: readonly Uint8Array[]): string {
   return certificates.map((der) => toPem('CERTIFICATE', der)).join('')
 }
 
-function entryOf(
+function getEntry(
   { evidence = {}, hash, publicKey }: Signer,
   { signature, message, payload }: EvidenceInput,
 ): Document | undefined {

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
 import {
-  bundleReferrer,
   envelopeLayer,
   signatureLayer,
   signStatement,
   simpleSigningPayload,
   statementHeader,
+  toBundleReferrer,
   toBytes,
 } from '#cli/signing/formats.ts'
 import { toBase64 } from '#shared/bytes.ts'
@@ -17,7 +17,7 @@ import type { Signer } from './evidence.ts'
 import { layerAnnotations, verificationMaterial } from './evidence.ts'
 import type { PushedLayer, PushedReferrer } from './push.ts'
 
-export { bundleReferrer, signStatement, simpleSigningPayload, toBytes }
+export { signStatement, simpleSigningPayload, toBundleReferrer, toBytes }
 
 export interface SignedImage {
   descriptor: Descriptor
@@ -42,20 +42,20 @@ export interface Attested {
 }
 
 /** An attestation in the tag layout: a DSSE envelope layer with an empty signature annotation. */
-export async function attestationLayer(
+export async function createAttestationLayer(
   image: SignedImage,
   signer: Signer,
   attested: Omit<Attested, 'layout'>,
 ): Promise<PushedLayer> {
-  const payload = toBytes(attestationOf(image, attested))
-  const { envelope, message, signature } = await envelopeOf(payload, signer)
+  const payload = toBytes(createAttestation(image, attested))
+  const { envelope, message, signature } = await createEnvelope(payload, signer)
   const bytes = toBytes(envelope)
   // In this layout cosign timestamps the envelope; in a Sigstore bundle, the signature.
   const evidence = layerAnnotations(signer, { signature, message, payload, stamped: bytes })
   return envelopeLayer(bytes, attested.predicateType, evidence)
 }
 
-export function attestationOf(
+export function createAttestation(
   { descriptor }: SignedImage,
   { predicateType, predicate, statement = {} }: Omit<Attested, 'layout'>,
 ): object {
@@ -86,16 +86,16 @@ export async function envelopeBundle(
   payloadType: string = IN_TOTO,
   version: BundleVersion = '0.3',
 ): Promise<object> {
-  const { envelope, message, signature } = await envelopeOf(payload, signer, payloadType)
+  const { envelope, message, signature } = await createEnvelope(payload, signer, payloadType)
   const signed = { signature, message, payload, stamped: signature }
   return {
-    mediaType: mediaTypeOf(version),
+    mediaType: getMediaType(version),
     verificationMaterial: verificationMaterial(signer, signed, version),
     dsseEnvelope: envelope,
   }
 }
 
-async function envelopeOf(payload: Uint8Array, signer: Signer, payloadType = IN_TOTO) {
+async function createEnvelope(payload: Uint8Array, signer: Signer, payloadType = IN_TOTO) {
   const message = preAuthenticationEncoding(payloadType, payload)
   const signature = await signer.sign(message)
   const envelope = {
@@ -117,7 +117,7 @@ export async function messageBundle(
   const signature = await signer.sign(manifest)
   const signed = { signature, message: manifest, stamped: signature }
   return {
-    mediaType: mediaTypeOf(version),
+    mediaType: getMediaType(version),
     verificationMaterial: verificationMaterial(signer, signed, version),
     messageSignature: {
       messageDigest: {
@@ -138,7 +138,7 @@ export function oci11Referrer(layers: readonly PushedLayer[]): PushedReferrer {
   }
 }
 
-function mediaTypeOf(version: BundleVersion): string {
+function getMediaType(version: BundleVersion): string {
   return version === '0.3'
     ? BUNDLE_V03
     : `application/vnd.dev.sigstore.bundle+json;version=${version}`

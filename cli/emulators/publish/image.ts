@@ -16,7 +16,7 @@ export interface ImageContents {
 
 /** Pushes a valid one-layer Linux image. The same contents give the same digest. */
 export async function pushImage(target: PushTarget, contents: ImageContents): Promise<Descriptor> {
-  const tar = tarOf('hello', Buffer.from(contents.text))
+  const tar = getTar('hello', Buffer.from(contents.text))
   const config = {
     architecture: contents.architecture ?? 'amd64',
     os: 'linux',
@@ -34,7 +34,7 @@ export async function pushImage(target: PushTarget, contents: ImageContents): Pr
 }
 
 /** A tar archive (ustar) with one executable file. */
-function tarOf(name: string, content: Buffer): Buffer {
+function getTar(name: string, content: Buffer): Buffer {
   const header = Buffer.alloc(512)
   header.write(name, 0, 'latin1')
   header.write('0000755\0', 100, 'latin1')

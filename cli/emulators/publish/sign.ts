@@ -4,15 +4,15 @@ import { attestationTag, signatureTag } from '#shared/signature/layouts/cosign.t
 import type { Signer } from './evidence.ts'
 import {
   type Attested,
-  attestationLayer,
-  attestationOf,
-  bundleReferrer,
+  createAttestation,
+  createAttestationLayer,
   dsseBundle,
   envelopeBundle,
   messageBundle,
   oci11Referrer,
   type SignedImage,
   tagLayer,
+  toBundleReferrer,
   toBytes,
 } from './formats.ts'
 import {
@@ -49,22 +49,22 @@ export async function signImage(
   // Sequential, because the fallback index of a registry without the referrers API is read and
   // rewritten.
   for (const signer of signers) {
-    const referrer = await referrerOf(image, signer, layout)
+    const referrer = await createReferrer(image, signer, layout)
     pushed.push(await pushReferrer(target, image.descriptor, referrer))
   }
   return pushed
 }
 
-async function referrerOf(
+async function createReferrer(
   image: SignedImage,
   signer: Signer,
   layout: Exclude<SignatureLayout, 'tag'>,
 ): Promise<PushedReferrer> {
   switch (layout) {
     case 'dsse':
-      return bundleReferrer(await dsseBundle(image, signer), layout)
+      return toBundleReferrer(await dsseBundle(image, signer), layout)
     case 'message':
-      return bundleReferrer(await messageBundle(image, signer), layout)
+      return toBundleReferrer(await messageBundle(image, signer), layout)
     case 'oci11':
       return oci11Referrer([await tagLayer(image, signer)])
   }
@@ -81,11 +81,11 @@ export async function attest(
   attested: Attested,
 ): Promise<Descriptor> {
   if (attested.layout === 'tag') {
-    const layer = await attestationLayer(image, signer, attested)
+    const layer = await createAttestationLayer(image, signer, attested)
     return pushAttestationTag(target, image.descriptor.digest, [layer])
   }
-  const bundle = await envelopeBundle(toBytes(attestationOf(image, attested)), signer)
-  const referrer = bundleReferrer(bundle, 'dsse', attested.predicateType)
+  const bundle = await envelopeBundle(toBytes(createAttestation(image, attested)), signer)
+  const referrer = toBundleReferrer(bundle, 'dsse', attested.predicateType)
   return pushReferrer(target, image.descriptor, referrer)
 }
 

@@ -19,7 +19,7 @@ export type RegistryAuth =
     }
 
 /** The token service's response: a status and a JSON body. */
-export interface TokenAnswer {
+export interface TokenResponse {
   status: number
   body: object
 }
@@ -65,16 +65,16 @@ export class RegistryGate {
   }
 
   /** Answers `GET /token` (a login by Basic, or none) and `POST /token` (`grant_type=refresh_token`). */
-  token(authorization: string | undefined, params: URLSearchParams): TokenAnswer {
+  token(authorization: string | undefined, params: URLSearchParams): TokenResponse {
     const auth = this.#auth
-    const [, repository, wanted] =
+    const [, repository, requested] =
       /^repository:([^:]+):([a-z,]+)$/.exec(params.get('scope') ?? '') ?? []
-    if (auth?.kind !== 'bearer' || repository === undefined || wanted === undefined) {
+    if (auth?.kind !== 'bearer' || repository === undefined || requested === undefined) {
       return { status: 400, body: { details: 'no such service or scope' } }
     }
     const granted = this.#granted(auth, authorization, params)
     if (granted === undefined) return { status: 401, body: { details: 'incorrect login' } }
-    const actions = new Set(wanted.split(',').filter((action) => granted.includes(action)))
+    const actions = new Set(requested.split(',').filter((action) => granted.includes(action)))
     const token = randomBytes(24).toString('hex')
     this.#tokens.set(token, { repository, actions })
     const expiry = auth.expiresIn === undefined ? {} : { expires_in: auth.expiresIn }

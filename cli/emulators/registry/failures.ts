@@ -32,15 +32,15 @@ export interface FailureScope {
 /** The injected failures of one registry, switched on and off while it runs. */
 export class InjectedFailures {
   readonly #rules: {
-    error: InjectedFailure
+    failure: InjectedFailure
     on: RegExp | undefined
     left: number
-    struck: number
+    used: number
   }[] = []
 
   /** Adds a failure and returns a function that removes it. The earliest matching failure wins. */
-  add(error: InjectedFailure, scope: FailureScope = {}): () => void {
-    const rule = { error, on: scope.on, left: scope.times ?? Number.POSITIVE_INFINITY, struck: 0 }
+  add(failure: InjectedFailure, scope: FailureScope = {}): () => void {
+    const rule = { failure, on: scope.on, left: scope.times ?? Number.POSITIVE_INFINITY, used: 0 }
     this.#rules.push(rule)
     return () => {
       rule.left = 0
@@ -52,16 +52,19 @@ export class InjectedFailures {
   }
 
   /** Returns the failure for this request, if any, and uses up one of its `times`. */
-  strike(request: string): InjectedFailure | undefined {
+  take(request: string): InjectedFailure | undefined {
     const rule = this.#rules.find(
       ({ on, left }) => left > 0 && (on === undefined || on.test(request)),
     )
     if (rule === undefined) return undefined
     rule.left--
-    const { error } = rule
-    const passed = rule.struck++
-    if (error.kind !== 'moving-tag') return error
+    const { failure } = rule
+    const passed = rule.used++
+    if (failure.kind !== 'moving-tag') return failure
     // Its first digest is the one for this request.
-    return { ...error, digests: error.digests.slice(Math.min(passed, error.digests.length - 1)) }
+    return {
+      ...failure,
+      digests: failure.digests.slice(Math.min(passed, failure.digests.length - 1)),
+    }
   }
 }

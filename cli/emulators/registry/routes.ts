@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http'
-import { pour } from '#cli/http/loopback.ts'
+import { streamForever } from '#cli/http/loopback.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import type { RegistryGate } from './auth.ts'
 import type { InjectedFailure } from './failures.ts'
-import { StoredRepository, subjectOf } from './store.ts'
+import { getSubject, StoredRepository } from './store.ts'
 
 export interface RegistryCall {
   method: string
@@ -26,21 +26,21 @@ const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers|tags)\/(.+)$/
 export function route(
   call: RegistryCall,
   settings: RegistrySettings,
-  error: InjectedFailure | undefined,
+  failure: InjectedFailure | undefined,
 ): RegistryReply {
   if (call.pathname === '/token') return tokenRoute(call, settings.gate)
   const [, name, kind, rest] = ROUTE.exec(call.pathname) ?? []
   if (name === undefined || kind === undefined || rest === undefined) {
-    return call.pathname === '/v2/' ? json(200, {}) : failure(404, 'NAME_UNKNOWN')
+    return call.pathname === '/v2/' ? json(200, {}) : errorReply(404, 'NAME_UNKNOWN')
   }
   const action = call.method === 'GET' || call.method === 'HEAD' ? 'pull' : 'push'
   const challenge = settings.gate.challenge(call.headers.authorization, name, action)
   if (challenge !== undefined) {
-    return failure(401, 'UNAUTHORIZED', { 'www-authenticate': challenge })
+    return errorReply(401, 'UNAUTHORIZED', { 'www-authenticate': challenge })
   }
   const repository = settings.repositories.get(name) ?? new StoredRepository()
   if (action === 'push') settings.repositories.set(name, repository)
-  if (kind === 'manifests') return manifestRoute(call, repository, name, rest, settings, error)
+  if (kind === 'manifests') return manifestRoute(call, repository, name, rest, settings, failure)
   if (kind === 'blobs') return blobRoute(call, repository, name, rest)
   if (kind === 'tags') return json(200, { name, tags: [...repository.tags.keys()].sort() })
   return referrersRoute(call, repository, rest, settings)
@@ -59,24 +59,24 @@ function manifestRoute(
   name: string,
   reference: string,
   settings: RegistrySettings,
-  error: InjectedFailure | undefined,
+  failure: InjectedFailure | undefined,
 ): RegistryReply {
   if (call.method === 'PUT') {
     const mediaType = call.headers['content-type'] ?? 'application/octet-stream'
     const manifest = repository.putManifest(reference, mediaType, call.body)
-    if (manifest === undefined) return failure(400, 'DIGEST_INVALID')
-    const subject = settings.referrersApi ? subjectOf(manifest) : undefined
+    if (manifest === undefined) return errorReply(400, 'DIGEST_INVALID')
+    const subject = settings.referrersApi ? getSubject(manifest) : undefined
     return empty(201, {
       location: `/v2/${name}/manifests/${manifest.digest}`,
       'docker-content-digest': manifest.digest,
       ...(subject === undefined ? {} : { 'oci-subject': subject }),
     })
   }
-  if (error?.kind === 'moving-tag' && error.digests[0] !== undefined) {
-    repository.tags.set(reference, error.digests[0])
+  if (failure?.kind === 'moving-tag' && failure.digests[0] !== undefined) {
+    repository.tags.set(reference, failure.digests[0])
   }
   const manifest = repository.manifest(reference)
-  if (manifest === undefined) return failure(404, 'MANIFEST_UNKNOWN')
+  if (manifest === undefined) return errorReply(404, 'MANIFEST_UNKNOWN')
   const headers = { 'content-type': manifest.mediaType, 'docker-content-digest': manifest.digest }
   return { status: 200, headers, body: manifest.bytes }
 }
@@ -89,7 +89,7 @@ function blobRoute(
 ): RegistryReply {
   if (rest.startsWith('uploads/')) return uploadRoute(call, repository, name, rest.slice(8))
   const body = repository.blobs.get(rest)
-  if (body === undefined) return failure(404, 'BLOB_UNKNOWN')
+  if (body === undefined) return errorReply(404, 'BLOB_UNKNOWN')
   const headers = { 'content-type': 'application/octet-stream', 'docker-content-digest': rest }
   return { status: 200, headers, body }
 }
@@ -102,7 +102,7 @@ function uploadRoute(
 ): RegistryReply {
   const upload = id === '' ? repository.startUpload() : id
   const length = repository.append(upload, call.body)
-  if (length === undefined) return failure(404, 'BLOB_UPLOAD_UNKNOWN')
+  if (length === undefined) return errorReply(404, 'BLOB_UPLOAD_UNKNOWN')
   const digest = call.params.get('digest')
   if (digest === null) {
     const location = `/v2/${name}/blobs/uploads/${upload}`
@@ -110,7 +110,7 @@ function uploadRoute(
   }
   return repository.finishUpload(upload, digest)
     ? empty(201, { location: `/v2/${name}/blobs/${digest}`, 'docker-content-digest': digest })
-    : failure(400, 'DIGEST_INVALID')
+    : errorReply(400, 'DIGEST_INVALID')
 }
 
 function referrersRoute(
@@ -119,7 +119,7 @@ function referrersRoute(
   digest: string,
   settings: RegistrySettings,
 ): RegistryReply {
-  if (!settings.referrersApi) return failure(404, 'NOT_FOUND')
+  if (!settings.referrersApi) return errorReply(404, 'NOT_FOUND')
   const from = Number(call.params.get('from') ?? 0)
   const to = from + settings.referrersPageSize
   const all = repository.referrers(digest)
@@ -138,7 +138,7 @@ function empty(status: number, headers: Record<string, string>): RegistryReply {
   return { status, headers, body: Buffer.alloc(0) }
 }
 
-function failure(status: number, code: string, headers?: Record<string, string>): RegistryReply {
+function errorReply(status: number, code: string, headers?: Record<string, string>): RegistryReply {
   return json(
     status,
     { errors: [{ code, message: code.toLowerCase().replaceAll('_', ' ') }] },
@@ -159,9 +159,9 @@ export function answer(
   method: string,
   target: string,
   reply: () => RegistryReply,
-  error: InjectedFailure | undefined,
+  failure: InjectedFailure | undefined,
 ): void {
-  switch (error?.kind) {
+  switch (failure?.kind) {
     case 'down':
       response.destroy()
       return
@@ -169,26 +169,26 @@ export function answer(
       return
     case 'endless':
       response.writeHead(200, { 'content-type': 'application/octet-stream' })
-      pour(response)
+      streamForever(response)
       return
     case 'content-length':
-      response.writeHead(200, { 'content-length': String(error.bytes) })
+      response.writeHead(200, { 'content-length': String(failure.bytes) })
       response.write('{')
       return
     case 'redirect':
-      response.writeHead(302, { location: error.to }).end()
+      response.writeHead(302, { location: failure.to }).end()
       return
     case 'redirect-loop':
       response.writeHead(302, { location: target }).end()
       return
     case 'status':
-      response.writeHead(error.status, error.headers ?? {}).end(error.body ?? '')
+      response.writeHead(failure.status, failure.headers ?? {}).end(failure.body ?? '')
       return
     case 'slow':
-      drip(response, reply(), error.everyMs)
+      drip(response, reply(), failure.everyMs)
       return
     case 'media-type':
-      finish(response, method, withType(reply(), error.mediaType))
+      finish(response, method, withType(reply(), failure.mediaType))
       return
     case 'wrong-bytes':
       finish(response, method, withOtherBytes(reply()))

@@ -6,7 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { type RegistryAuth, RegistryGate } from './auth.ts'
 import { InjectedFailures } from './failures.ts'
 import { answer, type RegistryReply, route } from './routes.ts'
@@ -26,7 +26,7 @@ export interface LocalRegistry {
   readonly host: string
   /** `http://127.0.0.1:<port>`. */
   readonly url: string
-  readonly errors: InjectedFailures
+  readonly failures: InjectedFailures
   /** All requests in order of arrival, including failed ones. Clear it to restart counting. */
   readonly requests: RecordedRequest[]
   readonly repositories: Map<string, StoredRepository>
@@ -47,7 +47,7 @@ export interface LocalRegistryOptions {
 }
 
 export async function startRegistry(options: LocalRegistryOptions = {}): Promise<LocalRegistry> {
-  const errors = new InjectedFailures()
+  const failures = new InjectedFailures()
   const requests: RecordedRequest[] = []
   const repositories = new Map<string, StoredRepository>()
   const gate = new RegistryGate(options.auth, () => `${url}/token`)
@@ -58,14 +58,14 @@ export async function startRegistry(options: LocalRegistryOptions = {}): Promise
     referrersPageSize: options.referrersPageSize ?? Number.POSITIVE_INFINITY,
   }
   const listener = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const body = await bodyOf(request)
+    const body = await readRequestBody(request)
     const { method = 'GET', url: target = '/', headers } = request
     requests.push({ method, url: target, headers, body: body.toString('latin1') })
     const { pathname, searchParams } = new URL(target, 'http://registry')
-    const error = errors.strike(`${method} ${pathname}`)
+    const failure = failures.take(`${method} ${pathname}`)
     const reply = (): RegistryReply =>
-      route({ method, pathname, params: searchParams, headers, body }, settings, error)
-    answer(response, method, target, reply, error)
+      route({ method, pathname, params: searchParams, headers, body }, settings, failure)
+    answer(response, method, target, reply, failure)
   }
   const server = listening(options, (request, response) => {
     listener(request, response).catch(() => response.destroy())
@@ -75,7 +75,7 @@ export async function startRegistry(options: LocalRegistryOptions = {}): Promise
   return {
     host,
     url,
-    errors,
+    failures,
     requests,
     repositories,
     revokeTokens: () => gate.revokeTokens(),

@@ -20,7 +20,7 @@ export class StoredRepository {
 
   /** Stores a manifest, and tags it if `reference` is a tag. Undefined on a digest mismatch. */
   putManifest(reference: string, mediaType: string, bytes: Buffer): StoredManifest | undefined {
-    const digest = digestOf(bytes)
+    const digest = computeDigest(bytes)
     if (reference.includes(':') && reference !== digest) return undefined
     const manifest = { mediaType, bytes, digest }
     this.manifests.set(digest, manifest)
@@ -46,7 +46,7 @@ export class StoredRepository {
   /** Commits an upload as a blob. False if it is unknown or does not match the digest. */
   finishUpload(id: string, digest: string): boolean {
     const bytes = this.#uploads.get(id)
-    if (bytes === undefined || digestOf(bytes) !== digest) return false
+    if (bytes === undefined || computeDigest(bytes) !== digest) return false
     this.#uploads.delete(id)
     this.blobs.set(digest, bytes)
     return true
@@ -55,7 +55,7 @@ export class StoredRepository {
   /** Descriptors of the manifests whose `subject` is the digest. */
   referrers(digest: string): Descriptor[] {
     return [...this.manifests.values()].flatMap((manifest) => {
-      const json = jsonOf(manifest)
+      const json = getJson(manifest)
       if (json?.subject?.digest !== digest) return []
       const artifactType = json.artifactType ?? json.config?.mediaType
       const { mediaType, bytes } = manifest
@@ -67,11 +67,11 @@ export class StoredRepository {
   }
 }
 
-export function subjectOf(manifest: StoredManifest): string | undefined {
-  return jsonOf(manifest)?.subject?.digest
+export function getSubject(manifest: StoredManifest): string | undefined {
+  return getJson(manifest)?.subject?.digest
 }
 
-function jsonOf(manifest: StoredManifest): ManifestBody | undefined {
+function getJson(manifest: StoredManifest): ManifestBody | undefined {
   try {
     // Only fields a pusher set are read; this server serves tests and the demo.
     return JSON.parse(manifest.bytes.toString('utf8')) as ManifestBody
@@ -88,6 +88,6 @@ interface ManifestBody {
   annotations?: Record<string, string>
 }
 
-function digestOf(bytes: Buffer): string {
+function computeDigest(bytes: Buffer): string {
   return `sha256:${createHash('sha256').update(bytes).digest('hex')}`
 }

@@ -3,15 +3,15 @@ import { toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import { ECDSA_SHA256 } from '../x509.ts'
 import {
-  authorityCertificate,
+  createAuthorityCertificate,
+  encodeName,
+  encodeUsage,
   type LeafOptions,
   leafCertificate,
-  nameOf,
   SHA256,
   stampCertificate,
-  usageOf,
 } from './certificate.ts'
-import { digestOf, newPair, type Pair, pairOf, signWith, spkiOf } from './keys.ts'
+import { computeDigest, exportSpki, generatePair, newPair, type Pair, signWith } from './keys.ts'
 import { type Document, type EntryOptions, type LogSubmission, logEntry } from './log.ts'
 
 export const ISSUER = 'https://issuer.example.com'
@@ -51,7 +51,7 @@ export class LocalSigstore {
   readonly ca = newPair()
   readonly ctLog = newPair()
   readonly rekor = newPair()
-  readonly rekor2 = pairOf('Ed25519')
+  readonly rekor2 = generatePair('Ed25519')
   readonly unknownLog = newPair()
   readonly tsaCa = newPair()
   readonly tsa = newPair()
@@ -63,11 +63,11 @@ export class LocalSigstore {
   constructor(signedAt: number) {
     this.signedAt = signedAt
     const life = { serial: 1, from: signedAt - 1000 * HOUR, until: signedAt + 1000 * HOUR }
-    this.caCertificate = authorityCertificate({ ...life, subject: CA_NAME, key: this.ca })
-    this.tsaRoot = authorityCertificate({ ...life, subject: TSA_NAME, key: this.tsaCa })
+    this.caCertificate = createAuthorityCertificate({ ...life, subject: CA_NAME, key: this.ca })
+    this.tsaRoot = createAuthorityCertificate({ ...life, subject: TSA_NAME, key: this.tsaCa })
   }
 
-  tsaCertificate(usage: Uint8Array = usageOf('timeStamping'), critical = true): Uint8Array {
+  tsaCertificate(usage: Uint8Array = encodeUsage('timeStamping'), critical = true): Uint8Array {
     const fields = {
       serial: TSA_SERIAL,
       issuer: TSA_NAME,
@@ -85,11 +85,11 @@ export class LocalSigstore {
       baseUrl,
       hashAlgorithm: 'SHA2_256',
       publicKey: {
-        rawBytes: toBase64(spkiOf(key)),
-        keyDetails: detailsOf(key),
+        rawBytes: toBase64(exportSpki(key)),
+        keyDetails: getDetails(key),
         validFor: validFor(),
       },
-      logId: { keyId: toBase64(digestOf(spkiOf(key))) },
+      logId: { keyId: toBase64(computeDigest(exportSpki(key))) },
     })
     const chain = (...ders: Uint8Array[]) => ({
       certChain: { certificates: ders.map((each) => ({ rawBytes: toBase64(each) })) },
@@ -132,7 +132,7 @@ export class LocalSigstore {
     const { content = 'message', rekor = 'v1', hash = 'sha256' } = options
     const { artifact = ARTIFACT, signer = newPair() } = options
     const leaf = options.plainKey ? undefined : this.leaf(signer, options.leaf)
-    const payload = utf8(JSON.stringify(options.statement ?? statementOf(artifact, options)))
+    const payload = utf8(JSON.stringify(options.statement ?? createStatement(artifact, options)))
     const type = 'application/vnd.in-toto+json'
     const message = content === 'dsse' ? preAuthenticationEncoding(type, payload) : artifact
     const signature = signWith(message, signer, hash)
@@ -153,8 +153,8 @@ export class LocalSigstore {
         },
       },
       ...(content === 'dsse'
-        ? { dsseEnvelope: envelopeOf(type, payload, signature) }
-        : { messageSignature: messageOf(artifact, hash, signature) }),
+        ? { dsseEnvelope: createEnvelope(type, payload, signature) }
+        : { messageSignature: getMessage(artifact, hash, signature) }),
     }
   }
 
@@ -172,34 +172,34 @@ export class LocalSigstore {
   }
 }
 
-function statementOf(
+function createStatement(
   artifact: Uint8Array,
   { subjectDigest, predicateType }: SigstoreBundleOptions,
 ) {
   return {
     _type: 'https://in-toto.io/Statement/v1',
-    subject: [{ name: 'a', digest: subjectDigest ?? { sha256: toHex(digestOf(artifact)) } }],
+    subject: [{ name: 'a', digest: subjectDigest ?? { sha256: toHex(computeDigest(artifact)) } }],
     predicateType: predicateType ?? 'https://example.com/predicate',
     predicate: {},
   }
 }
 
-function envelopeOf(payloadType: string, payload: Uint8Array, signature: Uint8Array): Document {
+function createEnvelope(payloadType: string, payload: Uint8Array, signature: Uint8Array): Document {
   const signatures = [{ sig: toBase64(signature) }]
   return { payloadType, payload: toBase64(payload), signatures }
 }
 
-function messageOf(artifact: Uint8Array, hash: string, signature: Uint8Array): Document {
+function getMessage(artifact: Uint8Array, hash: string, signature: Uint8Array): Document {
   return {
     messageDigest: {
       algorithm: `SHA2_${hash.slice(3)}`,
-      digest: toBase64(digestOf(artifact, hash)),
+      digest: toBase64(computeDigest(artifact, hash)),
     },
     signature: toBase64(signature),
   }
 }
 
-function detailsOf({ publicKey }: Pair): string {
+function getDetails({ publicKey }: Pair): string {
   return publicKey.asymmetricKeyType === 'ed25519' ? 'PKIX_ED25519' : 'PKIX_ECDSA_P256_SHA_256'
 }
 
@@ -222,7 +222,7 @@ function timestampResponse(bytes: Stamped, at: number, signer: StampSigner): Uin
   const info = der.sequence(
     der.integer(Uint8Array.of(1)),
     der.oid('1.2.3.4'),
-    der.sequence(SHA256, der.octets('sha256' in bytes ? bytes.sha256 : digestOf(bytes))),
+    der.sequence(SHA256, der.octets('sha256' in bytes ? bytes.sha256 : computeDigest(bytes))),
     der.integer(Uint8Array.of(5)),
     der.element(0x18, utf8(digits)),
   )
@@ -241,11 +241,11 @@ function timestampResponse(bytes: Stamped, at: number, signer: StampSigner): Uin
 function signerInfo(infoType: Uint8Array, info: Uint8Array, signer: StampSigner): Uint8Array {
   const attributes = [
     der.sequence(der.oid('1.2.840.113549.1.9.3'), der.set(infoType)),
-    der.sequence(der.oid('1.2.840.113549.1.9.4'), der.set(der.octets(digestOf(info)))),
+    der.sequence(der.oid('1.2.840.113549.1.9.4'), der.set(der.octets(computeDigest(info)))),
   ]
   return der.sequence(
     der.integer(Uint8Array.of(1)),
-    der.sequence(nameOf(signer.issuer), der.integer(Uint8Array.of(signer.serial))),
+    der.sequence(encodeName(signer.issuer), der.integer(Uint8Array.of(signer.serial))),
     SHA256,
     der.context(0, ...attributes),
     ECDSA_SHA256,

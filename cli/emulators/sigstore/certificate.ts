@@ -1,7 +1,7 @@
 import * as der from '#cli/crypto/der.ts'
 import { concat, utf8 } from '#shared/bytes.ts'
 import { commonName, ECDSA_SHA256, extension } from '../x509.ts'
-import { digestOf, type Pair, signWith, spkiOf, uint } from './keys.ts'
+import { computeDigest, exportSpki, type Pair, signWith, uint } from './keys.ts'
 
 /** Certificates of a local Sigstore: the authorities' own, and those of signers as Fulcio issues them. */
 
@@ -14,10 +14,10 @@ const USAGES = {
 export const SHA256 = der.sequence(der.oid('2.16.840.1.101.3.4.2.1'))
 
 /** A distinguished name with this common name; empty without one. */
-export const nameOf = (text: string) => (text === '' ? der.sequence() : commonName(text))
+export const encodeName = (text: string) => (text === '' ? der.sequence() : commonName(text))
 
 /** The value of an extended key usage. */
-export const usageOf = (...names: readonly (keyof typeof USAGES)[]) =>
+export const encodeUsage = (...names: readonly (keyof typeof USAGES)[]) =>
   der.sequence(...names.map((name) => der.oid(USAGES[name])))
 
 const BASIC_CA = extension('2.5.29.19', der.sequence(der.boolean(true)), true)
@@ -38,10 +38,10 @@ function toBeSigned(fields: CertificateFields, extensions: readonly Uint8Array[]
     der.context(0, der.integer(Uint8Array.of(2))),
     der.integer(Uint8Array.of(serial)),
     ECDSA_SHA256,
-    nameOf(issuer),
+    encodeName(issuer),
     der.sequence(der.time(new Date(from * 1000)), der.time(new Date(until * 1000))),
-    nameOf(subject),
-    spkiOf(key),
+    encodeName(subject),
+    exportSpki(key),
     der.context(3, der.sequence(...extensions)),
   )
 }
@@ -49,7 +49,7 @@ function toBeSigned(fields: CertificateFields, extensions: readonly Uint8Array[]
 const signed = (body: Uint8Array, issuer: Pair) =>
   der.sequence(body, ECDSA_SHA256, der.bits(signWith(body, issuer)))
 
-export function authorityCertificate(fields: Omit<CertificateFields, 'issuer'>): Uint8Array {
+export function createAuthorityCertificate(fields: Omit<CertificateFields, 'issuer'>): Uint8Array {
   return signed(toBeSigned({ ...fields, issuer: fields.subject }, CA_EXTENSIONS), fields.key)
 }
 
@@ -106,7 +106,7 @@ function leafExtensions(options: LeafOptions): Uint8Array[] {
   const { names = {}, issuer, issuerV1, usages = ['codeSigning'], keyUsage = 0x80 } = options
   return [
     extension('2.5.29.15', der.bits(Uint8Array.of(keyUsage), 7), true),
-    ...(usages.length === 0 ? [] : [extension('2.5.29.37', usageOf(...usages))]),
+    ...(usages.length === 0 ? [] : [extension('2.5.29.37', encodeUsage(...usages))]),
     extension('2.5.29.17', generalNames(names), true),
     ...(issuerV1 === undefined ? [] : [extension('1.3.6.1.4.1.57264.1.1', utf8(issuerV1))]),
     ...(issuer === undefined || issuer === null
@@ -146,12 +146,12 @@ export function leafCertificate(
   const extensions = leafExtensions(options)
   const { ctLog } = issuer
   const seen =
-    ctLog === undefined ? [] : [timestampOf(toBeSigned(fields, extensions), ctLog, issuer)]
+    ctLog === undefined ? [] : [createSctExtension(toBeSigned(fields, extensions), ctLog, issuer)]
   return signed(toBeSigned(fields, [...extensions, ...seen]), issuer.ca)
 }
 
 /** The SCT list extension for a precertificate (RFC 6962 section 3.3). */
-function timestampOf(
+function createSctExtension(
   precertificate: Uint8Array,
   ctLog: Pair,
   { ca, ctLogKey, at }: LeafIssuer,
@@ -161,7 +161,7 @@ function timestampOf(
     Uint8Array.of(0, 0),
     time,
     uint(1, 2),
-    digestOf(spkiOf(ca)),
+    computeDigest(exportSpki(ca)),
     uint(precertificate.length, 3),
     precertificate,
     uint(0, 2),
@@ -169,7 +169,7 @@ function timestampOf(
   const signature = signWith(bytes, ctLog)
   const sct = concat(
     Uint8Array.of(0),
-    digestOf(spkiOf(ctLogKey)),
+    computeDigest(exportSpki(ctLogKey)),
     time,
     uint(0, 2),
     Uint8Array.of(4, 3),

@@ -7,17 +7,17 @@ export interface Pair {
 
 export const newPair = (namedCurve = 'P-256'): Pair => generateKeyPairSync('ec', { namedCurve })
 
-export const pairOf = (kind: 'P-256' | 'P-384' | 'P-521' | 'Ed25519' | 'RSA'): Pair =>
+export const generatePair = (kind: 'P-256' | 'P-384' | 'P-521' | 'Ed25519' | 'RSA'): Pair =>
   kind === 'Ed25519'
     ? generateKeyPairSync('ed25519')
     : kind === 'RSA'
       ? generateKeyPairSync('rsa', { modulusLength: 2048 })
       : newPair(kind)
 
-export const digestOf = (bytes: Uint8Array, hash = 'sha256') =>
+export const computeDigest = (bytes: Uint8Array, hash = 'sha256') =>
   new Uint8Array(createHash(hash).update(bytes).digest())
 
-export const spkiOf = ({ publicKey }: Pick<Pair, 'publicKey'>) =>
+export const exportSpki = ({ publicKey }: Pick<Pair, 'publicKey'>) =>
   new Uint8Array(publicKey.export({ type: 'spki', format: 'der' }))
 
 /** The signature of the bytes: ECDSA in DER, RSA PKCS#1 v1.5, or Ed25519, which hashes for itself. */

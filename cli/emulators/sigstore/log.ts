@@ -1,6 +1,6 @@
 import { toPem } from '#cli/crypto/pem.ts'
 import { concat, toBase64, toHex, utf8 } from '#shared/bytes.ts'
-import { digestOf, type Pair, signWith, spkiOf } from './keys.ts'
+import { computeDigest, exportSpki, type Pair, signWith } from './keys.ts'
 
 /** Rekor v1 and v2 entries of a local Sigstore. */
 
@@ -52,7 +52,7 @@ export function logEntry(
 ): Document {
   const byContent = options.content === 'dsse' ? 'dsse 0.0.1' : 'hashedrekord 0.0.1'
   const kind = options.kind ?? (log.isV2 ? 'hashedrekord 0.0.2' : byContent)
-  const content = bodyOf(kind, about)
+  const content = createBody(kind, about)
   options.changeBody?.(content)
   const bytes = utf8(JSON.stringify(content))
   const [name, version] = kind.split(' ')
@@ -60,32 +60,32 @@ export function logEntry(
   const promised = !log.isV2 && options.promise !== false
   return {
     logIndex: '41',
-    logId: { keyId: toBase64(idOf(log)) },
+    logId: { keyId: toBase64(getId(log)) },
     kindVersion: { kind: name, version },
     ...(log.isV2 ? {} : { integratedTime: String(options.integratedTime) }),
-    ...(promised ? { inclusionPromise: promiseOf(log, body, options.integratedTime) } : {}),
-    ...(options.proof === false ? {} : { inclusionProof: proofOf(log, bytes, options) }),
+    ...(promised ? { inclusionPromise: createPromise(log, body, options.integratedTime) } : {}),
+    ...(options.proof === false ? {} : { inclusionProof: createProof(log, bytes, options) }),
     canonicalizedBody: body,
   }
 }
 
-const idOf = ({ key }: Log) => digestOf(spkiOf(key))
+const getId = ({ key }: Log) => computeDigest(exportSpki(key))
 
-function promiseOf(log: Log, body: string, integratedTime: number): Document {
-  const promised = { body, integratedTime, logID: toHex(idOf(log)), logIndex: 41 }
+function createPromise(log: Log, body: string, integratedTime: number): Document {
+  const promised = { body, integratedTime, logID: toHex(getId(log)), logIndex: 41 }
   return { signedEntryTimestamp: toBase64(signWith(utf8(JSON.stringify(promised)), log.key)) }
 }
 
 /** An inclusion proof for the middle leaf of a three-leaf Merkle tree. */
-function proofOf(log: Log, body: Uint8Array, options: EntryOptions): Document {
-  const leaf = (bytes: Uint8Array) => digestOf(concat(Uint8Array.of(0), bytes))
+function createProof(log: Log, body: Uint8Array, options: EntryOptions): Document {
+  const leaf = (bytes: Uint8Array) => computeDigest(concat(Uint8Array.of(0), bytes))
   const node = (left: Uint8Array, right: Uint8Array) =>
-    digestOf(concat(Uint8Array.of(1), left, right))
+    computeDigest(concat(Uint8Array.of(1), left, right))
   const [first, last] = [leaf(utf8('first')), leaf(utf8('last'))]
   const root = node(node(first, leaf(body)), last)
   const plain = `${log.name}\n3\n${toBase64(root)}\n`
   const note = options.note?.(plain) ?? plain
-  const signed = toBase64(concat(idOf(log).subarray(0, 4), signWith(utf8(note), log.key)))
+  const signed = toBase64(concat(getId(log).subarray(0, 4), signWith(utf8(note), log.key)))
   const lines = `— ${log.name} ${signed}\n`
   return {
     logIndex: '1',
@@ -96,29 +96,29 @@ function proofOf(log: Log, body: Uint8Array, options: EntryOptions): Document {
   }
 }
 
-function bodyOf(kind: string, about: LogSubmission): Document {
+function createBody(kind: string, about: LogSubmission): Document {
   const [name, apiVersion] = kind.split(' ')
-  return { apiVersion, kind: name, spec: specOf(kind, about) }
+  return { apiVersion, kind: name, spec: getSpec(kind, about) }
 }
 
-function specOf(
+function getSpec(
   kind: string,
   { signature, leaf, signer, payload, message, hash }: LogSubmission,
 ): Document {
   const verifier =
     leaf === undefined
-      ? { publicKey: { rawBytes: toBase64(spkiOf(signer)) } }
+      ? { publicKey: { rawBytes: toBase64(exportSpki(signer)) } }
       : { x509Certificate: { rawBytes: toBase64(leaf) } }
   const label = leaf === undefined ? 'PUBLIC KEY' : 'CERTIFICATE'
-  const pem = toBase64(utf8(toPem(label, leaf ?? spkiOf(signer))))
+  const pem = toBase64(utf8(toPem(label, leaf ?? exportSpki(signer))))
   const sig = toBase64(signature)
   const hex = (bytes: Uint8Array, algorithm = 'sha256') => ({
     algorithm,
-    value: toHex(digestOf(bytes, algorithm)),
+    value: toHex(computeDigest(bytes, algorithm)),
   })
   const tagged = (bytes: Uint8Array, algorithm = 'sha256') => ({
     algorithm: `SHA2_${algorithm.slice(3)}`,
-    digest: toBase64(digestOf(bytes, algorithm)),
+    digest: toBase64(computeDigest(bytes, algorithm)),
   })
   switch (kind) {
     case 'hashedrekord 0.0.1':

@@ -39,7 +39,7 @@ const SHARING = html`<dialog id="sharing" aria-labelledby="sharing-title">
 </dialog>`
 
 /** The body of the page, before its script has run. `licences` are those of the bundled libraries. */
-export function playgroundLayout(state: PlaygroundState, licences: readonly string[]): Markup {
+export function renderLayout(state: PlaygroundState, licences: readonly string[]): Markup {
   const whole = (text: string): Markup => ({ html: escapeHtml(text) })
   return html`${renderMasthead('playground', toolbar())}
     <main class="playground">

@@ -15,7 +15,7 @@ const TOO_LARGE = { problem: 'This link holds more than the playground can open.
 const OTHER_VERSION = { problem: 'This link was made by another version of the playground.' }
 
 /** The URL fragment that holds a state; undefined if no browser could be trusted to open it. */
-export async function fragmentOf(state: PlaygroundState): Promise<string | undefined> {
+export async function toFragment(state: PlaygroundState): Promise<string | undefined> {
   const json = utf8(JSON.stringify(state))
   if (json.length > MAX_PLAYGROUND_BYTES) return undefined
   const packed = await piped(json, new CompressionStream('deflate'))

@@ -4,7 +4,7 @@ import { EXAMPLES } from './examples/all.ts'
 import { readLink } from './link.ts'
 import { type PlaygroundOutcome, stopped } from './outcome.ts'
 import { FIELDS, isState, type PlaygroundState } from './state.ts'
-import { byId, contentOf } from './ui/dom.ts'
+import { byId, createContentView } from './ui/dom.ts'
 import { PlaygroundInputs } from './ui/inputs.ts'
 import { PlaygroundRunner } from './ui/runner.ts'
 import { connectSharing, pageUrl } from './ui/share.ts'
@@ -17,7 +17,7 @@ const PAUSE_MS = 200
 
 const result = byId('result', HTMLElement)
 const picker = byId('examples', HTMLSelectElement)
-const content = contentOf(result)
+const content = createContentView(result)
 const inputs = new PlaygroundInputs(edited)
 const runner = new PlaygroundRunner(WORKER_SOURCE, show)
 /** The initial state. Its hash keeps saved edits of an earlier page from replacing it. */

@@ -3,8 +3,8 @@ import type { InputError, InputPlace } from '#shared/apiserver/source.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
 import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
-import { card, headlineOf, reportView, worstOf } from '../trace/report.ts'
-import { costOf, valueView } from '../trace/step.ts'
+import { card, findWorst, formatHeadline, renderReport } from '../trace/report.ts'
+import { formatCost, renderValue } from '../trace/step.ts'
 import { FIELD_LABELS, isField, isPane } from './state.ts'
 
 /** With a `key`, it is the name of a field that is wrong, not its value. */
@@ -28,7 +28,7 @@ export interface PlaygroundOutcome {
   findings: readonly PlaygroundFinding[]
 }
 
-export function outcomeOf(result: PlaygroundResult): PlaygroundOutcome {
+export function renderOutcome(result: PlaygroundResult): PlaygroundOutcome {
   const { simulations, errors, notes, refusedFields = [] } = result
   const findings = [
     ...[...errors, ...refusedFields].map((error) => ({ ...error, severity: 'error' as const })),
@@ -42,9 +42,9 @@ export function outcomeOf(result: PlaygroundResult): PlaygroundOutcome {
     const advice = html`<p>Paste a manifest into <b>Object</b>, or choose an example.</p>`
     return { ...withoutVerdict('Nothing to admit yet', advice, 'skipped'), findings }
   }
-  const remarks = card('Notes', 'about the input', renderList('notes warned', notes, findingView))
-  const page = reportView(simulations, placeButton, html`${remarks}${valuesCard(simulations)}`)
-  return { headline: headlineOf(simulations), html: page.html, findings }
+  const notesCard = card('Notes', 'about the input', renderList('notes warned', notes, findingView))
+  const page = renderReport(simulations, placeButton, html`${notesCard}${valuesCard(simulations)}`)
+  return { headline: formatHeadline(simulations), html: page.html, findings }
 }
 
 /** The outcome of a run that did not come to an end. */
@@ -59,7 +59,9 @@ function withoutVerdict(headline: string, body?: Markup, tone = 'warned'): Playg
 
 /** Every evaluation in one place, so that a value stays in sight while its expression is typed. */
 function valuesCard(simulations: readonly Simulation[]): Markup | undefined {
-  const [shown] = worstOf(simulations).filter(({ result }) => costOf(result.steps) !== undefined)
+  const [shown] = findWorst(simulations).filter(
+    ({ result }) => formatCost(result.steps) !== undefined,
+  )
   if (shown === undefined) return undefined
   const rows = shown.result.steps.flatMap((step) =>
     (step.expressions ?? []).map((trace) => ({ step, trace })),
@@ -71,7 +73,7 @@ function valuesCard(simulations: readonly Simulation[]): Markup | undefined {
       ${step.name}${step.round === 1 && ', round 1'}
       ${trace.place ? placeButton(trace.place, trace.name) : trace.name}
     </span>
-    ${valueView(trace)}
+    ${renderValue(trace)}
     <span class="cost muted">cost ${numberText(trace.cost)}</span>`,
   )
   return card(

@@ -1,7 +1,7 @@
 import type { ObjectDiffLine } from '#shared/apiserver/display/diff.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import { html, type Markup } from '#shared/reports/html/template.ts'
-import { runsOf } from './runs.ts'
+import { groupRuns } from './runs.ts'
 
 /** Lines of one diff on a page: a large Pod has a few hundred. */
 const MAX_SHOWN_LINES = 2000
@@ -11,7 +11,7 @@ const CONTEXT_LINES = 5
 const TAGS = { ' ': 'span', '+': 'ins', '-': 'del' }
 
 /** A diff with long unchanged stretches folded. These never crowd out a change. */
-export function diffView(lines: readonly ObjectDiffLine[]): Markup {
+export function renderDiff(lines: readonly ObjectDiffLine[]): Markup {
   const isNearChange = (_: unknown, at: number) =>
     lines
       .slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1)
@@ -19,7 +19,7 @@ export function diffView(lines: readonly ObjectDiffLine[]): Markup {
   const views: Markup[] = []
   let room = MAX_SHOWN_LINES
   let left = lines.length
-  for (const { key: isNear, items } of runsOf(lines, isNearChange)) {
+  for (const { key: isNear, items } of groupRuns(lines, isNearChange)) {
     if (room <= 0) break
     const isFolded = !isNear && items.length > CONTEXT_LINES
     const shown = isFolded ? items : items.slice(0, room)

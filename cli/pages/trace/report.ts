@@ -4,9 +4,9 @@ import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult, Simulation } from '#shared/apiserver/types.ts'
 import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
-import { diffView } from './diff.ts'
-import { costOf, durationText, type PlaceView } from './step.ts'
-import { timelineView } from './timeline.ts'
+import { renderDiff } from './diff.ts'
+import { durationText, formatCost, type PlaceView } from './step.ts'
+import { renderTimeline } from './timeline.ts'
 
 /** Steps of all requests on a page, about a kilobyte each. Further requests show only their verdict. */
 const MAX_SHOWN_STEPS = 5000
@@ -18,18 +18,18 @@ const NO_ROOM = html`<p class="muted">This page is full. Simulate the request al
 const placeText: PlaceView = ({ file, line }) => html`<code>${file}:${line}</code>`
 
 /** Renders the result of each request. The most informative one with the worst verdict is open. */
-export function reportView(
+export function renderReport(
   simulations: readonly Simulation[],
   placeView = placeText,
-  remarks?: Markup,
+  notesCard?: Markup,
 ): Markup {
-  const candidates = worstOf(simulations)
+  const candidates = findWorst(simulations)
   const isRefused = candidates[0]?.result.verdict === 'refused'
   const [worst] = isRefused ? candidates : pickMostRelevant(candidates)
-  if (worst === undefined) return html`<p class="muted">${headlineOf(simulations)}</p>`
-  const verdict = verdictView(headlineOf(simulations), worst, placeView)
-  if (simulations.length === 1) return html`${verdict}${remarks}${sectionsOf(worst, placeView)}`
-  const detailed = detailedOf([worst, ...simulations])
+  if (worst === undefined) return html`<p class="muted">${formatHeadline(simulations)}</p>`
+  const verdict = verdictView(formatHeadline(simulations), worst, placeView)
+  if (simulations.length === 1) return html`${verdict}${notesCard}${getSections(worst, placeView)}`
+  const detailed = getDetailed([worst, ...simulations])
   const requests = simulations.map((simulation, index) => {
     const { title, owner, result } = simulation
     return html`<details class="request" data-key="request ${index}" ${simulation === worst && 'open'}>
@@ -38,17 +38,17 @@ export function reportView(
         ${ownerNote(owner)}
       </summary>
       ${simulation !== worst && verdictView(VERDICTS[result.verdict], simulation, placeView)}
-      ${detailed.has(simulation) ? sectionsOf(simulation, placeView) : NO_ROOM}
+      ${detailed.has(simulation) ? getSections(simulation, placeView) : NO_ROOM}
     </details>`
   })
-  return html`${verdict}${remarks}${requests}`
+  return html`${verdict}${notesCard}${requests}`
 }
 
 /** The requests whose traces fit on a page, those with the worst verdict first. */
-function detailedOf(simulations: readonly Simulation[]): Set<Simulation> {
+function getDetailed(simulations: readonly Simulation[]): Set<Simulation> {
   const detailed = new Set<Simulation>()
   let room = MAX_SHOWN_STEPS
-  for (const simulation of new Set([...worstOf(simulations), ...simulations])) {
+  for (const simulation of new Set([...findWorst(simulations), ...simulations])) {
     if (room <= 0) break
     detailed.add(simulation)
     room -= simulation.result.steps.length
@@ -57,8 +57,8 @@ function detailedOf(simulations: readonly Simulation[]): Set<Simulation> {
 }
 
 /** `Refused`, or `1 of 3 requests refused`. */
-export function headlineOf(simulations: readonly Simulation[]): string {
-  const worst = worstOf(simulations)
+export function formatHeadline(simulations: readonly Simulation[]): string {
+  const worst = findWorst(simulations)
   const verdict = worst[0]?.result.verdict
   if (verdict === undefined) return 'No requests'
   if (simulations.length === 1) return VERDICTS[verdict]
@@ -66,7 +66,7 @@ export function headlineOf(simulations: readonly Simulation[]): string {
 }
 
 /** The requests that share the worst verdict. */
-export function worstOf(simulations: readonly Simulation[]): Simulation[] {
+export function findWorst(simulations: readonly Simulation[]): Simulation[] {
   const having = (verdict: string) => simulations.filter(({ result }) => result.verdict === verdict)
   return (
     Object.keys(VERDICTS)
@@ -82,7 +82,7 @@ function verdictView(
 ): Markup {
   const { verdict, status, steps } = result
   const calls = steps.filter(({ call, outcome }) => call && outcome !== 'unknown')
-  const cost = costOf(steps)
+  const cost = formatCost(steps)
   const figures = [
     verdict !== 'undecided' && `HTTP ${status.code} ${status.reason}`,
     counted(calls.length, 'webhook call'),
@@ -94,7 +94,7 @@ function verdictView(
   return html`<section class="verdict ${verdict}">
     <header><h2>${headline}</h2><p>${title}</p>${ownerNote(owner)}</header>
     ${status.message && html`<pre class="message">${status.message}</pre>`}
-    ${renderList('causes', causesOf(result), causeView)}
+    ${renderList('causes', getCauses(result), causeView)}
     ${renderList('figures', figures.filter(Boolean), (text) => text)}
   </section>`
 }
@@ -106,7 +106,7 @@ function ownerNote(owner: string | undefined): Markup | false {
 type Cause = [label: string, step: TraceStep]
 
 /** Returns the steps that caused the verdict. */
-function causesOf({ verdict, steps, refusedAt }: ChainResult): Cause[] {
+function getCauses({ verdict, steps, refusedAt }: ChainResult): Cause[] {
   return steps.flatMap((step, index): Cause[] => {
     if (index === refusedAt) return [['Refused by', step]]
     if (verdict === 'refused') return []
@@ -115,14 +115,14 @@ function causesOf({ verdict, steps, refusedAt }: ChainResult): Cause[] {
   })
 }
 
-function sectionsOf(simulation: Simulation, placeView: PlaceView): Markup {
+function getSections(simulation: Simulation, placeView: PlaceView): Markup {
   const { result } = simulation
   const annotations = Object.entries(result.auditAnnotations)
   const annotationView = ([key, value]: [string, string]) =>
     html`<p class="caption"><code>${key}</code></p><pre>${value}</pre>`
   return html`
     ${card('Warnings', 'as the client gets them', renderList('notes warned', result.warnings, String))}
-    ${card('Timeline', 'open a step for its reasons and changes', timelineView(result, placeView))}
+    ${card('Timeline', 'open a step for its reasons and changes', renderTimeline(result, placeView))}
     ${card('Assumptions', 'about what the input does not specify', renderList('notes unknown', result.assumptions, String))}
     ${objectCard(simulation)}
     ${card('Audit annotations', `${annotations.length}`, renderList('boxes', annotations, annotationView), false)}`
@@ -133,7 +133,7 @@ function objectCard({ request, result }: Simulation): Markup | undefined {
   if (object === null) return undefined
   const title = verdict === 'refused' ? 'Object when it was refused' : 'Final object'
   const note = `compared with ${oldObject ? 'the stored one' : 'what was sent'}`
-  return card(title, note, diffView(diffObjects(oldObject ?? request.object ?? null, object)))
+  return card(title, note, renderDiff(diffObjects(oldObject ?? request.object ?? null, object)))
 }
 
 /** A section that can be closed. Undefined if it has no body. */

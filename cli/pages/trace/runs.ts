@@ -1,5 +1,5 @@
 /** Groups neighbours that have the same key. */
-export function runsOf<Item, Key>(
+export function groupRuns<Item, Key>(
   items: readonly Item[],
   keyOf: (item: Item, index: number) => Key,
 ): { key: Key; items: Item[] }[] {

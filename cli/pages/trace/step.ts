@@ -4,13 +4,13 @@ import type { InputPlace } from '#shared/apiserver/source.ts'
 import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/apiserver/trace.ts'
 import type { HookReply } from '#shared/apiserver/webhook-client.ts'
 import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
-import { diffView } from './diff.ts'
+import { renderDiff } from './diff.ts'
 
 /** Renders a source location: as text in a trace, as a link to the editor in the playground. */
 export type PlaceView = (place: InputPlace) => Markup
 
 /** What opens below a step: its settings, its expressions and what it changed. */
-export function stepDetails(step: TraceStep, placeView: PlaceView): Markup {
+export function renderStepDetails(step: TraceStep, placeView: PlaceView): Markup {
   const { call, place } = step
   const facts = {
     [step.stage.endsWith('policy') ? 'Binding' : 'Configuration']: step.parent,
@@ -44,20 +44,20 @@ function expressionView(trace: ExpressionTrace, placeView: PlaceView): Markup {
       <span class="cost">cost ${numberText(cost)}</span>
     </p>
     <pre>${expression.trim()}</pre>
-    ${valueView(trace)}`
+    ${renderValue(trace)}`
 }
 
-export function valueView({ value, error }: ExpressionTrace): Markup {
+export function renderValue({ value, error }: ExpressionTrace): Markup {
   const tone = error !== undefined || value === 'false' ? 'failed' : value === 'true' && 'passed'
   return html`<pre class="value ${tone}">${error === undefined ? value : `error: ${error}`}</pre>`
 }
 
 function changeView({ path, before, after }: ObjectChange): Markup {
-  return html`<p class="caption"><code>${path}</code></p>${diffView(diffValues(before, after))}`
+  return html`<p class="caption"><code>${path}</code></p>${renderDiff(diffValues(before, after))}`
 }
 
 /** The CEL cost of these steps; undefined if they evaluated nothing. */
-export function costOf(steps: readonly TraceStep[]): string | undefined {
+export function formatCost(steps: readonly TraceStep[]): string | undefined {
   const costs = steps.flatMap(({ expressions = [] }) => expressions.map(({ cost }) => cost))
   return costs.length > 0 ? numberText(costs.reduce((sum, cost) => sum + cost)) : undefined
 }

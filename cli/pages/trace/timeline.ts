@@ -2,8 +2,8 @@ import { STAGE_LABELS } from '#shared/apiserver/display/labels.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
 import { html, type Markup } from '#shared/reports/html/template.ts'
-import { runsOf } from './runs.ts'
-import { costOf, durationText, type PlaceView, stepDetails } from './step.ts'
+import { groupRuns } from './runs.ts'
+import { durationText, formatCost, type PlaceView, renderStepDetails } from './step.ts'
 
 /** This many consecutive skipped steps are folded into one expandable line. */
 const MIN_FOLDED_STEPS = 5
@@ -16,14 +16,14 @@ interface Timeline {
 }
 
 /** Every step in the server's order, with a bar from its start to its end. */
-export function timelineView(result: ChainResult, placeView: PlaceView): Markup | undefined {
+export function renderTimeline(result: ChainResult, placeView: PlaceView): Markup | undefined {
   const { steps, refusedAt = -1 } = result
   if (steps.length === 0) return undefined
   const endMs = steps.reduce((end, { startMs, ms }) => Math.max(end, startMs + ms), result.ms)
   const timeline = { spanMs: roundedUp(endMs), refusal: steps[refusedAt], placeView }
   const isRepeated = steps.some(({ attempt }) => attempt > 0)
-  const phases = runsOf(steps, (step) =>
-    isRepeated ? `Attempt ${step.attempt + 1} · ${phaseOf(step)}` : phaseOf(step),
+  const phases = groupRuns(steps, (step) =>
+    isRepeated ? `Attempt ${step.attempt + 1} · ${getPhase(step)}` : getPhase(step),
   )
   const ticks = [0, 0.5, 1].map(
     (part) => html`<span>${durationText(part * timeline.spanMs)}</span>`,
@@ -40,14 +40,14 @@ function roundedUp(ms: number): number {
   return unit * ([1, 1.2, 1.6, 2, 3, 4, 5, 6, 8].find((factor) => factor * unit >= ms) ?? 10)
 }
 
-function phaseOf({ stage, round }: TraceStep): string {
+function getPhase({ stage, round }: TraceStep): string {
   if (stage === 'request' || stage === 'storage') return STAGE_LABELS[stage]
   if (!stage.startsWith('mutating')) return 'Validation'
   return round === 0 ? 'Mutation, round 0' : 'Mutation, round 1 (reinvocation)'
 }
 
 function phaseView(title: string, steps: readonly TraceStep[], timeline: Timeline): Markup {
-  const stages = runsOf(steps, ({ stage }) => stage).map(({ key, items }) => {
+  const stages = groupRuns(steps, ({ stage }) => stage).map(({ key, items }) => {
     const label = STAGE_LABELS[key]
     const note = key === 'validating-webhook' && items.length > 1 && ', in parallel'
     const heading = html`<div class="row"><h5>${label}${note}</h5><span class="track"></span></div>`
@@ -57,11 +57,11 @@ function phaseView(title: string, steps: readonly TraceStep[], timeline: Timelin
 }
 
 function stageView(steps: readonly TraceStep[], timeline: Timeline): Markup[] {
-  return runsOf(steps, ({ outcome }) => outcome === 'skipped').flatMap(({ key, items }) => {
+  return groupRuns(steps, ({ outcome }) => outcome === 'skipped').flatMap(({ key, items }) => {
     const rows = items.map((step) => stepView(step, timeline))
     if (!key || items.length < MIN_FOLDED_STEPS) return rows
     const names = items.slice(0, MIN_FOLDED_STEPS - 1).map(({ name }) => name)
-    return html`<details class="fold skipped" data-key="fold ${items.slice(0, 1).map(keyOf)}">
+    return html`<details class="fold skipped" data-key="fold ${items.slice(0, 1).map(getKey)}">
       <summary class="row">
         <span class="name">${items.length} steps</span>
         <span class="badge">skipped</span>
@@ -74,7 +74,7 @@ function stageView(steps: readonly TraceStep[], timeline: Timeline): Markup[] {
 }
 
 /** Lets the playground keep a step open from one result to the next. */
-function keyOf({ attempt, round, stage, parent, name, param }: TraceStep): string {
+function getKey({ attempt, round, stage, parent, name, param }: TraceStep): string {
   return [attempt, round, stage, parent, name, param].join(' ')
 }
 
@@ -85,9 +85,9 @@ function isRoutine({ stage, outcome }: TraceStep): boolean {
 
 function stepView(step: TraceStep, { spanMs, refusal, placeView }: Timeline): Markup {
   const percent = (ms: number) => `${((100 * ms) / spanMs).toFixed(2)}%`
-  const cost = costOf([step])
+  const cost = formatCost([step])
   return html`<details class="step ${step.outcome} ${isRoutine(step) && 'routine'}"
-    data-key="${keyOf(step)}" ${step === refusal && 'open'}>
+    data-key="${getKey(step)}" ${step === refusal && 'open'}>
     <summary class="row">
       <span class="name">${step.name}</span>
       <span class="badge">${step.outcome}</span>
@@ -97,6 +97,6 @@ function stepView(step: TraceStep, { spanMs, refusal, placeView }: Timeline): Ma
       </span>
       <span class="measure">${step.ms > 0 ? durationText(step.ms) : cost && `cost ${cost}`}</span>
     </summary>
-    ${stepDetails(step, placeView)}
+    ${renderStepDetails(step, placeView)}
   </details>`
 }

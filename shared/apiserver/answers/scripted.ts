@@ -43,7 +43,7 @@ export function scriptedReply(answer: ScriptedAnswer, call: Pick<HookCall, 'revi
   const ms = Math.max(Number(stringifyJson(delaySeconds ?? 0)) * 1000, 0) || 0
   const message = close ? 'EOF' : stringAt(answer, 'error')
   if (message !== '') return { ...common, type: 'failure', message, ms }
-  const sent = isJsonObject(http) ? http : { body: reviewOf(answer, call.review) }
+  const sent = isJsonObject(http) ? http : { body: getReview(answer, call.review) }
   const headers = Object.entries(objectAt(http, 'headers'))
   return {
     ...common,
@@ -51,18 +51,20 @@ export function scriptedReply(answer: ScriptedAnswer, call: Pick<HookCall, 'revi
     status: Number(sent.status ?? code ?? 200),
     headers: {
       'content-type': text ? 'text/plain' : 'application/json',
-      ...Object.fromEntries(headers.map(([name, value]) => [name.toLowerCase(), textOf(value)])),
+      ...Object.fromEntries(
+        headers.map(([name, value]) => [name.toLowerCase(), readTextOrEmpty(value)]),
+      ),
     },
-    body: textOf(sent.body ?? ''),
+    body: readTextOrEmpty(sent.body ?? ''),
     ms,
   }
 }
 
 const RESPONSE_MEMBERS = ['uid', 'allowed', 'status', 'patchType', 'warnings', 'auditAnnotations']
 
-function reviewOf(answer: ScriptedAnswer, asked: JsonObject | undefined): JsonObject {
+function getReview(answer: ScriptedAnswer, asked: JsonObject | undefined): JsonObject {
   const patch =
-    answer.patch === undefined ? answer.patchBase64 : toBase64(utf8(textOf(answer.patch)))
+    answer.patch === undefined ? answer.patchBase64 : toBase64(utf8(readTextOrEmpty(answer.patch)))
   const correct = {
     uid: stringAt(asked, 'request', 'uid'),
     allowed: true,
@@ -82,6 +84,6 @@ function overridden(base: JsonObject, answer: ScriptedAnswer, keys: readonly str
   return Object.fromEntries(members.filter(([, value]) => value !== null))
 }
 
-function textOf(value: JsonValue): string {
+function readTextOrEmpty(value: JsonValue): string {
   return typeof value === 'string' ? value : stringifyJson(value)
 }

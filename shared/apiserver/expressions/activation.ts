@@ -15,7 +15,7 @@ export interface ExpressionInput {
 }
 
 /** The names that an expression reads. Those that few expressions need are made on first use. */
-export function activationOf(input: ExpressionInput, hasAuthorizer: boolean): Activation {
+export function createActivation(input: ExpressionInput, hasAuthorizer: boolean): Activation {
   const { matched, request, params, namespace } = input
   return {
     object: request.object,
@@ -25,18 +25,18 @@ export function activationOf(input: ExpressionInput, hasAuthorizer: boolean): Ac
     variables: undefined,
     namespaceObject: namespace,
     request: () => ({ uid: '', ...reviewRequest(matched, request), object: null, oldObject: null }),
-    authorizer: hasAuthorizer ? () => authorizerOf(request) : undefined,
-    'authorizer.requestResource': hasAuthorizer ? () => requestResourceOf(request) : undefined,
+    authorizer: hasAuthorizer ? () => getAuthorizer(request) : undefined,
+    'authorizer.requestResource': hasAuthorizer ? () => getRequestResource(request) : undefined,
   }
 }
 
-function authorizerOf({ user }: RequestAttributes): Authorizer {
+function getAuthorizer({ user }: RequestAttributes): Authorizer {
   return new Authorizer({ name: user.username ?? '', groups: user.groups ?? [] })
 }
 
-function requestResourceOf(request: RequestAttributes): ResourceCheck {
+function getRequestResource(request: RequestAttributes): ResourceCheck {
   const { namespace, name } = request
   const { gvr, subresource } = request.resource
   const attributes = { group: gvr.group, resource: gvr.resource, subresource, namespace, name }
-  return new ResourceCheck(authorizerOf(request).user, attributes)
+  return new ResourceCheck(getAuthorizer(request).user, attributes)
 }

@@ -2,7 +2,7 @@ import type { Host } from '../../cel/types.ts'
 import type { JsonObject, JsonValue } from '../../json.ts'
 import { labelsIn, matchesLabels } from '../../policy/selector.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
-import { nameOf, objectsAt, stringAt, stringsAt } from '../fields.ts'
+import { getName, objectsAt, stringAt, stringsAt } from '../fields.ts'
 import { aggregate, resourceText } from '../status.ts'
 
 const group = 'rbac.authorization.k8s.io'
@@ -72,7 +72,7 @@ const DEFAULT_BINDINGS: readonly JsonObject[] = DEFAULT_ROLES.map(({ name, group
 function roleBindingsIn(cluster: ClusterState, namespace: string): JsonObject[] {
   return [
     ...cluster.list(CLUSTER_ROLE_BINDINGS),
-    ...DEFAULT_BINDINGS.filter((each) => !cluster.get(CLUSTER_ROLE_BINDINGS, '', nameOf(each))),
+    ...DEFAULT_BINDINGS.filter((each) => !cluster.get(CLUSTER_ROLE_BINDINGS, '', getName(each))),
     ...(namespace === '' ? [] : cluster.list(ROLE_BINDINGS, namespace)),
   ]
 }
@@ -104,7 +104,7 @@ function aggregatedRules(cluster: ClusterState, root: JsonObject): JsonObject[] 
 }
 
 /** Answers the checks of `authorizer` as a cluster does whose only authorizer is RBAC. */
-export function authorizerHost(context: ChainContext): Host {
+export function createAuthorizerHost(context: ChainContext): Host {
   return ({ args }) => ({ kind: 'value', value: decide(checkOf(args[0]), context) })
 }
 
@@ -181,7 +181,7 @@ function grantText(binding: JsonObject, subject: JsonObject): string {
   const named = (holder: JsonValue | undefined, name: string, namespace = '') =>
     `${stringAt(holder, 'kind')} "${name}${namespace && `/${namespace}`}"`
   const home = subject.kind === 'ServiceAccount' ? accountNamespace(subject, binding) : ''
-  const by = named(binding, nameOf(binding), stringAt(binding, 'metadata', 'namespace'))
+  const by = named(binding, getName(binding), stringAt(binding, 'metadata', 'namespace'))
   const role = named(binding.roleRef, stringAt(binding, 'roleRef', 'name'))
   return `${by} of ${role} to ${named(subject, stringAt(subject, 'name'), home)}`
 }

@@ -47,7 +47,7 @@ const environments = new Map<string, Environment>()
 const planners = new Map<number, ReturnType<typeof createReleasePlanner>>()
 
 /** What a new expression may use: the libraries of the release before `minor`. */
-export function admissionEnvironment(minor: number, use: Use, hasParams: boolean): Environment {
+export function getAdmissionEnvironment(minor: number, use: Use, hasParams: boolean): Environment {
   const key = `${minor} ${use} ${hasParams}`
   const known = environments.get(key)
   if (known !== undefined) return known
@@ -74,14 +74,14 @@ export function compileExpression(
   rules: FieldRules,
 ): AdmissionExpression {
   const { path, text: source } = field
-  const made = programOf(source, target, rules)
+  const made = getProgram(source, target, rules)
   const readsManagedFields = source.includes('managedFields')
   if ('evaluate' in made) return { name, path, source, readsManagedFields, program: made }
   field.errors.push({ path, ...made })
   return { name, path, source, readsManagedFields, program: { error: made.detail ?? made.type } }
 }
 
-function programOf(
+function getProgram(
   source: string,
   { minor, environment }: ExpressionTarget,
   rules: FieldRules,
@@ -97,13 +97,13 @@ function programOf(
       offset: source.indexOf(text) + (result.issues[0]?.offset ?? 0),
     }
   }
-  const planned = plannerOf(minor)(result.checked)
+  const planned = getPlanner(minor)(result.checked)
   if (planned.ok) return planned.program
   return { type: 'Internal error', detail: `program instantiation failed: ${planned.message}` }
 }
 
 /** Turns checked expressions into programs, as this release does. */
-export function plannerOf(minor: number): ReturnType<typeof createReleasePlanner> {
+export function getPlanner(minor: number): ReturnType<typeof createReleasePlanner> {
   const planner =
     planners.get(minor) ??
     createReleasePlanner(minor, { implementations: kubernetesLibrary, regex })

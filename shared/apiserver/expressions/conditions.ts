@@ -10,9 +10,9 @@ import { qualifiedNameErrors } from '../kinds/validation/names.ts'
 import type { InputObject } from '../source.ts'
 import { aggregate, type FieldError } from '../status.ts'
 import type { ExpressionTrace } from '../trace.ts'
-import { activationOf, type ExpressionInput } from './activation.ts'
-import { type AdmissionExpression, admissionEnvironment, compileExpression } from './compile.ts'
-import { Evaluator, placesOf } from './evaluate.ts'
+import { createActivation, type ExpressionInput } from './activation.ts'
+import { type AdmissionExpression, compileExpression, getAdmissionEnvironment } from './compile.ts'
+import { createPlaceLookup, Evaluator } from './evaluate.ts'
 
 export interface ConditionsVerdict {
   outcome: 'match' | 'no-match' | 'error'
@@ -50,14 +50,14 @@ export function compileConditions(
   const names = conditions.map((condition) => stringAt(condition, 'name'))
   const list = new ObjectField([...conditions], options.path)
   const expressions = compileList(list, options)
-  const places = placesOf(options.locate)
+  const places = createPlaceLookup(options.locate)
   const evaluateWith: CompiledConditions['evaluateWith'] = (evaluator, input) => {
     if (expressions.length === 0) return MATCH
     // Conditions see the converted kind, the resource of the request, and no Namespace.
     const matched = { ...input.matched, gvr: input.request.resource.gvr }
-    const activation = activationOf({ ...input, matched, namespace: () => null }, true)
+    const activation = createActivation({ ...input, matched, namespace: () => null }, true)
     const budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
-    return verdictOf(names, evaluator.group(expressions, activation, budget))
+    return getVerdict(names, evaluator.group(expressions, activation, budget))
   }
   return {
     errors: list.errors,
@@ -75,7 +75,7 @@ function compileList(
   { minor, hasParams = false }: Options,
 ): AdmissionExpression[] {
   list.atMost(MAX_MATCH_CONDITIONS)
-  const target = { minor, environment: admissionEnvironment(minor, 'check', hasParams) }
+  const target = { minor, environment: getAdmissionEnvironment(minor, 'check', hasParams) }
   const rules = { allowedTypes: ['bool'], trims: 'checked and quoted' } as const
   const seen = new Set<string>()
   return list.items.map((condition, index) => {
@@ -91,7 +91,7 @@ function compileList(
 /**
  * A false condition takes precedence over errors in the others, but not over an exhausted budget.
  */
-function verdictOf(
+function getVerdict(
   names: readonly string[],
   results: ReturnType<Evaluator['group']>,
 ): ConditionsVerdict {

@@ -18,14 +18,14 @@ import {
 import type { ChainContext } from '../context.ts'
 import type { InputObject, InputPlace } from '../source.ts'
 import type { ExpressionTrace } from '../trace.ts'
-import { authorizerHost } from './authorizer.ts'
+import { createAuthorizerHost } from './authorizer.ts'
 import type { AdmissionExpression } from './compile.ts'
 
 /** The place of a field in its file. */
 export type FieldPlaces = (path: string) => InputPlace | undefined
 
 /** Looks each field up once, however many requests are traced. */
-export function placesOf(locate: InputObject['locate']): FieldPlaces {
+export function createPlaceLookup(locate: InputObject['locate']): FieldPlaces {
   const known = new Map<string, InputPlace>()
   return (path) => {
     if (locate !== undefined && !known.has(path)) known.set(path, locate(path))
@@ -68,7 +68,7 @@ export class Evaluator {
   ): CelResult[] | CelError {
     if (expressions.length === 0) return []
     const activation = this.#withVariables(inputs)
-    const options = { host: authorizerHost(this.#context), budget }
+    const options = { host: createAuthorizerHost(this.#context), budget }
     const results: CelResult[] = []
     for (const expression of expressions) {
       const { program } = expression
@@ -78,7 +78,7 @@ export class Evaluator {
       this.#context.charge?.(budget.spent - spent)
       this.#trace(expression, result)
       if (isOutOfBudget(result, budget)) return new CelError(BUDGET_MESSAGE)
-      results.push(resultOf(expression, result))
+      results.push(getResult(expression, result))
     }
     return results
   }
@@ -120,7 +120,7 @@ export class Evaluator {
     const place = this.#places(path)
     this.traces.push(
       result.kind === 'value'
-        ? { name, expression, value: previewOf(result.value), cost, place }
+        ? { name, expression, value: formatPreview(result.value), cost, place }
         : { name, expression, error: withOperandTypes(result), cost, place },
     )
   }
@@ -133,7 +133,7 @@ function isOutOfBudget(result: RunResult, budget: Budget): boolean {
   )
 }
 
-function resultOf({ source }: AdmissionExpression, result: RunResult): CelResult {
+function getResult({ source }: AdmissionExpression, result: RunResult): CelResult {
   if (result.kind === 'value') return result.value
   return new CelError(`expression '${source}' resulted in error: ${serverWording(result)}`)
 }
@@ -142,7 +142,7 @@ function resultOf({ source }: AdmissionExpression, result: RunResult): CelResult
 const MAX_TRACED_VALUE_CHARS = 200
 
 /** The start of a value in CEL's notation. What does not fit is never visited. */
-function previewOf(value: CelValue): string {
+function formatPreview(value: CelValue): string {
   const text = appended('', value)
   if (text.length <= MAX_TRACED_VALUE_CHARS) return text
   return `${text.slice(0, MAX_TRACED_VALUE_CHARS - 1).replace(/[\ud800-\udbff]$/, '')}…`

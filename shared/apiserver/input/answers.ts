@@ -98,20 +98,20 @@ export function readAnswers(
     }
     if (!isJsonObject(value)) refuse([], 'expected a map from webhook names to answers')
     for (const [name, script] of Object.entries(objectAt(value))) {
-      scripts.set(name, scriptOf(script, name, refuse))
+      scripts.set(name, getScript(script, name, refuse))
       if (places.size < MAX_ERRORS) places.set(name, { file, ...place([name], 'key') })
     }
   }
   return { scripts: Object.fromEntries(scripts), places, errors }
 }
 
-function scriptOf(script: JsonValue, name: string, refuse: Refuse): JsonObject[] {
-  if (!Array.isArray(script)) return [answerOf(script, [name], refuse)]
+function getScript(script: JsonValue, name: string, refuse: Refuse): JsonObject[] {
+  if (!Array.isArray(script)) return [toScriptedAnswer(script, [name], refuse)]
   if (script.length === 0) refuse([name], 'expected at least one answer')
-  return script.map((answer, index) => answerOf(answer, [name, index], refuse))
+  return script.map((answer, index) => toScriptedAnswer(answer, [name, index], refuse))
 }
 
-function answerOf(written: JsonValue, path: Path, refuse: Refuse): JsonObject {
+function toScriptedAnswer(written: JsonValue, path: Path, refuse: Refuse): JsonObject {
   const found = typeof written === 'string' ? shorthandAnswer(written) : written
   if (!isJsonObject(found)) refuse(path, `expected a map, or ${SHORTHANDS}`)
   const answer = { ...objectAt(found) }

@@ -1,8 +1,8 @@
 import type { JsonObject } from '../../json.ts'
 import { CONFIGURING_GROUPS } from '../api-version.ts'
 import type { ClusterState } from '../context.ts'
-import { nameOf, stringAt, withMetadata } from '../fields.ts'
-import { storageKeyOf } from '../server/cluster.ts'
+import { getName, stringAt, withMetadata } from '../fields.ts'
+import { getStorageKey } from '../server/cluster.ts'
 import { loadChain } from '../server/load.ts'
 import type { InputError, InputObject } from '../source.ts'
 import { type GroupResource, resourceText } from '../status.ts'
@@ -16,8 +16,8 @@ export function givenObjects(input: SimulationInput): InputObject[] {
     objects.map((each) => ({ ...each, object: placed(each.object, namespace) })),
   )
   return layers.reduce((below, above) => {
-    const replaced = new Set(above.map(({ object }) => identityOf(object)))
-    return [...below.filter(({ object }) => !replaced.has(identityOf(object))), ...above]
+    const replaced = new Set(above.map(({ object }) => getIdentity(object)))
+    return [...below.filter(({ object }) => !replaced.has(getIdentity(object))), ...above]
   })
 }
 
@@ -28,11 +28,11 @@ export function placed(object: JsonObject, namespace: string | undefined): JsonO
 }
 
 /** Equal for all versions of one object. */
-export function identityOf(object: JsonObject): string {
-  return `${groupOf(object)} ${stringAt(object, 'kind')} ${storageKeyOf(object)}`
+export function getIdentity(object: JsonObject): string {
+  return `${getGroup(object)} ${stringAt(object, 'kind')} ${getStorageKey(object)}`
 }
 
-function groupOf(object: JsonObject): string {
+function getGroup(object: JsonObject): string {
   return stringAt(object, 'apiVersion').split('/').at(-2) ?? ''
 }
 
@@ -58,7 +58,7 @@ export class GrowingCluster {
       get: (resource, namespace, name) =>
         added(resource)?.get(`${namespace}/${name}`) ?? built.get(resource, namespace, name),
       list: (resource, namespace) =>
-        mergedList(built.list(resource, namespace), added(resource), namespace),
+        mergeObjectList(built.list(resource, namespace), added(resource), namespace),
     }
   }
 
@@ -68,24 +68,24 @@ export class GrowingCluster {
 
   /** An object of the cluster as its file has it. */
   asWritten(held: JsonObject): JsonObject {
-    return this.#objects.get(identityOf(held))?.object ?? held
+    return this.#objects.get(getIdentity(held))?.object ?? held
   }
 
   store(resource: GroupResource, input: InputObject): void {
     const { object } = input
     const name = resourceText(resource)
-    this.#objects.set(identityOf(object), input)
+    this.#objects.set(getIdentity(object), input)
     this.#added.set(
       name,
-      (this.#added.get(name) ?? new Map<string, JsonObject>()).set(storageKeyOf(object), object),
+      (this.#added.get(name) ?? new Map<string, JsonObject>()).set(getStorageKey(object), object),
     )
     if (CONFIGURING_GROUPS.includes(resource.group)) this.#changedGroup = resource.group
-    if (name === 'namespaces') this.#addDefaultAccount(nameOf(object))
+    if (name === 'namespaces') this.#addDefaultAccount(getName(object))
   }
 
   /** Rebuilds the chain if `next` needs it. A run of policies, or one of CRDs, takes effect together. */
   async settle(next?: JsonObject): Promise<readonly InputError[]> {
-    if (this.#changedGroup === undefined || (next && groupOf(next) === this.#changedGroup))
+    if (this.#changedGroup === undefined || (next && getGroup(next) === this.#changedGroup))
       return []
     const { minor, isComplete } = this.#chain.cluster
     const loaded = await loadChain({ objects: [...this.#objects.values()], minor, isComplete })
@@ -109,20 +109,20 @@ export class GrowingCluster {
       stringAt(object, 'apiVersion'),
       stringAt(object, 'kind'),
     )
-    return identityOf(
+    return getIdentity(
       served?.isNamespaced ? object : withMetadata(object, { namespace: undefined }),
     )
   }
 }
 
 /** `added` is keyed by storage key, and replaces objects with the same key. */
-export function mergedList(
+export function mergeObjectList(
   built: readonly JsonObject[],
   added: ReadonlyMap<string, JsonObject> | undefined,
   namespace: string | undefined,
 ): readonly JsonObject[] {
   if (added === undefined) return built
-  return [...built.filter((object) => !added.has(storageKeyOf(object))), ...added.values()]
+  return [...built.filter((object) => !added.has(getStorageKey(object))), ...added.values()]
     .filter((object) => !namespace || stringAt(object, 'metadata', 'namespace') === namespace)
-    .sort((a, b) => (storageKeyOf(a) < storageKeyOf(b) ? -1 : 1))
+    .sort((a, b) => (getStorageKey(a) < getStorageKey(b) ? -1 : 1))
 }

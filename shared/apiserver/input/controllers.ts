@@ -2,14 +2,14 @@ import type { JsonObject, JsonValue } from '../../json.ts'
 import type { ClusterState } from '../context.ts'
 import {
   fieldAt,
-  nameOf,
+  getName,
   objectAt,
   objectsAt,
   stringAt,
   withFields,
   withMetadata,
 } from '../fields.ts'
-import { generatedName, generatedUid, timestampOf } from '../generated.ts'
+import { generatedName, generateUid, toTimestamp } from '../generated.ts'
 import { withLastApplied } from '../merge/last-applied.ts'
 import { mergePatch } from '../merge/merge-patch.ts'
 import type { InputObject } from '../source.ts'
@@ -44,7 +44,7 @@ function replicaSet(owner: JsonObject, view: ControllerView): Dependent[] {
     apiVersion: 'apps/v1',
     kind: 'ReplicaSet',
     metadata: {
-      name: `${nameOf(owner).slice(0, MAX_NAME_CHARS - hash.length - 1)}-${hash}`,
+      name: `${getName(owner).slice(0, MAX_NAME_CHARS - hash.length - 1)}-${hash}`,
       labels,
       annotations,
     },
@@ -56,18 +56,18 @@ function replicaSet(owner: JsonObject, view: ControllerView): Dependent[] {
 function scheduledJob(owner: JsonObject, { startedAt }: ControllerView): Dependent[] {
   const minute = Math.floor(startedAt / 60_000)
   const annotations = {
-    'batch.kubernetes.io/cronjob-scheduled-timestamp': timestampOf(minute * 60_000),
+    'batch.kubernetes.io/cronjob-scheduled-timestamp': toTimestamp(minute * 60_000),
   }
   const object = mergePatch(ownedBy(owner, objectAt(owner, 'spec', 'jobTemplate')), {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { name: `${nameOf(owner)}-${minute}`, annotations },
+    metadata: { name: `${getName(owner)}-${minute}`, annotations },
   })
   return [{ object, template: 'spec.jobTemplate' }]
 }
 
 function replicaPod(owner: JsonObject): Dependent[] {
-  return [podOf(owner, {})]
+  return [getPod(owner, {})]
 }
 
 const COMPLETION_INDEX = 'batch.kubernetes.io/job-completion-index'
@@ -75,9 +75,9 @@ const COMPLETION_INDEX = 'batch.kubernetes.io/job-completion-index'
 function jobPod(owner: JsonObject): Dependent[] {
   const finalizers = ['batch.kubernetes.io/job-tracking']
   if (stringAt(owner, 'spec', 'completionMode') !== 'Indexed')
-    return [podOf(owner, { metadata: { finalizers } })]
+    return [getPod(owner, { metadata: { finalizers } })]
   const index = { [COMPLETION_INDEX]: '0' }
-  const hostname = `${nameOf(owner)}-0`
+  const hostname = `${getName(owner)}-0`
   const metadata = { generateName: `${hostname}-`, labels: index, annotations: index, finalizers }
   const indexed = (list: string) =>
     objectsAt(owner, 'spec', 'template', 'spec', list).map(withIndexVariable)
@@ -86,7 +86,7 @@ function jobPod(owner: JsonObject): Dependent[] {
     containers: indexed('containers'),
     initContainers: indexed('initContainers'),
   }
-  return [podOf(owner, { metadata, spec })]
+  return [getPod(owner, { metadata, spec })]
 }
 
 function withIndexVariable(container: JsonObject): JsonObject {
@@ -121,14 +121,14 @@ function daemonPod(owner: JsonObject, view: ControllerView): Dependent[] {
   const own = objectsAt(spec, 'tolerations').filter(
     (each) => !added.some(({ key, effect }) => each.key === key && each.effect === effect),
   )
-  const node = nameOf(view.cluster.list({ group: '', resource: 'nodes' })[0]) || 'node'
+  const node = getName(view.cluster.list({ group: '', resource: 'nodes' })[0]) || 'node'
   const nodeSelectorTerms = [
     { matchFields: [{ key: 'metadata.name', operator: 'In', values: [node] }] },
   ]
   const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } }
   const labels = { 'controller-revision-hash': madeUpHash(view), 'pod-template-generation': '1' }
   return [
-    podOf(owner, {
+    getPod(owner, {
       metadata: { labels },
       spec: { affinity: { nodeAffinity }, tolerations: [...own, ...added] },
     }),
@@ -140,9 +140,9 @@ function statefulReplica(owner: JsonObject, view: ControllerView): Dependent[] {
   const exists = (resource: string, name: string) =>
     view.cluster.get({ group: '', resource }, stringAt(owner, 'metadata', 'namespace'), name)
   let ordinal = Number(fieldAt(owner, 'spec', 'ordinals', 'start') ?? 0)
-  while (exists('pods', `${nameOf(owner)}-${ordinal}`)) ordinal++
-  const name = `${nameOf(owner)}-${ordinal}`
-  const claimed = objectsAt(owner, 'spec', 'volumeClaimTemplates').map(nameOf)
+  while (exists('pods', `${getName(owner)}-${ordinal}`)) ordinal++
+  const name = `${getName(owner)}-${ordinal}`
+  const claimed = objectsAt(owner, 'spec', 'volumeClaimTemplates').map(getName)
   const volumes = [
     ...claimed.map((each) => ({
       name: each,
@@ -154,33 +154,33 @@ function statefulReplica(owner: JsonObject, view: ControllerView): Dependent[] {
   ]
   const labels = {
     'apps.kubernetes.io/pod-index': `${ordinal}`,
-    'controller-revision-hash': `${nameOf(owner)}-${madeUpHash(view)}`,
+    'controller-revision-hash': `${getName(owner)}-${madeUpHash(view)}`,
     'statefulset.kubernetes.io/pod-name': name,
   }
   const subdomain = stringAt(owner, 'spec', 'serviceName') || null
   const spec = { hostname: name, subdomain, ...(volumes.length > 0 && { volumes }) }
-  const claims = claimsOf(owner, name).filter(
-    ({ object }) => !exists('persistentvolumeclaims', nameOf(object)),
+  const claims = getClaims(owner, name).filter(
+    ({ object }) => !exists('persistentvolumeclaims', getName(object)),
   )
-  return [...claims, podOf(owner, { metadata: { name, labels }, spec })]
+  return [...claims, getPod(owner, { metadata: { name, labels }, spec })]
 }
 
-function claimsOf(owner: JsonObject, pod: string): Dependent[] {
+function getClaims(owner: JsonObject, pod: string): Dependent[] {
   const labels = objectAt(owner, 'spec', 'selector', 'matchLabels')
   const namespace = stringAt(owner, 'metadata', 'namespace')
   return objectsAt(owner, 'spec', 'volumeClaimTemplates').map((claim, index) => ({
     object: mergePatch(claim, {
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
-      metadata: { name: `${nameOf(claim)}-${pod}`, namespace, labels },
+      metadata: { name: `${getName(claim)}-${pod}`, namespace, labels },
     }),
     template: `spec.volumeClaimTemplates[${index}]`,
   }))
 }
 
-function podOf(owner: JsonObject, additions: JsonObject): Dependent {
+function getPod(owner: JsonObject, additions: JsonObject): Dependent {
   const pod = withMetadata(ownedBy(owner, objectAt(owner, 'spec', 'template')), {
-    generateName: `${nameOf(owner)}-`,
+    generateName: `${getName(owner)}-`,
   })
   return {
     object: mergePatch({ apiVersion: 'v1', kind: 'Pod', ...pod }, additions),
@@ -255,23 +255,23 @@ export interface ControllerRequest extends Dependent {
   request: ChainRequest
 }
 
-function controllerOf(owner: JsonObject): Controller | undefined {
+function getController(owner: JsonObject): Controller | undefined {
   return CONTROLLERS.get(`${stringAt(owner, 'apiVersion')} ${stringAt(owner, 'kind')}`)
 }
 
 /** The field of a workload's spec, and its value, for which its controller creates nothing. */
 export function idleSetting(owner: JsonObject): [field: string, value: JsonValue] | undefined {
-  return Object.entries(controllerOf(owner)?.idleAt ?? {}).find(
+  return Object.entries(getController(owner)?.idleAt ?? {}).find(
     ([field, value]) => fieldAt(owner, 'spec', field) === value,
   )
 }
 
 /** What the controller of a stored workload requests next, for one replica. Empty for other objects. */
-export function controllerRequests(
+export function listControllerRequests(
   { object: owner, locate }: InputObject,
   view: ControllerView,
 ): ControllerRequest[] {
-  const controller = controllerOf(owner)
+  const controller = getController(owner)
   if (controller === undefined || idleSetting(owner)) return []
   const { account, creates } = controller
   return creates(owner, view).map(({ object, template }) => ({
@@ -299,7 +299,7 @@ export function scaledUp(
   const replicas = replicasOf(result.object)
   if (replicas <= replicasOf(result.oldObject)) return undefined
   const scaled = (workload: JsonObject) => {
-    const uid = stringAt(workload, 'metadata', 'uid') || generatedUid(view)
+    const uid = stringAt(workload, 'metadata', 'uid') || generateUid(view)
     return mergePatch(workload, { metadata: { namespace, uid }, spec: { replicas } })
   }
   // A Deployment, even a paused one, scales the ReplicaSet that it has.

@@ -16,7 +16,7 @@ const FIELD_VALIDATION = {
 type RequestFlags = Partial<Record<'patch' | 'patchType' | 'old' | 'all' | 'subresource', unknown>>
 
 /** Explains why these flags contradict each other, if they do. */
-export function contradictionIn(
+export function findContradiction(
   { patch, patchType, old, all, subresource }: RequestFlags,
   named: Operation | undefined,
 ): string | undefined {
@@ -44,7 +44,7 @@ interface ParsedFlags
 }
 
 /** How these flags ask for the manifests to be sent. */
-export function settingsFrom(flags: ParsedFlags): Omit<SimulationInput, 'manifests' | 'cluster'> {
+export function toSettings(flags: ParsedFlags): Omit<SimulationInput, 'manifests' | 'cluster'> {
   const { operation, namespace, subresource, dryRun, body, patch, patchType } = flags
   const type = patchType ?? (Array.isArray(patch) ? 'json' : 'strategic')
   return {

@@ -2,7 +2,7 @@ import { stringifyJson } from '../../json.ts'
 import { loadPolicies } from '../../policy/compile/load.ts'
 import type { LoadOptions } from '../../policy/document/options.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import { nameOf, stringAt } from '../fields.ts'
+import { getName, stringAt } from '../fields.ts'
 import type { InputError, InputObject } from '../source.ts'
 
 export function isException({ object }: InputObject): boolean {
@@ -11,8 +11,8 @@ export function isException({ object }: InputObject): boolean {
 
 /** How a config names an image policy or an exception: `name` or `namespace/name`. */
 export function imagePolicyKey({ object }: InputObject, namespace = 'default'): string {
-  if (object.kind === 'ImageValidatingPolicy') return nameOf(object)
-  return `${stringAt(object, 'metadata', 'namespace') || namespace}/${nameOf(object)}`
+  if (object.kind === 'ImageValidatingPolicy') return getName(object)
+  return `${stringAt(object, 'metadata', 'namespace') || namespace}/${getName(object)}`
 }
 
 /** Compiles image policies and exceptions that are read already. Those with errors are left out. */

@@ -26,7 +26,7 @@ export function isList(value: JsonValue): value is JsonObject {
 export function openUnparsedList(
   file: string,
   document: TextPart,
-  isWanted: (text: string) => boolean,
+  isRelevant: (text: string) => boolean,
 ): OpenList | undefined {
   const cut = cutList(document)
   if (cut === undefined) return undefined
@@ -35,13 +35,13 @@ export function openUnparsedList(
   const list = joined(envelope)
   if (!isList(list)) return undefined
   const parts = cut.items
-  const areAllWanted = isWanted(stringAt(list, 'kind'))
+  const areAllRelevant = isRelevant(stringAt(list, 'kind'))
   function* items(): Generator<WrittenValue | InputError> {
     for (const part of parts) {
-      if (!areAllWanted && !isWanted(part.text)) continue
+      if (!areAllRelevant && !isRelevant(part.text)) continue
       const read = readPart(file, part)
       if (Array.isArray(read)) yield* read
-      else if (Array.isArray(read.value)) yield* itemsOf(read, read.outline(), list)
+      else if (Array.isArray(read.value)) yield* getItems(read, read.outline(), list)
       else yield { ...read, value: typed(read.value, list) }
     }
   }
@@ -66,12 +66,12 @@ export function openParsedList(list: WrittenValue): OpenList {
   const isInside = (at: number) => at > Math.min(start, items.start) && at < (end ?? at + 1)
   return {
     envelope: [{ ...list, comments: list.comments.filter((at) => !isInside(at)) }],
-    items: itemsOf({ ...list, comments: list.comments.filter(isInside) }, items, list.value),
+    items: getItems({ ...list, comments: list.comments.filter(isInside) }, items, list.value),
   }
 }
 
 /** Each item takes the comments up to where the next one begins. */
-function* itemsOf(
+function* getItems(
   { source, comments }: WrittenValue,
   { children, start }: SourceNode,
   list: JsonValue,

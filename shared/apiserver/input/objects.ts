@@ -12,15 +12,15 @@ export function readObjects(
   text: string,
 ): { objects: InputObject[]; errors: InputError[] } {
   const { values, errors } = keepAll(file, text, eachObject(file, text))
-  return { objects: values.map((each) => inputObjectOf(file, each)), errors }
+  return { objects: values.map((each) => toInputObject(file, each)), errors }
 }
 
-export function inputObjectOf(
+export function toInputObject(
   file: string,
   { value, source, outline }: WrittenObject,
 ): InputObject {
   const locate = (field: string, offset?: number): InputPlace => {
-    const path = stepsOf(field, value)
+    const path = splitFieldPath(field, value)
     const inText = offset === undefined ? undefined : source.placeInText(outline(), path, offset)
     return { file, ...(inText?.line ? inText : source.placeOf(outline(), path)) }
   }
@@ -28,7 +28,7 @@ export function inputObjectOf(
 }
 
 /** Splits `spec.ports[0]` or `data[a.txt]`. Only the value can tell an index from a key like `0`. */
-export function stepsOf(field: string, root: JsonValue): Path {
+export function splitFieldPath(field: string, root: JsonValue): Path {
   let value: JsonValue | undefined = root
   return [...field.matchAll(/\["?([^[\]"]*)"?\]|[^.[\]]+/g)].map(([name, bracketed = name]) => {
     const holder = value

@@ -1,9 +1,9 @@
 import type { Operation } from '../../admission/types.ts'
 import type { JsonObject } from '../../json.ts'
-import { typeMetaOf } from '../api-version.ts'
+import { getTypeMeta } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ClusterState } from '../context.ts'
-import { fieldAt, nameOf, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
+import { fieldAt, getName, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
 import { kubectlApplyPatch } from '../merge/three-way.ts'
 import type { InputObject } from '../source.ts'
 import { resourceText } from '../status.ts'
@@ -15,7 +15,7 @@ import { userNamed } from './user.ts'
 type Content = Pick<ChainRequest, 'object' | 'locate' | 'patch' | 'stored' | 'options'>
 
 /** The request that kubectl would send for a manifest. Throws `Unsendable` and `StatusError`. */
-export function requestFor(
+export function createRequest(
   manifest: InputObject,
   target: ManifestTarget,
   input: SimulationInput,
@@ -41,7 +41,7 @@ export function requestFor(
     user,
     dryRun,
     timeoutMs,
-    ...contentOf(operation, manifest, target, input),
+    ...createContentView(operation, manifest, target, input),
   }
 }
 
@@ -53,7 +53,7 @@ function impliedOperation({ resource, stored }: ManifestTarget, input: Simulatio
   return resource.verbs.includes('create') ? 'CREATE' : 'UPDATE'
 }
 
-function contentOf(
+function createContentView(
   operation: Operation,
   { object, locate }: InputObject,
   target: ManifestTarget,
@@ -66,11 +66,11 @@ function contentOf(
     return input.isCollection ? { options } : { options, stored }
   }
   if (operation === 'CONNECT')
-    return { stored, object: { ...typeMetaOf(resource.kind.gvk), ...body } }
+    return { stored, object: { ...getTypeMeta(resource.kind.gvk), ...body } }
   if (operation === 'CREATE' && resource.subresource !== '') {
     return {
       stored,
-      object: { ...typeMetaOf(resource.kind.gvk), metadata: { name }, ...body },
+      object: { ...getTypeMeta(resource.kind.gvk), metadata: { name }, ...body },
       options: { fieldValidation },
     }
   }
@@ -82,11 +82,11 @@ function contentOf(
     const sent = isVersioned ? withMetadata(object, { resourceVersion: undefined }) : object
     return { object: sent, locate, options: { fieldManager: 'kubectl-create', fieldValidation } }
   }
-  const { fieldManager, ...content } = updateOf(object, target, input)
+  const { fieldManager, ...content } = getUpdate(object, target, input)
   return { ...content, locate, options: { fieldManager, fieldValidation } }
 }
 
-function updateOf(
+function getUpdate(
   object: JsonObject,
   target: ManifestTarget,
   { patch, isServerSide }: SimulationInput,
@@ -101,7 +101,7 @@ function updateOf(
     }
   const stored = target.stored ?? assumedParent(object, subresource)
   if (subresource === 'scale') {
-    const body = { spec: { replicas: replicasOf(object, target.parent) } }
+    const body = { spec: { replicas: getReplicas(object, target.parent) } }
     return { patch: { type: 'merge', body }, stored, fieldManager: 'kubectl' }
   }
   if (!verbs.includes('patch')) return { object, stored, fieldManager: 'kubectl-replace' }
@@ -115,7 +115,7 @@ function updateOf(
 /** The manifest without what only the subresource can write. */
 function assumedParent(object: JsonObject, subresource: string): JsonObject {
   if (subresource === '')
-    throw new Unsendable('', `an UPDATE needs the old version of ${nameOf(object)}`)
+    throw new Unsendable('', `an UPDATE needs the old version of ${getName(object)}`)
   if (subresource !== 'ephemeralcontainers') return withFields(object, { status: undefined })
   return {
     ...object,
@@ -123,7 +123,7 @@ function assumedParent(object: JsonObject, subresource: string): JsonObject {
   }
 }
 
-function replicasOf(object: JsonObject, { kind }: ServedResource) {
+function getReplicas(object: JsonObject, { kind }: ServedResource) {
   const path = stringAt(kind.custom?.version, 'subresources', 'scale', 'specReplicasPath')
   return fieldAt(object, ...(path || '.spec.replicas').slice(1).split('.')) ?? 1
 }
@@ -134,9 +134,9 @@ export function admittedAs({ operation, patch, stored, subresource }: ChainReque
 }
 
 /** `CREATE Pod shop/web`, with a `*` for what the API server will fill in. */
-export function titleOf(request: ChainRequest, { catalog }: ClusterState): string {
+export function formatTitle(request: ChainRequest, { catalog }: ClusterState): string {
   const { resource, subresource, namespace, object } = request
-  const name = request.name || nameOf(object) || `${stringAt(object, 'metadata', 'generateName')}*`
+  const name = request.name || getName(object) || `${stringAt(object, 'metadata', 'generateName')}*`
   const kind = catalog.resource(resource)?.kind.gvk.kind ?? resourceText(resource)
   return `${admittedAs(request)} ${kind}${subresource ? `/${subresource}` : ''} ${namespace ? `${namespace}/` : ''}${name}`
 }

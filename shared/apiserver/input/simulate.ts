@@ -1,12 +1,12 @@
-import { nameOf, stringAt } from '../fields.ts'
+import { getName, stringAt } from '../fields.ts'
 import { loadChain } from '../server/load.ts'
 import type { InputError, InputObject } from '../source.ts'
 import { StatusError } from '../status.ts'
 import type { ChainPorts, ChainRequest, Simulation } from '../types.ts'
-import { GrowingCluster, givenObjects, identityOf, placed } from './cluster.ts'
-import { controllerRequests, scaledUp } from './controllers.ts'
+import { GrowingCluster, getIdentity, givenObjects, placed } from './cluster.ts'
+import { listControllerRequests, scaledUp } from './controllers.ts'
 import type { SimulationInput } from './options.ts'
-import { requestFor, titleOf } from './request.ts'
+import { createRequest, formatTitle } from './request.ts'
 import { manifestTarget, Unsendable } from './target.ts'
 
 /**
@@ -27,11 +27,11 @@ export async function simulate(
 
 /** Old objects that match no manifest would silently turn the UPDATE into a CREATE. */
 function unrelatedOld({ old = [], manifests, namespace }: SimulationInput): InputError[] {
-  const identity = ({ object }: InputObject) => identityOf(placed(object, namespace))
+  const identity = ({ object }: InputObject) => getIdentity(placed(object, namespace))
   const submitted = new Set(manifests.map(identity))
   if (old.some((each) => submitted.has(identity(each)))) return []
   return old.slice(0, 1).map(({ object, locate }) => ({
-    message: `no submitted object has the kind, namespace and name of the old ${stringAt(object, 'kind')} ${JSON.stringify(nameOf(object))}`,
+    message: `no submitted object has the kind, namespace and name of the old ${stringAt(object, 'kind')} ${JSON.stringify(getName(object))}`,
     place: locate?.('metadata.name'),
   }))
 }
@@ -70,7 +70,7 @@ class Submission {
 
   #requestFor(manifest: InputObject): ChainRequest | undefined {
     try {
-      return requestFor(
+      return createRequest(
         manifest,
         manifestTarget(manifest.object, this.#input, this.#cluster),
         this.#input,
@@ -95,7 +95,7 @@ class Submission {
     const { state } = this.#cluster
     await this.#input.onRequest?.(state)
     return {
-      title: titleOf(request, state),
+      title: formatTitle(request, state),
       request,
       result: await this.#cluster.admit(request, this.#ports),
     }
@@ -105,7 +105,7 @@ class Submission {
     const view = { ...this.#ports, cluster: this.#cluster.state }
     const owner = storedBy(simulation) ?? scaledUp(simulation, view)
     const all = [simulation]
-    for (const { request } of owner ? controllerRequests(owner, view) : []) {
+    for (const { request } of owner ? listControllerRequests(owner, view) : []) {
       const next = { ...(await this.#play(request)), owner: simulation.title }
       all.push(...(await this.#withDependents(next)))
       if (next.result.verdict === 'refused') break
@@ -118,7 +118,7 @@ class Submission {
 function storedBy({ request, result: { verdict, object } }: Simulation): InputObject | undefined {
   const { operation, subresource, dryRun, locate } = request
   const isWrite = (operation === 'CREATE' || operation === 'UPDATE') && !subresource && !dryRun
-  return isWrite && verdict !== 'refused' && object && nameOf(object)
+  return isWrite && verdict !== 'refused' && object && getName(object)
     ? { object, locate }
     : undefined
 }

@@ -39,7 +39,7 @@ export function* eachObjectOfKinds(
   text: string,
   kinds: ReadonlySet<string>,
 ): Generator<WrittenObject> {
-  const spelling = spellingOf(kinds)
+  const spelling = getSpelling(kinds)
   if (!spelling.test(text)) return
   let errors = 0
   for (const each of readFile(file, text, (part) => spelling.test(part))) {
@@ -50,19 +50,19 @@ export function* eachObjectOfKinds(
 }
 
 /** A kind appears literally in the text, unless an escape or a tag like `!!binary` encodes it. */
-function spellingOf(kinds: ReadonlySet<string>): RegExp {
+function getSpelling(kinds: ReadonlySet<string>): RegExp {
   const words = [...kinds].map((kind) => (/^[\w-]+$/.test(kind) ? `${kind}(?:List)*(?!\\w)` : ''))
   return new RegExp([...words, /\\(?:[xU\r\n]|u00)|![!<]/.source].join('|'))
 }
 
-function* readFile(file: string, text: string, isWanted: (text: string) => boolean): Reading {
+function* readFile(file: string, text: string, isRelevant: (text: string) => boolean): Reading {
   let heading: WrittenValue[] = []
   for (const part of splitDocuments(text)) {
     const around = heading
     heading = []
     const mayBeHeading = part.line === 1 && part.column === 1 && !/^ *[^\s#]/m.test(part.text)
-    if (!mayBeHeading && !isWanted(part.text)) continue
-    const read = openUnparsedList(file, part, isWanted) ?? readPart(file, part)
+    if (!mayBeHeading && !isRelevant(part.text)) continue
+    const read = openUnparsedList(file, part, isRelevant) ?? readPart(file, part)
     if (Array.isArray(read)) yield* read
     else if ('items' in read) yield* readList(file, read, around)
     else if (isList(read.value)) yield* readList(file, openParsedList(read), around)

@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../json.ts'
 import type { Catalog, ServedResource } from '../catalog.ts'
-import { nameOf, stringAt, withMetadata } from '../fields.ts'
+import { getName, stringAt, withMetadata } from '../fields.ts'
 import { resourceText } from '../status.ts'
 import type { GrowingCluster } from './cluster.ts'
 import type { SimulationInput } from './options.ts'
@@ -43,8 +43,8 @@ export function manifestTarget(
       `${resourceText(parent.gvr)} has no subresource ${JSON.stringify(input.subresource)}`,
     )
   }
-  const namespace = parent.isNamespaced ? namespaceOf(object, input.namespace) : ''
-  const name = nameOf(object)
+  const namespace = parent.isNamespaced ? getNamespace(object, input.namespace) : ''
+  const name = getName(object)
   const held = name === '' ? undefined : get(parent.gvr, namespace, name)
   // Only the old manifest as written shows which fields the new one removes.
   const written = held && cluster.asWritten(held)
@@ -52,12 +52,12 @@ export function manifestTarget(
     written?.apiVersion === object.apiVersion && !stringAt(written, 'metadata', 'uid')
   const stored = isOldManifest
     ? written && withMetadata(written, { namespace: namespace || undefined })
-    : held && inVersionOf(parent, held, catalog)
+    : held && getInVersion(parent, held, catalog)
   return { resource, parent, namespace, name, stored }
 }
 
 /** An object of the cluster as a GET of this version of its resource returns it. */
-export function inVersionOf(
+export function getInVersion(
   resource: ServedResource,
   held: JsonObject,
   catalog: Catalog,
@@ -81,7 +81,7 @@ export function servedAs(object: JsonObject, catalog: Catalog): ServedResource {
 }
 
 /** Throws `Unsendable`, like kubectl, if the object's namespace differs from the given one. */
-export function namespaceOf(object: JsonObject, given: string | undefined): string {
+export function getNamespace(object: JsonObject, given: string | undefined): string {
   const own = stringAt(object, 'metadata', 'namespace')
   if (!own || !given || own === given) return own || given || 'default'
   throw new Unsendable(

@@ -1,10 +1,10 @@
-import { groupVersionOf } from '../api-version.ts'
+import { parseGroupVersion } from '../api-version.ts'
 import type { ServedKind, ServedResource } from '../catalog.ts'
 import { roundTrips } from './convert/internal.ts'
 import { defaulter } from './defaults/apply.ts'
 import { decodeStruct } from './go/decode.ts'
 import { schemaOfType } from './go/schema.ts'
-import { typesOf } from './go/types.ts'
+import { parseTypes } from './go/types.ts'
 import { withSharedLabels } from './strategy/workloads.ts'
 import { RESOURCES, TYPES } from './table.ts'
 
@@ -14,7 +14,7 @@ const LATE_SUBRESOURCES: Readonly<Record<string, number>> = { 'pods/resize': 33 
 /** This group registers no defaults, not even those of the core types that it uses. */
 const GROUP_WITHOUT_DEFAULTS = 'node.k8s.io'
 
-export const builtInType = typesOf(TYPES)
+export const builtInType = parseTypes(TYPES)
 
 const setDefaults = defaulter({})
 const setDefaultsAndConvert = defaulter(roundTrips(builtInType))
@@ -31,7 +31,7 @@ export function builtInKind(apiVersion: string, typeName: string): ServedKind {
 function newKind(apiVersion: string, typeName: string): ServedKind {
   const type = builtInType(typeName)
   const kind = typeName.slice(typeName.indexOf('.') + 1)
-  const gvk = { ...groupVersionOf(apiVersion), kind }
+  const gvk = { ...parseGroupVersion(apiVersion), kind }
   return {
     gvk,
     schema: schemaOfType(type),
@@ -61,7 +61,7 @@ function resourceOfLine(line: string): { served: ServedResource; since: number }
     line.split(' ')
   const [resource = '', subresource = ''] = name.split('/')
   const served = {
-    gvr: { ...groupVersionOf(apiVersion), resource },
+    gvr: { ...parseGroupVersion(apiVersion), resource },
     subresource,
     kind: builtInKind(kindVersion, type),
     isNamespaced: scope === 'Namespaced',

@@ -1,4 +1,4 @@
-import { apiVersionOf } from '../api-version.ts'
+import { formatApiVersion } from '../api-version.ts'
 import type { ServedKind } from '../catalog.ts'
 import { objectsAt, stringAt } from '../fields.ts'
 
@@ -8,8 +8,11 @@ const BUILT_IN: Readonly<Record<string, { since: number; successor?: string }>> 
 }
 
 /** The warning that comes with every request for a deprecated version of a kind. */
-export function deprecationOf({ gvk, custom }: ServedKind, minor: number): string | undefined {
-  const title = `${apiVersionOf(gvk)} ${gvk.kind}`
+export function getDeprecationWarning(
+  { gvk, custom }: ServedKind,
+  minor: number,
+): string | undefined {
+  const title = `${formatApiVersion(gvk)} ${gvk.kind}`
   if (custom === undefined) {
     const entry = BUILT_IN[title]
     if (entry === undefined || minor < entry.since) return undefined
@@ -32,12 +35,12 @@ function advice(successor: string | undefined): string {
 
 /** Kubernetes' priority: `v2`, `v1`, `v2beta1`, `v1alpha1`, then other names by the alphabet. */
 function isPreferred(a: string, b: string): boolean {
-  const [first, second] = [rankOf(a), rankOf(b)]
+  const [first, second] = [getRank(a), getRank(b)]
   const difference = first.map((part, index) => part - (second[index] ?? 0)).find(Boolean)
   return difference === undefined ? a < b : difference > 0
 }
 
-function rankOf(version: string): number[] {
+function getRank(version: string): number[] {
   const match = /^v(\d+)(?:(alpha|beta)(\d+))?$/.exec(version)
   if (match === null) return [-1, 0, 0]
   const [, major, stage = 'stable', step = 0] = match

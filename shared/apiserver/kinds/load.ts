@@ -1,7 +1,7 @@
 import type { GroupVersionResource } from '../../admission/types.ts'
 import { grouped } from '../../grouped.ts'
 import type { JsonObject } from '../../json.ts'
-import { apiVersionOf } from '../api-version.ts'
+import { formatApiVersion } from '../api-version.ts'
 import type { Catalog, ServedKind, ServedResource } from '../catalog.ts'
 import { autoscalerToV1, autoscalerToV2 } from './convert/autoscaler.ts'
 import { customResources } from './custom/definition.ts'
@@ -29,7 +29,7 @@ export async function loadCatalog(options: {
   const byPath = grouped(served, ({ gvr, subresource }) => pathKey(gvr, subresource))
   const byKind = grouped(
     served.filter(({ subresource }) => subresource === ''),
-    ({ kind: { gvk } }) => `${apiVersionOf(gvk)} ${gvk.kind}`,
+    ({ kind: { gvk } }) => `${formatApiVersion(gvk)} ${gvk.kind}`,
   )
   const byStorage = grouped(all, storageKey)
   const equivalents = new Map<ServedResource, ServedResource[]>()
@@ -80,7 +80,7 @@ const CONVERSIONS: Readonly<Record<string, Conversion>> = {
 
 /** A decoded object in another version of its kind. A custom resource is not pruned again. */
 function toVersion(object: JsonObject, to: ServedKind, types: TypeLookup): JsonObject {
-  const apiVersion = apiVersionOf(to.gvk)
+  const apiVersion = formatApiVersion(to.gvk)
   if (to.custom) return { ...object, apiVersion }
   const converted = CONVERSIONS[`${apiVersion} ${to.gvk.kind}`]?.(object, types) ?? object
   return to.decode({ ...converted, apiVersion }).object

@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../json.ts'
 import { compareTexts } from '../../policy/types.ts'
 import type { ServedKind, TypeSchema } from '../catalog.ts'
-import { fieldAt, nameOf, objectAt, objectsAt, stringAt } from '../fields.ts'
+import { fieldAt, getName, objectAt, objectsAt, stringAt } from '../fields.ts'
 import { badRequest, plainError, StatusError } from '../status.ts'
 import { hasLastApplied, lastApplied, withLastApplied } from './last-applied.ts'
 import { appliedFields, ownedFields, withoutAbandoned } from './ownership.ts'
@@ -68,7 +68,7 @@ function checkConfiguration(applied: JsonObject, { gvk, schema }: ServedKind): v
     throw badRequest('metadata.managedFields must be nil')
   }
   const mismatch = schemaMismatch(applied, schema)
-  const name = `${stringAt(applied, 'metadata', 'namespace')}/${nameOf(applied)}`
+  const name = `${stringAt(applied, 'metadata', 'namespace')}/${getName(applied)}`
   if (mismatch)
     throw plainError(`failed to create typed patch object (${name}; ${type}): ${mismatch}`)
 }

@@ -27,7 +27,7 @@ export function isGranularList(
 }
 
 /** The elements of a value in their order, or undefined for one that is only replaced as a whole. */
-export function elementsOf(
+export function listElements(
   value: JsonValue | undefined,
   schema: TypeSchema,
 ): MergeElement[] | undefined {
@@ -42,7 +42,7 @@ export function elementsOf(
 }
 
 /** The value that consists of these elements, and is a list if `like` is one. */
-export function assembled(elements: readonly MergeElement[], like: JsonValue): JsonValue {
+export function assemble(elements: readonly MergeElement[], like: JsonValue): JsonValue {
   if (Array.isArray(like)) return elements.map(({ value }) => value)
   return Object.fromEntries(elements.map(({ step, value }) => [step.slice(1), value]))
 }

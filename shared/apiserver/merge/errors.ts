@@ -10,7 +10,7 @@ export function printed(value: JsonValue | undefined): string {
 }
 
 /** The type of a value as Go's `%T` prints it, taking every number for an integer. */
-export function goTypeOf(value: JsonValue): string {
+export function getGoType(value: JsonValue): string {
   if (value === null) return '<nil>'
   if (Array.isArray(value)) return '[]interface {}'
   if (isJsonObject(value)) return 'map[string]interface {}'

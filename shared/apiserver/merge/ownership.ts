@@ -2,7 +2,7 @@ import { isJsonEqual, type JsonObject, type JsonValue, setOwn } from '../../json
 import { compareTexts } from '../../policy/types.ts'
 import type { TypeSchema } from '../catalog.ts'
 import { fieldAt, objectAt } from '../fields.ts'
-import { assembled, elementsOf, type MergeElement } from './elements.ts'
+import { assemble, listElements, type MergeElement } from './elements.ts'
 
 // A set of fields has the form of `fieldsV1`: a tree of element ids. A node is itself in the set
 // if it has no children, or the child `.`.
@@ -22,7 +22,7 @@ function sortKey(id: string): string {
 /** The fields that a manager claims by applying this value. */
 export function appliedFields(value: JsonValue, schema: TypeSchema): JsonObject {
   const fields: JsonObject = { '.': {} }
-  for (const element of elementsOf(value, schema) ?? []) {
+  for (const element of listElements(value, schema) ?? []) {
     setOwn(fields, element.id, appliedFields(element.value, element.schema))
   }
   return fields
@@ -35,7 +35,7 @@ export function withoutAbandoned(
   before: FieldSet,
   owners: FieldSet[],
 ): JsonValue {
-  const elements = before === undefined ? undefined : elementsOf(value, schema)
+  const elements = before === undefined ? undefined : listElements(value, schema)
   if (elements === undefined) return value
   const kept = elements.flatMap((element) => {
     const previous = fieldAt(before, element.id)
@@ -49,7 +49,7 @@ export function withoutAbandoned(
     ]
   })
   // A container that lost its last element is removed too, even if it has an owner.
-  return kept.length === 0 && elements.length > 0 ? null : assembled(kept, value)
+  return kept.length === 0 && elements.length > 0 ? null : assemble(kept, value)
 }
 
 /** The paths of the owned fields, and whether `next` gives each another value than `live`. */
@@ -60,8 +60,8 @@ export function ownedFields(
   fields: FieldSet,
 ): { path: string; isChanged: boolean }[] {
   if (fields === undefined) return []
-  const before = new Map(elementsOf(live, schema)?.map(({ id, value }) => [id, value]))
-  const elements = (elementsOf(next, schema) ?? []).sort((a, b) =>
+  const before = new Map(listElements(live, schema)?.map(({ id, value }) => [id, value]))
+  const elements = (listElements(next, schema) ?? []).sort((a, b) =>
     compareTexts(sortKey(a.id), sortKey(b.id)),
   )
   const own = elements
@@ -82,7 +82,9 @@ export function ownedFields(
 /** A map or list does not change by gaining or losing elements, which have owners of their own. */
 function isReplaced(old: JsonValue | undefined, { value, schema }: MergeElement): boolean {
   if (old === undefined) return true
-  const sides = [old, value].filter((side) => side !== null).map((side) => elementsOf(side, schema))
+  const sides = [old, value]
+    .filter((side) => side !== null)
+    .map((side) => listElements(side, schema))
   const isWhole = sides.includes(undefined) || sides.every((elements) => elements?.length === 0)
   return isWhole && !isJsonEqual(old, value)
 }

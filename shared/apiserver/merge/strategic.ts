@@ -4,7 +4,7 @@ import { fieldAt, listAt, withFields } from '../fields.ts'
 import { badRequest, plainError, type StatusError } from '../status.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
 import { itemSchema, memberSchema } from './elements.ts'
-import { goTypeOf, printed } from './errors.ts'
+import { getGoType, printed } from './errors.ts'
 
 type Member = JsonValue | undefined
 
@@ -80,7 +80,7 @@ function mergeOrdered(
     (side) => side !== undefined && !Array.isArray(side),
   )
   if (misfit !== undefined)
-    throw plainError(`expected a []interface {}, but received a ${goTypeOf(misfit)}`)
+    throw plainError(`expected a []interface {}, but received a ${getGoType(misfit)}`)
   const order = listAt(directive)
   const written = listAt(change).filter((item) => !hasDirective(item))
   if (order.length > 0 && !followsOrder(written, order, list)) {
@@ -134,8 +134,8 @@ function undeleted(stored: JsonValue[], changes: JsonValue[], list: TypeSchema):
 
 function without(list: Member, values: JsonValue[]): Member {
   if (!Array.isArray(list) || values.length === 0) return list
-  const unwanted = new Set(values.map(canonicalJson))
-  return list.filter((item) => !unwanted.has(canonicalJson(item)))
+  const removedValues = new Set(values.map(canonicalJson))
+  return list.filter((item) => !removedValues.has(canonicalJson(item)))
 }
 
 function hasDirective(value: JsonValue): boolean {
@@ -159,12 +159,12 @@ function positionsIn(items: Items, list: TypeSchema): Map<string, number> {
  * Orders a merged list. The items that `wanted` names follow its order. Any other item comes as
  * late as it can without falling behind one that followed it in `stored`, so new items come first.
  */
-function inPatchOrder(merged: Items, wanted: Items, stored: Items, list: TypeSchema): JsonValue[] {
-  const wantedAt = positionsIn(wanted, list)
+function inPatchOrder(merged: Items, desired: Items, stored: Items, list: TypeSchema): JsonValue[] {
+  const desiredAt = positionsIn(desired, list)
   const storedAt = positionsIn(stored, list)
   const ranked = merged.map((item) => {
     const id = itemId(item, list)
-    return { item, turn: wantedAt.get(id) ?? -1, rank: storedAt.get(id) ?? -1 }
+    return { item, turn: desiredAt.get(id) ?? -1, rank: storedAt.get(id) ?? -1 }
   })
   const named = ranked.filter(({ turn }) => turn >= 0).sort((a, b) => a.turn - b.turn)
   let reached = -1

@@ -2,10 +2,10 @@ import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '.
 import type { TypeSchema } from '../catalog.ts'
 import { objectAt } from '../fields.ts'
 import {
-  elementsOf,
   isGranularList,
   isGranularObject,
   itemSchema,
+  listElements,
   type MergeElement,
   memberSchema,
 } from './elements.ts'
@@ -51,9 +51,9 @@ function mergeValue(
 ): JsonValue {
   if (isGranularObject(live, schema) && isJsonObject(applied))
     return mergeMembers(live, applied, schema)
-  const elements = elementsOf(live, schema) ?? []
+  const elements = listElements(live, schema) ?? []
   if (isGranularList(applied, schema))
-    return mergeItems(elements, elementsOf(applied, schema) ?? [])
+    return mergeItems(elements, listElements(applied, schema) ?? [])
   // Null names no element, so it removes none.
   return applied === null && elements.length > 0 ? (live ?? null) : applied
 }

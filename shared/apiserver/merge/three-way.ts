@@ -11,7 +11,7 @@ import { hasLastApplied, LAST_APPLIED, lastApplied, withLastApplied } from './la
 interface Versions<Value> {
   last: Value
   live: Value
-  wanted: Value
+  desired: Value
 }
 
 type Entry = [string, JsonValue]
@@ -34,8 +34,8 @@ export function kubectlApplyPatch(
   const placed = withMetadata(manifest, { namespace: fieldAt(stored, 'metadata', 'namespace') })
   const plain = withLastApplied(placed, undefined)
   const versions = isManifest
-    ? { last: stored, live: withLastApplied(defaulted(stored, kind), undefined), wanted: plain }
-    : { last: last ?? {}, live: stored, wanted: withLastApplied(plain, plain) }
+    ? { last: stored, live: withLastApplied(defaulted(stored, kind), undefined), desired: plain }
+    : { last: last ?? {}, live: stored, desired: withLastApplied(plain, plain) }
   return kind.custom
     ? { type: 'merge', body: objectPatch(versions, UNTYPED, false) }
     : { type: 'strategic', body: objectPatch(versions, kind.schema, false) }
@@ -51,23 +51,23 @@ function defaulted(manifest: JsonObject, kind: ServedKind): JsonObject {
 
 /** In a union, such as the source of a volume, even members that nobody applied have to go. */
 function objectPatch(
-  { last, live, wanted }: Versions<JsonObject>,
+  { last, live, desired }: Versions<JsonObject>,
   schema: TypeSchema,
   isUnion: boolean,
 ): JsonObject {
-  const unwanted = (object: JsonObject) =>
-    Object.keys(object).filter((name) => !Object.hasOwn(wanted, name))
-  const changes = Object.entries(wanted).flatMap(([name, value]) => {
+  const listRemoved = (object: JsonObject) =>
+    Object.keys(object).filter((name) => !Object.hasOwn(desired, name))
+  const changes = Object.entries(desired).flatMap(([name, value]) => {
     const versions = {
       last: getOwn(last, name) ?? null,
       live: getOwn(live, name) ?? null,
-      wanted: value,
+      desired: value,
     }
     return memberPatch(name, versions, memberSchema(schema, name))
   })
-  for (const name of unwanted(last)) changes.push([name, null])
-  const retained = isUnion ? Object.keys(wanted).filter((name) => wanted[name] !== null) : []
-  if (retained.length > 0 && changes.length + unwanted(live).length > 0) {
+  for (const name of listRemoved(last)) changes.push([name, null])
+  const retained = isUnion ? Object.keys(desired).filter((name) => desired[name] !== null) : []
+  if (retained.length > 0 && changes.length + listRemoved(live).length > 0) {
     changes.push([RETAIN_KEYS, retained.sort()])
   }
   return Object.fromEntries(changes)
@@ -75,21 +75,21 @@ function objectPatch(
 
 function memberPatch(
   name: string,
-  { last, live, wanted }: Versions<JsonValue>,
+  { last, live, desired }: Versions<JsonValue>,
   schema: TypeSchema,
 ): Entry[] {
-  if (isJsonObject(live) && isJsonObject(wanted) && !hasStrategy(schema, 'replace')) {
+  if (isJsonObject(live) && isJsonObject(desired) && !hasStrategy(schema, 'replace')) {
     const patch = objectPatch(
-      { last: objectAt(last), live, wanted },
+      { last: objectAt(last), live, desired },
       schema,
       hasStrategy(schema, 'retainKeys'),
     )
     return Object.keys(patch).length > 0 ? [[name, patch]] : []
   }
-  if (Array.isArray(live) && Array.isArray(wanted) && hasStrategy(schema, 'merge')) {
-    return listPatch(name, { last: listAt(last), live, wanted }, schema)
+  if (Array.isArray(live) && Array.isArray(desired) && hasStrategy(schema, 'merge')) {
+    return listPatch(name, { last: listAt(last), live, desired }, schema)
   }
-  return isJsonEqual(live, wanted) ? [] : [[name, wanted]]
+  return isJsonEqual(live, desired) ? [] : [[name, desired]]
 }
 
 function listPatch(name: string, versions: Versions<JsonValue[]>, list: TypeSchema): Entry[] {
@@ -98,23 +98,23 @@ function listPatch(name: string, versions: Versions<JsonValue[]>, list: TypeSche
     key === undefined ? item : { [key]: fieldAt(item, key) ?? null }
   const last = byOccurrence(versions.last, list)
   const live = byOccurrence(versions.live, list)
-  const wanted = byOccurrence(versions.wanted, list)
-  const changed = [...wanted].flatMap(([id, item]) => {
+  const desired = byOccurrence(versions.desired, list)
+  const changed = [...desired].flatMap(([id, item]) => {
     if (!live.has(id)) return [item]
     const sides = {
       last: objectAt(last.get(id)),
       live: objectAt(live.get(id)),
-      wanted: objectAt(item),
+      desired: objectAt(item),
     }
     const patch = objectPatch(sides, itemSchema(list), hasStrategy(list, 'retainKeys'))
     return Object.keys(patch).length > 0 ? [{ ...objectAt(reference(item)), ...patch }] : []
   })
-  const removed = [...last].filter(([id]) => !wanted.has(id)).map(([, item]) => reference(item))
-  const isInOrder = isJsonEqual([...live.keys()], [...wanted.keys()])
+  const removed = [...last].filter(([id]) => !desired.has(id)).map(([, item]) => reference(item))
+  const isInOrder = isJsonEqual([...live.keys()], [...desired.keys()])
   if (isInOrder && changed.length + removed.length === 0) return []
   const deletions = removed.filter(isJsonObject).map((item) => ({ ...item, [PATCH]: 'delete' }))
   const lists: [string, JsonValue[]][] = [
-    [SET_ORDER + name, versions.wanted.map(reference)],
+    [SET_ORDER + name, versions.desired.map(reference)],
     [name, [...changed, ...deletions]],
     [DELETE_FROM + name, key === undefined ? removed : []],
   ]

@@ -1,7 +1,7 @@
 import { isJsonObject, type JsonValue } from '../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
-import { elementsOf, itemSchema, KEYLESS, type MergeElement, memberSchema } from './elements.ts'
-import { goTypeOf, printed } from './errors.ts'
+import { itemSchema, KEYLESS, listElements, type MergeElement, memberSchema } from './elements.ts'
+import { getGoType, printed } from './errors.ts'
 
 const GO_TYPES = { string: 'string', numeric: 'int64', boolean: 'bool' }
 
@@ -25,7 +25,7 @@ function errorsIn(value: JsonValue, schema: TypeSchema, path: string): string[] 
 }
 
 function scalarErrors(value: JsonValue, { scalar }: TypeSchema, path: string): string[] {
-  const found = goTypeOf(value)
+  const found = getGoType(value)
   if (scalar === undefined || GO_TYPES[scalar] === found) return []
   const complaints = {
     string: `string, got &value.valueUnstructured{Value:${printed(value)}}`,
@@ -37,7 +37,7 @@ function scalarErrors(value: JsonValue, { scalar }: TypeSchema, path: string): s
 
 function listErrors(list: JsonValue, schema: TypeSchema, path: string): string[] {
   if (!Array.isArray(list)) return [`${path}: expected list, got &{${printed(list)}}`]
-  const elements = elementsOf(list, schema)
+  const elements = listElements(list, schema)
   if (elements === undefined) {
     return list.flatMap((item, index) => errorsIn(item, itemSchema(schema), `${path}[${index}]`))
   }

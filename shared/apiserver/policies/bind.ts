@@ -1,11 +1,11 @@
 import type { JsonObject } from '../../json.ts'
 import type { ClusterState } from '../context.ts'
-import { type FieldPlaces, placesOf } from '../expressions/evaluate.ts'
-import { nameOf, objectAt, stringAt, stringsAt } from '../fields.ts'
-import { criteriaOf, type MatchCriteria } from '../match.ts'
+import { createPlaceLookup, type FieldPlaces } from '../expressions/evaluate.ts'
+import { getName, objectAt, stringAt, stringsAt } from '../fields.ts'
+import { type MatchCriteria, readCriteria } from '../match.ts'
 import type { InputObject, InputPlace } from '../source.ts'
-import { type PolicyPrograms, programsOf } from './compile.ts'
-import { type ParamKind, paramKindOf } from './params.ts'
+import { getPrograms, type PolicyPrograms } from './compile.ts'
+import { getParamKind, type ParamKind } from './params.ts'
 
 export interface PolicyBinding {
   name: string
@@ -56,14 +56,14 @@ export function bindPolicies(
 function readPolicy({ object, locate }: InputObject, cluster: ClusterState): BoundPolicy {
   const spec = objectAt(object, 'spec')
   return {
-    name: nameOf(object),
+    name: getName(object),
     place: locate?.('metadata.name'),
-    places: placesOf(locate),
-    criteria: criteriaOf(objectAt(spec, 'matchConstraints'), 'resourceRules'),
+    places: createPlaceLookup(locate),
+    criteria: readCriteria(objectAt(spec, 'matchConstraints'), 'resourceRules'),
     ignoresErrors: spec.failurePolicy === 'Ignore',
     reinvocationPolicy: stringAt(spec, 'reinvocationPolicy'),
-    paramKind: spec.paramKind ? paramKindOf(objectAt(spec, 'paramKind'), cluster) : undefined,
-    programs: programsOf(object, cluster.minor),
+    paramKind: spec.paramKind ? getParamKind(objectAt(spec, 'paramKind'), cluster) : undefined,
+    programs: getPrograms(object, cluster.minor),
     bindings: [],
   }
 }
@@ -71,11 +71,11 @@ function readPolicy({ object, locate }: InputObject, cluster: ClusterState): Bou
 function readBinding({ object, locate }: InputObject): PolicyBinding {
   const spec = objectAt(object, 'spec')
   return {
-    name: nameOf(object),
+    name: getName(object),
     policyName: stringAt(spec, 'policyName'),
     place: locate?.('metadata.name'),
     criteria: spec.matchResources
-      ? criteriaOf(objectAt(spec, 'matchResources'), 'resourceRules')
+      ? readCriteria(objectAt(spec, 'matchResources'), 'resourceRules')
       : undefined,
     paramRef: spec.paramRef ? objectAt(spec, 'paramRef') : undefined,
     validationActions: stringsAt(spec, 'validationActions'),

@@ -4,13 +4,13 @@ import type { JsonObject } from '../../json.ts'
 import { isIdentifier } from '../../policy/document/names.ts'
 import {
   type AdmissionExpression,
-  admissionEnvironment,
   compileExpression,
   type ExpressionTarget,
+  getAdmissionEnvironment,
 } from '../expressions/compile.ts'
 import { type CompiledConditions, compileConditions } from '../expressions/conditions.ts'
 import type { PolicyVariables } from '../expressions/evaluate.ts'
-import { fieldAt, nameOf, objectsAt } from '../fields.ts'
+import { fieldAt, getName, objectsAt } from '../fields.ts'
 import { ObjectField } from '../kinds/validation/field.ts'
 import type { FieldError } from '../status.ts'
 import { compileChecks, NO_EXPRESSION, type PolicyChecks } from './compile-validations.ts'
@@ -28,10 +28,10 @@ const compiled = new WeakMap<JsonObject, PolicyPrograms>()
 
 /** What the API server refuses in a policy's conditions, variables, validations, annotations and mutations. */
 export function policyExpressionErrors(policy: JsonObject, minor: number): FieldError[] {
-  return [...programsOf(policy, minor).errors]
+  return [...getPrograms(policy, minor).errors]
 }
 
-export function programsOf(policy: JsonObject, minor: number): PolicyPrograms {
+export function getPrograms(policy: JsonObject, minor: number): PolicyPrograms {
   const known = compiled.get(policy)
   const programs = known?.minor === minor ? known : compilePolicy(policy, minor)
   compiled.set(policy, programs)
@@ -46,10 +46,10 @@ function compilePolicy(policy: JsonObject, minor: number): PolicyPrograms {
     hasParams,
   })
   const spec = new ObjectField(policy.spec, 'spec', [...conditions.errors])
-  const environment = admissionEnvironment(minor, 'check', hasParams)
+  const environment = getAdmissionEnvironment(minor, 'check', hasParams)
   const { variables, declareIn } = compileVariables(spec.at('variables'), { minor, environment })
-  const targetFor = (use: Parameters<typeof admissionEnvironment>[1]) => {
-    const base = admissionEnvironment(minor, use, hasParams)
+  const targetFor = (use: Parameters<typeof getAdmissionEnvironment>[1]) => {
+    const base = getAdmissionEnvironment(minor, use, hasParams)
     return { minor, environment: variables.size > 0 || use === 'mutation' ? declareIn(base) : base }
   }
   const common = { minor, errors: spec.errors, conditions, variables }
@@ -57,7 +57,7 @@ function compilePolicy(policy: JsonObject, minor: number): PolicyPrograms {
     const mutations = compileMutations(spec.at('mutations'), targetFor('mutation'))
     return { ...common, mutations, validations: [], messages: [], annotations: [] }
   }
-  const checks = compileChecks(spec, nameOf(policy), targetFor('check'), targetFor('message'))
+  const checks = compileChecks(spec, getName(policy), targetFor('check'), targetFor('message'))
   return { ...common, mutations: [], ...checks }
 }
 

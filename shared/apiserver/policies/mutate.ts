@@ -5,8 +5,8 @@ import { copyJson, type JsonObject } from '../../json.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
 import { DecodeError, type ServedKind } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
-import { asEncoded } from '../encode.ts'
-import { activationOf, type ExpressionInput } from '../expressions/activation.ts'
+import { toEncoded } from '../encode.ts'
+import { createActivation, type ExpressionInput } from '../expressions/activation.ts'
 import type { Evaluator } from '../expressions/evaluate.ts'
 import { fieldAt, stringAt } from '../fields.ts'
 import { atomicPaths, mergeMembers } from '../merge/structured.ts'
@@ -15,7 +15,7 @@ import { decodePatched, withinBounds, withOperations } from '../patched.ts'
 import { internalError } from '../status.ts'
 import type { PolicyMutation } from './compile.ts'
 import { withoutKind } from './namespace.ts'
-import { configurationOf, operationsOf, UnconvertibleValue } from './patch-value.ts'
+import { readOperations, toApplyConfiguration, UnconvertibleValue } from './patch-value.ts'
 
 interface Patched {
   object: JsonObject
@@ -41,7 +41,7 @@ export function mutate(
   const { cluster } = context
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
   const shown = shownInput(input, context)
-  const results = evaluator.group([mutation], activationOf(shown, true), budget)
+  const results = evaluator.group([mutation], createActivation(shown, true), budget)
   const value = results instanceof CelError ? results : (results[0] ?? null)
   if (value instanceof CelError) return { error: value.message }
   try {
@@ -85,7 +85,7 @@ function withJsonPatch(
   { catalog, minor }: ClusterState,
 ): Patched {
   const live = input.request.object ?? {}
-  const operations = operationsOf(value, input, minor)
+  const operations = readOperations(value, input, minor)
   if (shown !== input.request.object) for (const each of operations) readTargets(each, shown)
   try {
     const patched = withOperations(live, operations)
@@ -122,12 +122,12 @@ function readTargets(operation: JsonObject, shown: JsonObject | null): void {
 function withConfiguration(value: CelValue, input: ExpressionInput): Patched {
   const { kind } = input.matched
   const live = input.request.object ?? {}
-  const applied = withoutKind(configurationOf(value, input))
+  const applied = withoutKind(toApplyConfiguration(value, input))
   const cause = whyUnmergeable(live, applied, kind)
   if (cause) throw patchInvalid(`error applying patch: ${cause}`)
   const merged = withinBounds(() => mergeMembers(live, applied, kind.schema))
   try {
-    return { object: kind.custom ? merged : kind.decode(asEncoded(merged)).object }
+    return { object: kind.custom ? merged : kind.decode(toEncoded(merged)).object }
   } catch (thrown) {
     if (!(thrown instanceof DecodeError)) throw thrown
     const { gvk } = kind

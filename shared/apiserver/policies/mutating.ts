@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../json.ts'
 import type { ServedKind } from '../catalog.ts'
-import { changesBetween } from '../changes.ts'
+import { findChanges } from '../changes.ts'
 import {
   type ChainContext,
   type ClusterState,
@@ -9,9 +9,9 @@ import {
 } from '../context.ts'
 import type { ExpressionInput } from '../expressions/activation.ts'
 import { Evaluator } from '../expressions/evaluate.ts'
-import { convertedBack } from '../patched.ts'
+import { convertBack } from '../patched.ts'
 import type { Reinvocation } from '../reinvocation.ts'
-import { convertedTo } from '../review.ts'
+import { convertRequest } from '../review.ts'
 import type { InputObject } from '../source.ts'
 import { internalError, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
@@ -131,7 +131,7 @@ class MutatingPass {
     if (kind === undefined || copy === undefined) return undefined
     if (copy === this.#request.object) return copy
     try {
-      return convertedBack(copy, kind, this.#request.resource.kind, this.#context.cluster.catalog)
+      return convertBack(copy, kind, this.#request.resource.kind, this.#context.cluster.catalog)
     } catch (thrown) {
       if (!(thrown instanceof StatusError)) throw thrown
       throw internalError(`failed to convert object: ${thrown.message}`)
@@ -139,7 +139,7 @@ class MutatingPass {
   }
 
   #inputOf({ policy, matched, params }: PolicyInvocation): ExpressionInput {
-    const request = convertedTo(matched, this.#request, this.#context)
+    const request = convertRequest(matched, this.#request, this.#context)
     return {
       matched,
       request: { ...request, object: this.#copies.get(matched.kind) ?? request.object },
@@ -191,7 +191,7 @@ class MutatingPass {
         this.#copies.set(input.matched.kind, result.object)
       }
     }
-    const changes = changesBetween(input.request.object, request.object)
+    const changes = findChanges(input.request.object, request.object)
     const { outcome, reason } = failures[0] ?? (changes.length > 0 ? CHANGED : UNCHANGED)
     return { outcome, reason: [reason, ...notes].join('; '), changes }
   }

@@ -19,7 +19,7 @@ type ParamLookup =
   | { status: 'missing'; sought: string }
   | { status: 'misplaced'; error: string }
 
-export function paramKindOf(paramKind: JsonObject, { catalog }: ClusterState): ParamKind {
+export function getParamKind(paramKind: JsonObject, { catalog }: ClusterState): ParamKind {
   const apiVersion = stringAt(paramKind, 'apiVersion')
   const kind = stringAt(paramKind, 'kind')
   return {
@@ -48,7 +48,7 @@ export function findParams(
         .list(resource.gvr, namespace)
         .filter((each) => matchesLabels(selector, labelsIn(each)))
   if (found.length > 0) {
-    return { status: 'found', params: found.map((each) => inVersionOf(resource, each, cluster)) }
+    return { status: 'found', params: found.map((each) => getInVersion(resource, each, cluster)) }
   }
   const which = name ? `"${name}"` : `that matches ${stringifyJson(selector)}`
   const sought = `${resource.kind.gvk.kind} ${which}${namespace && ` in namespace ${namespace}`}`
@@ -70,7 +70,7 @@ function scopeError({ isNamespaced }: ServedResource, namespace: string): string
     : 'paramRef.namespace must not be provided for a cluster-scoped `paramKind`'
 }
 
-function inVersionOf(
+function getInVersion(
   { kind }: ServedResource,
   param: JsonObject,
   { catalog }: ClusterState,

@@ -4,8 +4,8 @@ import {
   CelError,
   CelMap,
   type CelValue,
-  getElements,
   Duration,
+  getElements,
   isList,
   isMap,
   Message,
@@ -39,8 +39,12 @@ export class UnconvertibleValue extends AdmissionError {
 }
 
 /** The operations of a `list(JSONPatch)`. Throws `PATCH_INVALID`. */
-export function operationsOf(value: CelValue, input: ExpressionInput, minor: number): JsonObject[] {
-  const operations = objectsAt(jsonOf(value))
+export function readOperations(
+  value: CelValue,
+  input: ExpressionInput,
+  minor: number,
+): JsonObject[] {
+  const operations = objectsAt(getJson(value))
   const rules = strayRules(input, 'JSONPatch')
   return (getElements(value) ?? [value]).map((item, index) => {
     const operand = checkedOperation(item).fields.get('value') ?? null
@@ -74,8 +78,8 @@ function checkOperand(value: CelValue, rules: StrayRules, minor: number): void {
 }
 
 /** The fields that an `Object{…}` sets. Throws `PATCH_INVALID`. */
-export function configurationOf(value: CelValue, input: ExpressionInput): JsonObject {
-  const configuration = objectAt(jsonOf(value))
+export function toApplyConfiguration(value: CelValue, input: ExpressionInput): JsonObject {
+  const configuration = objectAt(getJson(value))
   if (!(value instanceof Message)) {
     throw patchInvalid(
       `unsupported return type from ApplyConfiguration expression: ${typeName(value)}`,
@@ -88,7 +92,7 @@ export function configurationOf(value: CelValue, input: ExpressionInput): JsonOb
 }
 
 /** Comes first, because it bounds the size of the value. */
-function jsonOf(value: CelValue): JsonValue {
+function getJson(value: CelValue): JsonValue {
   const json = toJson(value)
   if (json instanceof CelError) throw patchInvalid(json.message)
   return json
@@ -153,13 +157,13 @@ function strayInValue(written: CelValue, rules: StrayRules): Stray | undefined {
       advice: ADVICE.text,
     }
   }
-  return strayKey(value) ?? firstOf(itemsOf(value), (item) => strayInValue(item, rules))
+  return strayKey(value) ?? getFirst(getItems(value), (item) => strayInValue(item, rules))
 }
 
 /** The same for an `Object` literal, whose lists and maps are converted only one level deep. */
 function strayInObject({ type, fields }: Message, rules: StrayRules): Stray | undefined {
   const path = type.replace(/^Object/, '')
-  return firstOf(fields, ([name, field]) => strayInField(field, `${path}.${name}`, rules, false))
+  return getFirst(fields, ([name, field]) => strayInField(field, `${path}.${name}`, rules, false))
 }
 
 function strayInField(
@@ -175,7 +179,8 @@ function strayInField(
   const refused = refusedType(value, rules, isItem)
   const stray = refused
     ? { cause: `${where}: invalid type: ${refused[0]}`, advice: refused[1] }
-    : (strayKey(value) ?? firstOf(itemsOf(value), (item) => strayInField(item, path, rules, true)))
+    : (strayKey(value) ??
+      getFirst(getItems(value), (item) => strayInField(item, path, rules, true)))
   return stray && Array.isArray(value) && rules.isFromInput(value) ? undefined : stray
 }
 
@@ -208,7 +213,7 @@ function strayKey(value: CelValue): Stray | undefined {
 
 /** True for a list or map with an `Object` literal somewhere in it. */
 function hasNestedObject(value: CelValue): boolean {
-  return itemsOf(unwrapped(value)).some(
+  return getItems(unwrapped(value)).some(
     (item) => unwrapped(item) instanceof Message || hasNestedObject(item),
   )
 }
@@ -217,13 +222,13 @@ function hasNestedObject(value: CelValue): boolean {
 function strayRules(input: ExpressionInput, patchType: StrayRules['patchType']): StrayRules {
   let parts: ReadonlySet<unknown> | undefined
   const isFromInput = (list: CelValue[]) => {
-    parts ??= partsOf(input)
+    parts ??= getParts(input)
     return parts.has(list)
   }
   return { patchType, isFromInput }
 }
 
-function partsOf({ request, params }: ExpressionInput): ReadonlySet<unknown> {
+function getParts({ request, params }: ExpressionInput): ReadonlySet<unknown> {
   const parts = new Set<unknown>([request.object, request.oldObject, request.user, params])
   for (const part of parts) {
     if (typeof part !== 'object' || part === null) continue
@@ -233,7 +238,7 @@ function partsOf({ request, params }: ExpressionInput): ReadonlySet<unknown> {
 }
 
 /** A plain map comes from an input, so there is nothing to find in it. */
-function itemsOf(value: CelValue | undefined): CelValue[] {
+function getItems(value: CelValue | undefined): CelValue[] {
   if (value instanceof CelMap) return Array.from(value.entries(), ([, item]) => item)
   return value !== undefined && isList(value) ? [...value] : []
 }
@@ -242,7 +247,7 @@ function unwrapped(value: CelValue | undefined): CelValue | undefined {
   return value instanceof Optional ? unwrapped(value.value) : value
 }
 
-function firstOf<T>(items: Iterable<T>, find: (item: T) => Stray | undefined): Stray | undefined {
+function getFirst<T>(items: Iterable<T>, find: (item: T) => Stray | undefined): Stray | undefined {
   for (const item of items) {
     const stray = find(item)
     if (stray !== undefined) return stray

@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
-import { nameOf, stringAt } from '../fields.ts'
+import { getName, stringAt } from '../fields.ts'
 import { type MatchCriteria, matchRequest, type RequestMatch } from '../match.ts'
 import { resourceText, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
@@ -180,5 +180,5 @@ function policyLabel(
 ): StepLabel {
   if (params === null) return { name, parent, place }
   const namespace = stringAt(params, 'metadata', 'namespace')
-  return { name, parent, place, param: `${namespace && `${namespace}/`}${nameOf(params)}` }
+  return { name, parent, place, param: `${namespace && `${namespace}/`}${getName(params)}` }
 }

@@ -4,7 +4,7 @@ import type { Activation } from '../../cel/run/frame.ts'
 import { CelError, type CelResult } from '../../cel/values.ts'
 import { MAX_POLICY_MESSAGE_BYTES } from '../../limits/api-server.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
-import { activationOf, type ExpressionInput } from '../expressions/activation.ts'
+import { createActivation, type ExpressionInput } from '../expressions/activation.ts'
 import type { Evaluator } from '../expressions/evaluate.ts'
 import type { BoundPolicy, PolicyBinding } from './bind.ts'
 import type { PolicyPrograms } from './compile.ts'
@@ -39,12 +39,12 @@ export function validate(
   if (outcome === 'no-match') return { unmet: message, failures: [], annotations: [] }
   if (outcome === 'error') return aborted('matchConditions', message)
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
-  const results = evaluator.group(programs.validations, activationOf(input, true), budget)
+  const results = evaluator.group(programs.validations, createActivation(input, true), budget)
   if (results instanceof CelError) return aborted('validations', results.message)
   // Messages are evaluated for validations that hold too, on what is left of their budget.
-  const activation = activationOf(input, false)
+  const activation = createActivation(input, false)
   const messages = evaluator.group(programs.messages, activation, budget)
-  return withAnnotations(failuresOf(programs, results, messages), programs, activation, evaluator)
+  return withAnnotations(getFailures(programs, results, messages), programs, activation, evaluator)
 }
 
 /** False for an error that `failurePolicy: Ignore` ignores. */
@@ -57,7 +57,7 @@ export function isDenying({ type }: PolicyFailure, binding: PolicyBinding): bool
   return type === 'annotation-error' || binding.validationActions.includes('Deny')
 }
 
-function failuresOf(
+function getFailures(
   { validations }: PolicyPrograms,
   results: CelResult[],
   messages: CelResult[] | CelError,

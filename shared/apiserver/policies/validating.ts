@@ -8,7 +8,7 @@ import {
   type RequestAttributes,
 } from '../context.ts'
 import { Evaluator } from '../expressions/evaluate.ts'
-import { convertedTo } from '../review.ts'
+import { convertRequest } from '../review.ts'
 import type { InputObject } from '../source.ts'
 import { StatusError } from '../status.ts'
 import type { StepOutcome } from '../trace.ts'
@@ -109,7 +109,7 @@ class ValidatingPass {
   run(invocation: PolicyInvocation): void {
     const { label, policy, matched, params } = invocation
     const context = this.#context
-    const request = convertedTo(matched, this.#request, context)
+    const request = convertRequest(matched, this.#request, context)
     const input = { matched, request, params, namespace: namespaceSupplier(request, context) }
     const evaluator = new Evaluator(context, policy.places, policy.programs.variables)
     const findings = validate(policy.programs, input, evaluator)
@@ -122,7 +122,7 @@ class ValidatingPass {
   /** Keeps the first denial. For any later one, returns what the trace adds to its reason. */
   deny(label: StepLabel, cause: string, reason: string): string {
     if (this.#denial !== undefined) return RIVAL
-    const message = `${subjectOf(label)} denied request: ${cause}`
+    const message = `${getSubject(label)} denied request: ${cause}`
     const { status } = forbiddenRequest(this.#request, message)
     const details = { ...status.details, causes: [{ message }] }
     this.#denial = new StatusError({
@@ -168,7 +168,7 @@ class ValidatingPass {
       if (failure.type === 'annotation-error') continue
       if (binding.validationActions.includes('Audit')) this.#audit.addFailure(failure, binding)
       if (binding.validationActions.includes('Warn')) {
-        warnings.push(`Validation failed for ${subjectOf(label)}: ${failure.message}`)
+        warnings.push(`Validation failed for ${getSubject(label)}: ${failure.message}`)
       }
     }
     for (const warning of warnings) this.#context.warn(warning)
@@ -176,7 +176,7 @@ class ValidatingPass {
   }
 }
 
-function subjectOf({ name, parent }: StepLabel): string {
+function getSubject({ name, parent }: StepLabel): string {
   return `ValidatingAdmissionPolicy '${name}'${parent === undefined ? '' : ` with binding '${parent}'`}`
 }
 

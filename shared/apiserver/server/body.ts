@@ -1,7 +1,7 @@
 import { utf8 } from '../../bytes.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../json.ts'
 import { MAX_SERVER_BODY_BYTES } from '../../limits/api-server.ts'
-import { typeMetaOf } from '../api-version.ts'
+import { getTypeMeta } from '../api-version.ts'
 import { DecodeError } from '../catalog.ts'
 import { stringAt, withMetadata } from '../fields.ts'
 import { quoted } from '../kinds/validation/printed.ts'
@@ -39,7 +39,7 @@ export function checkBodySize(body: JsonValue): void {
 /** The object of a POST or PUT, decoded and with its defaults. */
 export function readBody(routed: RoutedRequest): JsonObject {
   const { gvk } = routed.resource.kind
-  const expected = typeMetaOf(gvk)
+  const expected = getTypeMeta(gvk)
   const written: JsonObject = { ...expected, ...routed.request.object }
   checkBodySize(written)
   if (written.apiVersion !== expected.apiVersion) {

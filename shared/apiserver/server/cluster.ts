@@ -2,7 +2,7 @@ import type { JsonObject } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ClusterState } from '../context.ts'
-import { nameOf, stringAt } from '../fields.ts'
+import { getName, stringAt } from '../fields.ts'
 import { NAMESPACES } from '../match.ts'
 import type { InputObject } from '../source.ts'
 import { resourceText } from '../status.ts'
@@ -43,16 +43,16 @@ export function namespaceAssumption(name: string): string {
 }
 
 /** `namespace/name`, which sorts as storage lists objects. */
-export function storageKeyOf(object: JsonObject): string {
-  return `${stringAt(object, 'metadata', 'namespace')}/${nameOf(object)}`
+export function getStorageKey(object: JsonObject): string {
+  return `${stringAt(object, 'metadata', 'namespace')}/${getName(object)}`
 }
 
-export function clusterStateOf(
+export function createClusterState(
   entries: readonly ClusterEntry[],
   settings: Omit<ClusterState, 'get' | 'list'>,
 ): ClusterState {
   const resources = new Map<string, Map<string, JsonObject>>()
-  const keyed = entries.map((entry) => ({ ...entry, key: storageKeyOf(entry.object) }))
+  const keyed = entries.map((entry) => ({ ...entry, key: getStorageKey(entry.object) }))
   for (const { resource, key, object } of keyed.sort((a, b) => (a.key < b.key ? -1 : 1))) {
     const name = resourceText(resource.gvr)
     resources.set(name, (resources.get(name) ?? new Map<string, JsonObject>()).set(key, object))

@@ -1,12 +1,13 @@
 import type { JsonObject } from '../../json.ts'
-import { nameOf, stringAt, withMetadata } from '../fields.ts'
-import { generatedName, generatedUid, timestampOf } from '../generated.ts'
+import { getName, stringAt, withMetadata } from '../fields.ts'
+import { generatedName, generateUid, toTimestamp } from '../generated.ts'
 import { withDistinctOwners } from '../kinds/strategy/owners.ts'
 import { alreadyExists, badRequest, notFound, plainError, resourceText } from '../status.ts'
 import { inNamespace } from './body.ts'
-import { attributesOf, type RoutedRequest } from './route.ts'
-import { prepareAndValidate, runMutation, runValidation } from './stages.ts'
+import { type RoutedRequest, toAttributes } from './route.ts'
+import { runMutation, runValidation } from './stages.ts'
 import { readStored, store } from './storage.ts'
+import { prepareAndValidate } from './validation.ts'
 
 /** Metadata that a client cannot set. */
 const SYSTEM_FIELDS = {
@@ -26,7 +27,7 @@ export async function create(written: JsonObject, routed: RoutedRequest): Promis
     'sent',
     run,
   )
-  await runMutation(stages, attributesOf(routed, 'CREATE', sent, null), run)
+  await runMutation(stages, toAttributes(routed, 'CREATE', sent, null), run)
   const mutated = run.object ?? sent
   const isStored = resource.subresource === '' && resource.verbs.includes('get')
   if (isStored) await store(routed, () => validateNew(mutated, routed))
@@ -38,21 +39,21 @@ async function validateNew(mutated: JsonObject, routed: RoutedRequest): Promise<
   const { request, resource, namespace, run } = routed
   run.begin('object-validation', 'preparation')
   const prefix = stringAt(mutated, 'metadata', 'generateName')
-  const name = nameOf(mutated) || (prefix && generatedName(prefix, run))
+  const name = getName(mutated) || (prefix && generatedName(prefix, run))
   const named = withMetadata(inNamespace(mutated, namespace), {
     name: name || undefined,
-    uid: generatedUid(run),
-    creationTimestamp: timestampOf(run.now()),
+    uid: generateUid(run),
+    creationTimestamp: toTimestamp(run.now()),
   })
   // Validation gets the name that the client sent, even if a webhook has changed it.
-  const attributes = attributesOf({ ...routed, name: routed.name || name }, 'CREATE', named, null)
+  const attributes = toAttributes({ ...routed, name: routed.name || name }, 'CREATE', named, null)
   const object = await prepareAndValidate(attributes, routed)
   run.begin('storage', 'storage')
   if (!request.dryRun && Number(stringAt(object, 'metadata', 'resourceVersion')) > 0) {
     const message = 'resourceVersion should not be set on objects to be created'
     throw plainError(message)
   }
-  if (nameOf(request.stored) === name || run.cluster.get(resource.gvr, namespace, name)) {
+  if (getName(request.stored) === name || run.cluster.get(resource.gvr, namespace, name)) {
     throw alreadyExists(resource.gvr, name)
   }
   return object
@@ -64,12 +65,12 @@ async function createVirtual(mutated: JsonObject, routed: RoutedRequest): Promis
   const { gvr, subresource, kind } = resource
   run.begin('object-validation', 'validation')
   const object =
-    subresource === 'token' ? withMetadata(mutated, { name: nameOf(mutated) || name }) : mutated
-  if (subresource !== '' && nameOf(object) !== name) {
+    subresource === 'token' ? withMetadata(mutated, { name: getName(mutated) || name }) : mutated
+  if (subresource !== '' && getName(object) !== name) {
     throw badRequest(`name in URL does not match name in ${kind.gvk.kind} object`)
   }
   run.object = object
-  await runValidation(stages, attributesOf(routed, 'CREATE', object, null), run)
+  await runValidation(stages, toAttributes(routed, 'CREATE', object, null), run)
   const isDefaultAccount = resourceText(gvr) === 'serviceaccounts' && name === 'default'
   if (subresource === '' || isDefaultAccount || !run.cluster.isComplete) return
   if (readStored(routed) === undefined) throw notFound(gvr, name)

@@ -1,9 +1,9 @@
 import type { JsonObject } from '../../json.ts'
 import { labelsIn, matchesLabels } from '../../policy/selector.ts'
-import { fieldAt, nameOf, objectAt, stringAt, stringsAt, withMetadata } from '../fields.ts'
-import { timestampOf } from '../generated.ts'
+import { fieldAt, getName, objectAt, stringAt, stringsAt, withMetadata } from '../fields.ts'
+import { toTimestamp } from '../generated.ts'
 import { conflict, invalid, notFound, resourceText } from '../status.ts'
-import { attributesOf, type RoutedRequest } from './route.ts'
+import { type RoutedRequest, toAttributes } from './route.ts'
 import { runMutation, runValidation } from './stages.ts'
 import { inRequestedVersion, readStored, untilUnchanged, withoutManagedFields } from './storage.ts'
 
@@ -22,7 +22,7 @@ export async function deleteCollection(routed: RoutedRequest): Promise<void> {
   if (!run.cluster.isComplete) run.assume('the collection holds only the objects that were given')
   for (const object of run.cluster.list(resource.gvr, namespace)) {
     if (!matchesLabels(request.selector ?? {}, labelsIn(object))) continue
-    run.begin('request', nameOf(object))
+    run.begin('request', getName(object))
     run.end({ outcome: 'passed', reason: 'the next object of the collection' })
     await deleteStored(inRequestedVersion(object, routed), routed)
     run.attempt++
@@ -55,10 +55,10 @@ async function deleteStored(stored: JsonObject, routed: RoutedRequest): Promise<
     })
     return run.oldObject
   }
-  const grace = type === 'pods' && granted !== 0 ? gracePeriodOf(stored, options) : undefined
+  const grace = type === 'pods' && granted !== 0 ? getGracePeriod(stored, options) : undefined
   const current = await untilUnchanged(run.oldObject, routed, (old) => admit(old, grace, routed))
   if (type === 'namespaces') return terminating(current, run.now())
-  const finalizers = finalizersOf(current, options, type)
+  const finalizers = getFinalizers(current, options, type)
   const marked = markedForDeletion(current, finalizers, grace ?? 0, run.now())
   if (finalizers.length > 0 || grace) return marked
   if (grace === 0 && !request.dryRun) {
@@ -72,7 +72,7 @@ async function deleteStored(stored: JsonObject, routed: RoutedRequest): Promise<
 }
 
 async function admit(old: JsonObject, grace: number | undefined, routed: RoutedRequest) {
-  const attributes = attributesOf(routed, 'DELETE', null, old)
+  const attributes = toAttributes(routed, 'DELETE', null, old)
   if (grace !== undefined) attributes.options = { ...attributes.options, gracePeriodSeconds: grace }
   await runMutation(routed.stages, attributes, routed.run)
   await runValidation(routed.stages, attributes, routed.run)
@@ -84,18 +84,18 @@ const PRECONDITIONS = [
   ['resourceVersion', 'ResourceVersion', 'modified'],
 ] as const
 
-function checkPreconditions(stored: JsonObject, wanted: JsonObject, routed: RoutedRequest): void {
+function checkPreconditions(stored: JsonObject, expected: JsonObject, routed: RoutedRequest): void {
   const { group, kind } = routed.resource.kind.gvk
   for (const [field, label, fate] of PRECONDITIONS) {
     const found = stringAt(stored, 'metadata', field)
-    if (wanted[field] === undefined || wanted[field] === found) continue
-    const cause = `the ${label} in the precondition (${stringAt(wanted, field)}) does not match the ${label} in record (${found}). The object might have been ${fate}`
-    throw conflict({ group, resource: kind }, nameOf(stored), cause)
+    if (expected[field] === undefined || expected[field] === found) continue
+    const cause = `the ${label} in the precondition (${stringAt(expected, field)}) does not match the ${label} in record (${found}). The object might have been ${fate}`
+    throw conflict({ group, resource: kind }, getName(stored), cause)
   }
 }
 
 /** An unscheduled Pod has no grace period. */
-function gracePeriodOf(pod: JsonObject, options: JsonObject): number {
+function getGracePeriod(pod: JsonObject, options: JsonObject): number {
   const hasEnded = ['Succeeded', 'Failed'].includes(stringAt(pod, 'status', 'phase'))
   if (hasEnded || stringAt(pod, 'spec', 'nodeName') === '') return 0
   const own = fieldAt(pod, 'spec', 'terminationGracePeriodSeconds')
@@ -109,7 +109,7 @@ const COLLECTOR_FINALIZERS: ReadonlyMap<string, string> = new Map([
 ])
 
 /** The propagation policy replaces the garbage collector's finalizers. Two resources orphan by default. */
-function finalizersOf(object: JsonObject, options: JsonObject, type: string): string[] {
+function getFinalizers(object: JsonObject, options: JsonObject, type: string): string[] {
   const all = stringsAt(object, 'metadata', 'finalizers')
   const others = all.filter((each) => ![...COLLECTOR_FINALIZERS.values()].includes(each))
   const { orphanDependents } = options
@@ -124,14 +124,14 @@ function markedForDeletion(object: JsonObject, finalizers: string[], grace: numb
   const { generation, deletionTimestamp } = objectAt(object, 'metadata')
   return withMetadata(object, {
     generation: generation && !deletionTimestamp ? Number(generation) + 1 : generation,
-    deletionTimestamp: deletionTimestamp ?? timestampOf(now + grace * 1000),
+    deletionTimestamp: deletionTimestamp ?? toTimestamp(now + grace * 1000),
     deletionGracePeriodSeconds: grace,
     finalizers: finalizers.length > 0 ? finalizers : undefined,
   })
 }
 
 function terminating(namespace: JsonObject, now: number): JsonObject {
-  const deletionTimestamp = stringAt(namespace, 'metadata', 'deletionTimestamp') || timestampOf(now)
+  const deletionTimestamp = stringAt(namespace, 'metadata', 'deletionTimestamp') || toTimestamp(now)
   const status = { ...objectAt(namespace, 'status'), phase: 'Terminating' }
   return { ...withMetadata(namespace, { deletionTimestamp }), status }
 }

@@ -2,8 +2,8 @@ import { isJsonEqual } from '../../json.ts'
 import { ADMISSION_GROUP, CONFIGURING_GROUPS } from '../api-version.ts'
 import { type Catalog, DecodeError } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
-import { nameOf, stringAt, withMetadata } from '../fields.ts'
-import { deprecationOf } from '../kinds/deprecation.ts'
+import { getName, stringAt, withMetadata } from '../fields.ts'
+import { getDeprecationWarning } from '../kinds/deprecation.ts'
 import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { mutatingPolicies } from '../policies/mutating.ts'
@@ -24,17 +24,18 @@ import type {
   ChainResult,
   LoadedChain,
 } from '../types.ts'
-import { hooksOf } from '../webhooks/hook.ts'
+import { readHooks } from '../webhooks/hook.ts'
 import { readBody } from './body.ts'
-import { type ClusterEntry, clusterStateOf, storageKeyOf } from './cluster.ts'
+import { type ClusterEntry, createClusterState, getStorageKey } from './cluster.ts'
 import { create } from './create.ts'
 import { deleteCollection, deleteObject } from './delete.ts'
-import { attributesOf, type RoutedRequest, route } from './route.ts'
+import { type RoutedRequest, route, toAttributes } from './route.ts'
 import { RequestRun } from './run.ts'
-import { type ChainStages, objectErrors, runMutation, runValidation } from './stages.ts'
+import { type ChainStages, runMutation, runValidation } from './stages.ts'
 import { readStored, withoutManagedFields } from './storage.ts'
-import { asStored, creationOf, pastContext } from './stored.ts'
+import { asStored, pastContext, toCreateRequest } from './stored.ts'
 import { update } from './update.ts'
+import { objectErrors } from './validation.ts'
 
 /** Settings that v1beta1 allowed, which an old cluster may still have. */
 const LEGACY =
@@ -55,7 +56,7 @@ export async function loadUsable(
     .filter(({ kind }) => kind === 'CustomResourceDefinition')
   const settings = { minor, isComplete, catalog: await loadCatalog({ minor, definitions }) }
   const { entries: given, errors: undecodable, dropped } = readEntries(objects, settings.catalog)
-  const past = pastContext(clusterStateOf(given, settings), 0)
+  const past = pastContext(createClusterState(given, settings), 0)
   const stored = given.map((entry) => ({
     ...entry,
     object: asStored(entry.object, entry.resource, past),
@@ -63,7 +64,7 @@ export async function loadUsable(
   const isDumped = (index: number) => stringAt(given[index]?.object, 'metadata', 'uid') !== ''
   const refused = stored.map((entry, index) => configurationErrors(entry, isDumped(index), past))
   const entries = stored.filter((_, index) => refused[index]?.length === 0)
-  const cluster = clusterStateOf(entries, settings)
+  const cluster = createClusterState(entries, settings)
   const stages = { plugins: [...IN_TREE_PLUGINS, ...plugins], ...dynamicStages(entries, cluster) }
   const admit: AdmissionChain['admit'] = (request, ports, state = cluster) => {
     const run = new RequestRun(state, ports, request.timeoutMs)
@@ -80,10 +81,10 @@ function configurationErrors(
   context: ChainContext,
 ): InputError[] {
   if (!CONFIGURING_GROUPS.includes(resource.gvr.group)) return []
-  return objectErrors(creationOf(object, resource), context)
+  return objectErrors(toCreateRequest(object, resource), context)
     .filter((error) => !(isDumped && LEGACY.test(fieldErrorText(error))))
     .map((error) => ({
-      message: invalid(resource.kind.gvk, nameOf(object), [error]).message,
+      message: invalid(resource.kind.gvk, getName(object), [error]).message,
       place: locate?.(error.path, error.offset),
     }))
 }
@@ -99,9 +100,9 @@ function dynamicStages(
   const bound = (kind: string) => [all(kind), all(`${kind}Binding`), cluster] as const
   return {
     mutatingPolicies: mutatingPolicies(...bound('MutatingAdmissionPolicy')),
-    mutatingWebhooks: hooksOf(all('MutatingWebhookConfiguration'), 'mutate', cluster.minor),
+    mutatingWebhooks: readHooks(all('MutatingWebhookConfiguration'), 'mutate', cluster.minor),
     validatingPolicies: validatingPolicies(...bound('ValidatingAdmissionPolicy')),
-    validatingWebhooks: hooksOf(all('ValidatingWebhookConfiguration'), 'validate', cluster.minor),
+    validatingWebhooks: readHooks(all('ValidatingWebhookConfiguration'), 'validate', cluster.minor),
   }
 }
 
@@ -119,10 +120,10 @@ function readEntries(inputs: readonly InputObject[], catalog: Catalog): Entries 
   const dropped: string[] = []
   for (const input of inputs) {
     const { object, locate } = input
-    const subject = `${stringAt(object, 'kind') || 'object'} ${JSON.stringify(nameOf(object))}`
+    const subject = `${stringAt(object, 'kind') || 'object'} ${JSON.stringify(getName(object))}`
     try {
       const entry = decodeEntry(input, catalog)
-      const key = `${resourceText(entry.resource.gvr)}/${storageKeyOf(entry.object)}`
+      const key = `${resourceText(entry.resource.gvr)}/${getStorageKey(entry.object)}`
       const earlier = entries.get(key) ?? entry
       if (!isJsonEqual(earlier.object, entry.object)) {
         const other = at(earlier.locate?.('metadata.name'))
@@ -155,7 +156,7 @@ function decodeEntry({ object: written, locate }: InputObject, catalog: Catalog)
     )
   }
   const { object: decoded, unknownFields } = resource.kind.decode(written)
-  if (nameOf(decoded) === '') throw new DecodeError('metadata.name: Required value', 'metadata')
+  if (getName(decoded) === '') throw new DecodeError('metadata.name: Required value', 'metadata')
   const namespace = stringAt(decoded, 'metadata', 'namespace') || 'default'
   const object = withMetadata(resource.kind.withDefaults(decoded), {
     namespace: resource.isNamespaced ? namespace : undefined,
@@ -180,7 +181,7 @@ async function admitRequest(
 
 /** Returns the HTTP status. */
 async function handle(routed: RoutedRequest): Promise<number> {
-  const deprecation = deprecationOf(routed.parent.kind, routed.run.cluster.minor)
+  const deprecation = getDeprecationWarning(routed.parent.kind, routed.run.cluster.minor)
   if (deprecation) routed.run.warn(deprecation)
   const { operation } = routed.request
   const isCollection = operation === 'DELETE' && routed.name === ''
@@ -204,7 +205,7 @@ function read(routed: RoutedRequest): void {
 /** Admission sees only the options, and runs before the API server looks for the Pod. */
 async function connect(routed: RoutedRequest): Promise<void> {
   const { stages, run } = routed
-  const attributes = attributesOf(routed, 'CONNECT', readBody(routed), null)
+  const attributes = toAttributes(routed, 'CONNECT', readBody(routed), null)
   await runMutation(stages, attributes, run)
   await runValidation(stages, { ...attributes, object: run.object }, run)
 }

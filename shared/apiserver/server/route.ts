@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { RequestAttributes } from '../context.ts'
-import { nameOf, stringAt } from '../fields.ts'
+import { getName, stringAt } from '../fields.ts'
 import { resourceText, StatusError } from '../status.ts'
 import type { ChainRequest } from '../types.ts'
 import type { RequestRun } from './run.ts'
@@ -30,7 +30,7 @@ export function route(request: ChainRequest, stages: ChainStages, run: RequestRu
   }
   const { object, stored, patch, operation } = request
   const written = object ?? (patch?.type === 'apply' ? patch.body : undefined)
-  const name = request.name || nameOf(written) || nameOf(stored)
+  const name = request.name || getName(written) || getName(stored)
   const isCollection = operation === 'DELETE' && name === ''
   if (!resource.verbs.includes(isCollection ? 'deletecollection' : operation.toLowerCase())) {
     const message = 'the server does not allow this method on the requested resource'
@@ -44,7 +44,7 @@ export function route(request: ChainRequest, stages: ChainStages, run: RequestRu
 }
 
 /** The request as admission sees it. */
-export function attributesOf(
+export function toAttributes(
   { request, resource, namespace, name }: RoutedRequest,
   operation: RequestAttributes['operation'],
   object: JsonObject | null,
@@ -59,7 +59,7 @@ export function attributesOf(
     dryRun: operation !== 'CONNECT' && request.dryRun === true,
     object,
     oldObject,
-    options: operation === 'CONNECT' ? null : optionsOf(request, operation),
+    options: operation === 'CONNECT' ? null : getOptions(request, operation),
   }
 }
 
@@ -73,7 +73,7 @@ const OPTIONS = {
   },
 }
 
-function optionsOf({ options = {}, dryRun }: ChainRequest, operation: keyof typeof OPTIONS) {
+function getOptions({ options = {}, dryRun }: ChainRequest, operation: keyof typeof OPTIONS) {
   const { kind, members } = OPTIONS[operation]
   return {
     kind,

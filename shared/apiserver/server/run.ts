@@ -5,7 +5,7 @@ import {
   WRITE_TIMEOUT_MS,
 } from '../../limits/api-server.ts'
 import { MAX_WARNING_CHARS, MAX_WARNINGS_CHARS } from '../../limits/review.ts'
-import { changesBetween } from '../changes.ts'
+import { findChanges } from '../changes.ts'
 import type { ClusterState, RequestAttributes } from '../context.ts'
 import { qualifiedNameErrors } from '../kinds/validation/names.ts'
 import { type ServerStatus, StatusError } from '../status.ts'
@@ -115,7 +115,7 @@ export class RequestRun implements HookContext {
     after: JsonObject,
     step: Pick<StepReport, 'reason' | 'warnings'>,
   ): void {
-    const changes = this.isTraced ? changesBetween(before, after) : []
+    const changes = this.isTraced ? findChanges(before, after) : []
     if (changes.length > 0) this.end({ outcome: 'changed', ...step, changes })
   }
 

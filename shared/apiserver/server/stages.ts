@@ -1,17 +1,11 @@
 import type { JsonObject } from '../../json.ts'
-import { changesBetween } from '../changes.ts'
-import { validateConfiguration } from '../configuration/validate.ts'
+import { findChanges } from '../changes.ts'
 import type { AdmissionPlugin, ChainContext, RequestAttributes } from '../context.ts'
-import { nameOf, stringAt } from '../fields.ts'
 import { RESOURCE_QUOTA } from '../kinds/plugins/resource-quota.ts'
-import { prepareObject } from '../kinds/strategy/prepare.ts'
-import { validateObject } from '../kinds/validation/by-kind.ts'
 import { Reinvocation } from '../reinvocation.ts'
-import { aggregate, type FieldError, fieldErrorText, invalid } from '../status.ts'
 import type { Hook } from '../webhooks/hook.ts'
 import { MutatingWebhooks } from '../webhooks/mutating.ts'
 import { runValidatingWebhooks } from '../webhooks/validating.ts'
-import type { RoutedRequest } from './route.ts'
 import type { RequestRun } from './run.ts'
 
 /** Everything that a cluster has configured, compiled once for all requests. */
@@ -104,41 +98,8 @@ function setsManagedField({ operation, resource, object, oldObject }: RequestAtt
   if (kind.custom || object === null || operation === 'CONNECT') return false
   const before = oldObject ?? kind.decode({ metadata: {} }).object
   const readOnly = subresource === 'status' ? 'spec' : 'status'
-  return changesBetween(before, object).some(
+  return findChanges(before, object).some(
     ({ path, after }) =>
       after !== undefined && !UNMANAGED.test(path) && path.split('.')[0] !== readOnly,
   )
-}
-
-/** Why the API server would not store the object of a request. */
-export function objectErrors(request: RequestAttributes, context: ChainContext): FieldError[] {
-  return [
-    ...validateObject(request, context),
-    ...validateConfiguration(request.object ?? {}, context.cluster.minor),
-  ]
-}
-
-/** Everything between mutation and storage. Returns the object that is to be stored. */
-export async function prepareAndValidate(
-  mutated: RequestAttributes,
-  { request, stages, run }: RoutedRequest,
-): Promise<JsonObject> {
-  const object = prepareObject(mutated, run)
-  const reason = 'the API server sets the fields that it owns'
-  run.endChange(run.object, object, { reason })
-  run.object = object
-
-  run.begin('object-validation', 'validation')
-  const prepared = { ...mutated, object }
-  const errors = objectErrors(prepared, run)
-  const [first] = errors
-  if (first !== undefined) {
-    for (const error of errors) run.observer?.invalid(error.path, fieldErrorText(error))
-    const place = request.locate?.(first.path, first.offset)
-    run.end({ outcome: 'denied', reason: aggregate(errors.map(fieldErrorText)), place })
-    const gvk = { ...mutated.resource.kind.gvk, kind: stringAt(object, 'kind') }
-    throw invalid(gvk, nameOf(object), errors)
-  }
-  await runValidation(stages, prepared, run)
-  return object
 }

@@ -1,8 +1,8 @@
 import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { MAX_STORED_BYTES } from '../../limits/api-server.ts'
-import { typeMetaOf } from '../api-version.ts'
+import { getTypeMeta } from '../api-version.ts'
 import { DecodeError, type ServedKind, type TypeSchema } from '../catalog.ts'
-import { asEncoded } from '../encode.ts'
+import { toEncoded } from '../encode.ts'
 import { objectAt, stringAt, withMetadata } from '../fields.ts'
 import { mergePatch } from '../merge/merge-patch.ts'
 import { badRequest, tooLargeToStore } from '../status.ts'
@@ -31,7 +31,7 @@ export function readStored(routed: RoutedRequest): JsonObject | undefined {
 
 export function inRequestedVersion(stored: JsonObject, routed: RoutedRequest): JsonObject {
   const { parent, run } = routed
-  return asEncoded(run.cluster.catalog.convert(stored, storedKind(stored, routed), parent.kind))
+  return toEncoded(run.cluster.catalog.convert(stored, storedKind(stored, routed), parent.kind))
 }
 
 function storedKind(stored: JsonObject, { parent, run }: RoutedRequest): ServedKind {
@@ -95,7 +95,7 @@ function readBack(object: JsonObject, kind: ServedKind): JsonObject {
   const pruned = kind.custom
     ? withValidMetadata(object, kind)
     : withoutEmptyLists(object, kind.schema)
-  return kind.withDefaults(asEncoded(kind.decode(pruned).object))
+  return kind.withDefaults(toEncoded(kind.decode(pruned).object))
 }
 
 /** Built-in objects are stored as protobuf, which cannot tell an empty list from none. */
@@ -113,7 +113,7 @@ function withoutEmptyLists(object: JsonObject, { fields }: TypeSchema): JsonObje
 function withValidMetadata(object: JsonObject, kind: ServedKind): JsonObject {
   const valid = Object.entries(objectAt(object, 'metadata')).filter(([key, value]) => {
     try {
-      kind.decode({ ...typeMetaOf(kind.gvk), metadata: { [key]: value } })
+      kind.decode({ ...getTypeMeta(kind.gvk), metadata: { [key]: value } })
       return true
     } catch (thrown) {
       if (thrown instanceof DecodeError) return false

@@ -1,8 +1,8 @@
 import type { JsonObject } from '../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, ClusterState, RequestAttributes } from '../context.ts'
-import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
-import { fixedRandom, generatedUid, timestampOf } from '../generated.ts'
+import { getName, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
+import { fixedRandom, generateUid, toTimestamp } from '../generated.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { prepareObject } from '../kinds/strategy/prepare.ts'
 import { NAMESPACES } from '../match.ts'
@@ -28,12 +28,12 @@ export function pastContext(cluster: ClusterState, now: number): ChainContext {
 }
 
 /** The request that once created an object of the cluster. */
-export function creationOf(object: JsonObject, resource: ServedResource): RequestAttributes {
+export function toCreateRequest(object: JsonObject, resource: ServedResource): RequestAttributes {
   return {
     operation: 'CREATE',
     resource,
     namespace: stringAt(object, 'metadata', 'namespace'),
-    name: nameOf(object),
+    name: getName(object),
     user: {},
     dryRun: false,
     object,
@@ -57,14 +57,14 @@ export function asStored(
   const isTerminating = isDeleted && given.kind === 'Namespace'
   const isHeld = isDeleted && !isTerminating
   let object = withMetadata(given, {
-    uid: generatedUid(context),
+    uid: generateUid(context),
     resourceVersion: metadata.resourceVersion ?? SOME_REVISION,
-    creationTimestamp: metadata.creationTimestamp ?? timestampOf(context.now()),
+    creationTimestamp: metadata.creationTimestamp ?? toTimestamp(context.now()),
     deletionGracePeriodSeconds: metadata.deletionGracePeriodSeconds ?? (isHeld ? 0 : undefined),
   })
   for (const stage of [...IN_TREE_PLUGINS, { mutate: prepareObject }]) {
     try {
-      object = stage.mutate?.(creationOf(object, resource), context) ?? object
+      object = stage.mutate?.(toCreateRequest(object, resource), context) ?? object
     } catch (thrown) {
       // The object already exists, so any rule that rejects it now was added later.
       if (!(thrown instanceof StatusError)) throw thrown

@@ -1,14 +1,15 @@
 import type { JsonObject } from '../../json.ts'
-import { nameOf, objectAt, stringAt, withMetadata } from '../fields.ts'
+import { getName, objectAt, stringAt, withMetadata } from '../fields.ts'
 import { withDistinctOwners } from '../kinds/strategy/owners.ts'
-import { scaleOf } from '../kinds/strategy/scale.ts'
+import { toScale } from '../kinds/strategy/scale.ts'
 import { badRequest, conflict, notFound, resourceText } from '../status.ts'
 import { inNamespace, readBody } from './body.ts'
 import { create } from './create.ts'
 import { readPatched } from './patch.ts'
-import { attributesOf, type RoutedRequest } from './route.ts'
-import { prepareAndValidate, runMutation } from './stages.ts'
+import { type RoutedRequest, toAttributes } from './route.ts'
+import { runMutation } from './stages.ts'
 import { readStored, store, untilUnchanged, withoutManagedFields } from './storage.ts'
+import { prepareAndValidate } from './validation.ts'
 
 /** Resources where a PUT creates an object that does not exist. */
 const CREATED_BY_PUT =
@@ -17,26 +18,26 @@ const CREATED_BY_PUT =
 /** A PUT or a PATCH. Returns the HTTP status. */
 export async function update(routed: RoutedRequest): Promise<number> {
   const { request, resource, parent, name, run } = routed
-  const wanted = wantedObject(routed)
+  const requested = readRequestedObject(routed)
   const first = readStored(routed)
   if (first === undefined) {
     const creates = request.patch
       ? request.patch.type === 'apply'
       : CREATED_BY_PUT.test(resourceText(resource.gvr))
-    if (creates && resource === parent) return create(wanted(null), routed)
+    if (creates && resource === parent) return create(requested(null), routed)
     throw notFound(resource.gvr, name)
   }
   const attempt = (stored: JsonObject) => {
-    const live = resource.subresource === 'scale' ? scaleOf(stored, parent) : stored
+    const live = resource.subresource === 'scale' ? toScale(stored, parent) : stored
     run.oldObject = withoutManagedFields(live)
-    return admit(withDistinctOwners(wanted(live), 'sent', run), run.oldObject, routed)
+    return admit(withDistinctOwners(requested(live), 'sent', run), run.oldObject, routed)
   }
   await store(routed, () => untilUnchanged(first, routed, attempt))
   return 200
 }
 
 /** The body of a PUT is read at once. A patch is applied anew in every attempt. */
-function wantedObject(routed: RoutedRequest): (live: JsonObject | null) => JsonObject {
+function readRequestedObject(routed: RoutedRequest): (live: JsonObject | null) => JsonObject {
   const { patch } = routed.request
   if (patch !== undefined) return (live) => atItsUrl(readPatched(live, patch, routed), routed)
   const object = atItsUrl(readBody(routed), routed)
@@ -44,17 +45,17 @@ function wantedObject(routed: RoutedRequest): (live: JsonObject | null) => JsonO
 }
 
 function atItsUrl(object: JsonObject, { namespace, name }: RoutedRequest): JsonObject {
-  if (nameOf(object) === name) return withoutManagedFields(inNamespace(object, namespace))
+  if (getName(object) === name) return withoutManagedFields(inNamespace(object, namespace))
   throw badRequest(
-    `the name of the object (${nameOf(object)}) does not match the name on the URL (${name})`,
+    `the name of the object (${getName(object)}) does not match the name on the URL (${name})`,
   )
 }
 
-async function admit(wanted: JsonObject, old: JsonObject, routed: RoutedRequest) {
+async function admit(requested: JsonObject, old: JsonObject, routed: RoutedRequest) {
   const { resource, namespace, name, stages, run } = routed
-  const attributes = attributesOf(routed, 'UPDATE', wanted, old)
+  const attributes = toAttributes(routed, 'UPDATE', requested, old)
   await runMutation(stages, attributes, run)
-  const mutated = run.object ?? wanted
+  const mutated = run.object ?? requested
   run.begin('object-validation', 'preparation')
   const version = stringAt(mutated, 'metadata', 'resourceVersion')
   if (version !== '' && version !== stringAt(old, 'metadata', 'resourceVersion')) {

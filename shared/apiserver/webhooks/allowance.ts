@@ -37,7 +37,7 @@ export class HookAllowance {
 
   /** However short a patch is, the whole object is decoded again, and each copy may double it. */
   countPatch(object: JsonObject, operations: readonly JsonObject[]): void {
-    const size = sizeOf(object)
+    const size = getSize(object)
     const copies = operations.filter(({ op }) => op === 'copy').length
     this.#values -= Math.min(size * 2 ** copies, size + MAX_PATCH_COPY_BYTES / CHARS_PER_VALUE)
   }
@@ -46,8 +46,8 @@ export class HookAllowance {
 /** The characters of a string are copied in bulk, so this many take as long as one value. */
 const STRING_CHARS_PER_VALUE = 128
 
-function sizeOf(value: JsonValue): number {
+function getSize(value: JsonValue): number {
   if (typeof value === 'string') return 1 + value.length / STRING_CHARS_PER_VALUE
   if (typeof value !== 'object' || value === null) return 1
-  return Object.values(value).reduce((sum: number, each) => sum + sizeOf(each), 1)
+  return Object.values(value).reduce((sum: number, each) => sum + getSize(each), 1)
 }

@@ -1,9 +1,9 @@
 import { fromBase64 } from '../../bytes.ts'
 import { isJsonObject, type JsonObject } from '../../json.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '../../policy/decide.ts'
-import { asEncoded } from '../encode.ts'
+import { toEncoded } from '../encode.ts'
 import { stringAt } from '../fields.ts'
-import { generatedUid } from '../generated.ts'
+import { generateUid } from '../generated.ts'
 import { reviewRequest } from '../review.ts'
 import { badRequest, internalError, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
@@ -12,7 +12,7 @@ import { ALLOWANCE_SPENT } from './allowance.ts'
 import { CallFailure } from './failure.ts'
 import type { Hook, HookContext } from './hook.ts'
 import { HookClient } from './http.ts'
-import { operationsOf } from './patch.ts'
+import { readOperations } from './patch.ts'
 import { type HookResponse, readResponse } from './response.ts'
 import type { HookInvocation } from './select.ts'
 
@@ -73,10 +73,10 @@ async function ask(
   }
   checkAuthority(caBundle)
   if (context.allowance.isSpent) return { outcome: 'unknown', reason: ALLOWANCE_SPENT }
-  const uid = generatedUid(context)
+  const uid = generateUid(context)
   const apiVersion = hook.reviewVersion
   const timeoutMs = Math.min(hook.timeoutSeconds * 1000, context.remainingMs())
-  const sent = asEncoded({ uid, ...reviewRequest(matched, request) })
+  const sent = toEncoded({ uid, ...reviewRequest(matched, request) })
   const call: HookCall = {
     webhook: name,
     configuration,
@@ -108,7 +108,7 @@ function allowed(hook: Hook, response: HookResponse): Ending {
   // Under Audit, only an annotation distinguishes a failed image policy from a passed one.
   const finding = response.auditAnnotations[AUDIT_MODE] ?? response.auditAnnotations[AUDIT_FINDINGS]
   try {
-    const operations = operationsOf(response)
+    const operations = readOperations(response)
     return finding
       ? { outcome: 'warned', reason: `allowed with a finding: ${finding}`, operations }
       : { outcome: 'passed', reason: 'allowed', operations }

@@ -4,7 +4,7 @@ import { MAX_YAML_REPLY_CHARS } from '../../limits/api-server.ts'
 import { parseYaml } from '../../yaml.ts'
 import { fieldAt, stringAt } from '../fields.ts'
 import { type CallFailure, clientFailure } from './failure.ts'
-import { cannotUnmarshal, jsonTypeOf, parseLeniently, withoutByteOrderMark } from './go-json.ts'
+import { cannotUnmarshal, getJsonType, parseLeniently, withoutByteOrderMark } from './go-json.ts'
 
 const TYPE_META =
   'struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }'
@@ -56,14 +56,14 @@ function undecodable(cause: string): CallFailure {
 
 const KNOWN_KINDS = /^(admission\.k8s\.io\/v1(beta1)? AdmissionReview|v1 Status)$/
 
-function kindError(review: JsonObject, wanted: string): string | undefined {
-  const apiVersion = stringAt(review, 'apiVersion') || wanted
+function kindError(review: JsonObject, expected: string): string | undefined {
+  const apiVersion = stringAt(review, 'apiVersion') || expected
   const kind = stringAt(review, 'kind') || 'AdmissionReview'
   if (!KNOWN_KINDS.test(`${apiVersion} ${kind}`)) {
     return `no kind ${JSON.stringify(kind)} is registered for version ${JSON.stringify(apiVersion)} in scheme "pkg/util/webhook/client.go:71"`
   }
   const from = `(${apiVersion.split('/').at(-1)}.${kind})`
-  const to = `(${wanted.split('/').at(-1)}.AdmissionReview)`
+  const to = `(${expected.split('/').at(-1)}.AdmissionReview)`
   return from === to ? undefined : `converting ${from} to ${to}: unknown conversion`
 }
 
@@ -71,11 +71,11 @@ function memberError(review: JsonObject): string | undefined {
   for (const [path, type, struct, goType, itemType] of MEMBERS) {
     const value = fieldAt(review, ...path.split('.')) ?? null
     if (value === null) continue
-    const fits = jsonTypeOf(value) === type && (type !== 'number' || Number.isInteger(value))
+    const fits = getJsonType(value) === type && (type !== 'number' || Number.isInteger(value))
     if (!fits) return cannotUnmarshal(value, goType, `${struct}.${path}`)
     if (itemType === undefined) continue
     const items: JsonValue[] = Object.values(value)
-    const item = items.find((each) => each !== null && jsonTypeOf(each) !== itemType)
+    const item = items.find((each) => each !== null && getJsonType(each) !== itemType)
     if (item !== undefined) return cannotUnmarshal(item, itemType, `${struct}.${path}`)
   }
   return undefined

@@ -12,7 +12,7 @@ export function parseLeniently(text: string): { value: JsonValue } | { error: st
 }
 
 /** The name that Go's decoder has for the type of a JSON value. */
-export function jsonTypeOf(value: JsonValue): string {
+export function getJsonType(value: JsonValue): string {
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'array'
   if (isJsonObject(value)) return 'object'
@@ -22,7 +22,7 @@ export function jsonTypeOf(value: JsonValue): string {
 
 export function cannotUnmarshal(value: JsonValue, goType: string, field?: string): string {
   const target = field === undefined ? 'value' : `struct field ${field}`
-  return `json: cannot unmarshal ${jsonTypeOf(value)} into Go ${target} of type ${goType}`
+  return `json: cannot unmarshal ${getJsonType(value)} into Go ${target} of type ${goType}`
 }
 
 /** The API server reads an answer that starts with one as YAML, which allows it. */

@@ -2,8 +2,8 @@ import type { Phase } from '../../admission/response.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ChainContext } from '../context.ts'
 import { compileConditions } from '../expressions/conditions.ts'
-import { fieldAt, nameOf, objectAt, objectsAt, stringAt, stringsAt } from '../fields.ts'
-import { criteriaOf, type MatchCriteria } from '../match.ts'
+import { fieldAt, getName, objectAt, objectsAt, stringAt, stringsAt } from '../fields.ts'
+import { type MatchCriteria, readCriteria } from '../match.ts'
 import type { InputObject } from '../source.ts'
 import type { StepReport } from '../trace.ts'
 import type { WebhookClient } from '../webhook-client.ts'
@@ -39,12 +39,12 @@ export interface HookContext extends ChainContext {
 }
 
 /** The webhooks of valid, defaulted configurations, in the order of the calls. */
-export function hooksOf(inputs: readonly InputObject[], phase: Phase, minor: number): Hook[] {
-  const byName = inputs.toSorted((a, b) => (nameOf(a.object) < nameOf(b.object) ? -1 : 1))
+export function readHooks(inputs: readonly InputObject[], phase: Phase, minor: number): Hook[] {
+  const byName = inputs.toSorted((a, b) => (getName(a.object) < getName(b.object) ? -1 : 1))
   return byName.flatMap(({ object, locate }) =>
     objectsAt(object, 'webhooks').map((webhook, index): Hook => {
       const name = stringAt(webhook, 'name')
-      const configuration = nameOf(object)
+      const configuration = getName(object)
       const stage = phase === 'mutate' ? 'mutating-webhook' : 'validating-webhook'
       const conditions = objectsAt(webhook, 'matchConditions')
       const source = { minor, locate, path: `webhooks[${index}].matchConditions` }
@@ -54,9 +54,9 @@ export function hooksOf(inputs: readonly InputObject[], phase: Phase, minor: num
         configuration,
         phase,
         step: { stage, name, parent: configuration, place: locate?.(`webhooks[${index}].name`) },
-        criteria: criteriaOf(webhook, 'rules'),
+        criteria: readCriteria(webhook, 'rules'),
         conditions: conditions.length === 0 ? undefined : compileConditions(conditions, source),
-        ...addressOf(objectAt(webhook, 'clientConfig')),
+        ...getAddress(objectAt(webhook, 'clientConfig')),
         reviewVersion: `admission.k8s.io/${versions.find((each) => /^v1(beta1)?$/.test(each))}`,
         sideEffects: stringAt(webhook, 'sideEffects'),
         failurePolicy: stringAt(webhook, 'failurePolicy'),
@@ -67,7 +67,7 @@ export function hooksOf(inputs: readonly InputObject[], phase: Phase, minor: num
   )
 }
 
-function addressOf(client: JsonObject): Pick<Hook, 'url' | 'isService' | 'caBundle'> {
+function getAddress(client: JsonObject): Pick<Hook, 'url' | 'isService' | 'caBundle'> {
   const caBundle = stringAt(client, 'caBundle')
   const url = stringAt(client, 'url')
   if (url !== '') {

@@ -7,8 +7,8 @@ import { parseLeniently } from './go-json.ts'
 /** An error response's body as it is quoted in a message, characters: client-go's bound. */
 const MAX_QUOTED_BODY_CHARS = 2048
 
-type Answered = Extract<HookReply, { type: 'response' }>
-type Unasked = Extract<HookReply, { type: 'unknown' }>
+type ResponseReply = Extract<HookReply, { type: 'response' }>
+type UnknownReply = Extract<HookReply, { type: 'unknown' }>
 
 /** One call as client-go makes it, with its redirects and retries, and the time that they take. */
 export class HookClient {
@@ -21,7 +21,7 @@ export class HookClient {
   }
 
   /** A successful response with a body. Throws `CallFailure`. */
-  async post(call: HookCall): Promise<Answered | Unasked> {
+  async post(call: HookCall): Promise<ResponseReply | UnknownReply> {
     for (let retries = 0; ; retries++) {
       const reply = await this.#follow(call)
       if (reply.type === 'unknown') return reply
@@ -31,7 +31,7 @@ export class HookClient {
     }
   }
 
-  async #follow(first: HookCall): Promise<Answered | Unasked> {
+  async #follow(first: HookCall): Promise<ResponseReply | UnknownReply> {
     let call = first
     for (let count = 1; ; count++) {
       const reply = await this.#send(call)
@@ -46,7 +46,7 @@ export class HookClient {
     }
   }
 
-  async #send(call: HookCall): Promise<Answered | Unasked> {
+  async #send(call: HookCall): Promise<ResponseReply | UnknownReply> {
     const sent = { ...call, timeoutMs: call.timeoutMs - this.ms }
     const reply = await this.#answer(sent)
     this.exchanges.push({ call: sent, reply })
@@ -71,7 +71,7 @@ function transportFailure({ url }: Pick<HookCall, 'url'>, cause: string): CallFa
 }
 
 /** Only 307 and 308 repeat the POST. */
-function redirected(call: HookCall, { status, headers }: Answered): HookCall | undefined {
+function redirected(call: HookCall, { status, headers }: ResponseReply): HookCall | undefined {
   const { location } = headers
   if (![301, 302, 303, 307, 308].includes(status) || !location) return undefined
   if (!URL.canParse(location, call.url)) {
@@ -81,13 +81,13 @@ function redirected(call: HookCall, { status, headers }: Answered): HookCall | u
   return { ...(status >= 307 ? call : get), url: new URL(location, call.url).href }
 }
 
-function retryAfterMs({ status, headers }: Answered): number | undefined {
+function retryAfterMs({ status, headers }: ResponseReply): number | undefined {
   const seconds = headers['retry-after'] ?? ''
   const isRetried = status === 429 || (status >= 500 && status < 600)
   return isRetried && /^\d+$/.test(seconds) ? Number(seconds) * 1000 : undefined
 }
 
-function successful(reply: Answered): Answered {
+function successful(reply: ResponseReply): ResponseReply {
   const { status, body, headers } = reply
   if (status < 200 || status > 206) throw clientFailure(httpErrorText(reply))
   if (body !== '') return reply
@@ -108,7 +108,7 @@ const STATUS_TEXTS: Readonly<Record<number, string>> = {
 }
 
 /** client-go's message for a status outside 200–206. It quotes only a text, or a Status object. */
-export function httpErrorText(reply: Pick<Answered, 'status' | 'headers' | 'body'>): string {
+export function httpErrorText(reply: Pick<ResponseReply, 'status' | 'headers' | 'body'>): string {
   const { status, headers, body } = reply
   const parsed = parseLeniently(body)
   const field = (name: string) => ('value' in parsed ? stringAt(parsed.value, name) : '')

@@ -1,13 +1,13 @@
 import { goJsonInOrder, isJsonEqual, type JsonObject } from '../../json.ts'
-import { changesBetween } from '../changes.ts'
+import { findChanges } from '../changes.ts'
 import type { RequestAttributes } from '../context.ts'
-import { convertedBack } from '../patched.ts'
+import { convertBack } from '../patched.ts'
 import { Reinvocation } from '../reinvocation.ts'
 import { internalError, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
 import { callHook, recordResponse } from './call.ts'
 import type { Hook, HookContext } from './hook.ts'
-import { patchedBy } from './patch.ts'
+import { applyHookPatch } from './patch.ts'
 import { type HookInvocation, selectHook } from './select.ts'
 
 /** The result of applying a patch. */
@@ -97,15 +97,15 @@ export class MutatingWebhooks {
     try {
       if (sent === null) throw nothingToPatch(hook)
       this.#context.allowance.countPatch(sent, operations)
-      const patched = patchedBy(operations, sent, matched.kind, catalog)
+      const patched = applyHookPatch(operations, sent, matched.kind, catalog)
       const isDifferent = !isJsonEqual(sent, patched)
       isMutated = isDifferent || this.hasFractionalTime
       this.hasFractionalTime = false
       const logged = { patch: operations.map(withSortedKeys), patchType: 'JSONPatch' }
       this.#context.annotate(`patch.${key}`, annotation(hook, logged))
       const { kind } = request.resource
-      const object = convertedBack(patched, matched.kind, kind, catalog, matched.kind === kind)
-      const changes = changesBetween(request.object, object)
+      const object = convertBack(patched, matched.kind, kind, catalog, matched.kind === kind)
+      const changes = findChanges(request.object, object)
       const reason = patchReason(changes.length > 0, isDifferent, isMutated)
       return {
         isMutated,

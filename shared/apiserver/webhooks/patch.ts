@@ -8,7 +8,7 @@ import { cannotUnmarshal, parseLeniently } from './go-json.ts'
 import type { HookResponse } from './response.ts'
 
 /** The operations of a response's patch. Throws `CallFailure` unless it is a list of objects. */
-export function operationsOf({ patch, patchType }: HookResponse): JsonObject[] {
+export function readOperations({ patch, patchType }: HookResponse): JsonObject[] {
   if (patch === '') return []
   const parsed = parseLeniently(patch)
   if ('error' in parsed) throw undecodable(parsed.error)
@@ -27,7 +27,7 @@ function undecodable(cause: string): CallFailure {
 }
 
 /** The patched object, decoded but without new defaults. Throws a 500 if the patch does not apply. */
-export function patchedBy(
+export function applyHookPatch(
   operations: readonly JsonObject[],
   object: JsonObject,
   kind: ServedKind,

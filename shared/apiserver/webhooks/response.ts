@@ -17,27 +17,27 @@ export interface HookResponse {
   auditAnnotations: Readonly<Record<string, string>>
 }
 
-interface Asked {
+interface SentReview {
   uid: string
   phase: Phase
   apiVersion: string
 }
 
 /** Decodes and checks the body of a webhook's answer. Throws `CallFailure`. */
-export function readResponse(body: string, asked: Asked): HookResponse {
-  const review = decodeReview(body, asked.apiVersion)
+export function readResponse(body: string, sent: SentReview): HookResponse {
+  const review = decodeReview(body, sent.apiVersion)
   const { response } = review
   if (!isJsonObject(response)) throw invalidResponse('webhook response was absent')
   const patch = patchText(stringAt(response, 'patch'))
   // In v1beta1 nothing else is checked, and any patch is a JSON patch.
-  const isChecked = asked.apiVersion === ADMISSION_API_VERSION
-  const error = identityError(review, asked) ?? patchError(patch, response.patchType, asked.phase)
+  const isChecked = sent.apiVersion === ADMISSION_API_VERSION
+  const error = identityError(review, sent) ?? patchError(patch, response.patchType, sent.phase)
   if (isChecked && error !== undefined) throw invalidResponse(error)
   const annotations = objectAt(response, 'auditAnnotations')
   return {
     allowed: response.allowed === true,
     status: objectAt(response, 'status'),
-    patch: asked.phase === 'mutate' ? patch : '',
+    patch: sent.phase === 'mutate' ? patch : '',
     patchType: isChecked ? stringAt(response, 'patchType') : 'JSONPatch',
     warnings: stringsAt(response, 'warnings'),
     auditAnnotations: Object.fromEntries(
@@ -50,7 +50,7 @@ function invalidResponse(cause: string): CallFailure {
   return new CallFailure(`received invalid webhook response: ${cause}`)
 }
 
-function identityError(review: JsonObject, { uid, apiVersion }: Asked): string | undefined {
+function identityError(review: JsonObject, { uid, apiVersion }: SentReview): string | undefined {
   const answered = stringAt(review, 'response', 'uid')
   if (answered !== uid) return `expected response.uid="${uid}", got ${JSON.stringify(answered)}`
   const found = `${stringAt(review, 'apiVersion') || '/'}, Kind=${stringAt(review, 'kind')}`

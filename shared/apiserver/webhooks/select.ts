@@ -2,7 +2,7 @@ import { ADMISSION_GROUP } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
 import { matchRequest } from '../match.ts'
-import { convertedTo } from '../review.ts'
+import { convertRequest } from '../review.ts'
 import { forbidden, StatusError } from '../status.ts'
 import type { ExpressionTrace } from '../trace.ts'
 import type { Hook } from './hook.ts'
@@ -27,7 +27,7 @@ export function selectHook(
     return undefined
   }
   const matched = match.resource
-  const converted = convertedTo(matched, request, context)
+  const converted = convertRequest(matched, request, context)
   const result = hook.conditions?.evaluate(matched, converted, context)
   const step = { ...hook.step, ...(result && { expressions: result.expressions }) }
   if (result === undefined || result.outcome === 'match') {

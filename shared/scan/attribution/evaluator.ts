@@ -1,5 +1,5 @@
-import { activationOf, type ExpressionInput } from '../../apiserver/expressions/activation.ts'
-import { plannerOf } from '../../apiserver/expressions/compile.ts'
+import { createActivation, type ExpressionInput } from '../../apiserver/expressions/activation.ts'
+import { getPlanner } from '../../apiserver/expressions/compile.ts'
 import type { Program } from '../../cel/run/program.ts'
 import { type NamedProgram, Variables } from '../../cel/run/variables.ts'
 import type { Budget, Host } from '../../cel/types.ts'
@@ -50,7 +50,7 @@ export class FieldEvaluator {
     this.#setup = setup
     this.root = new TracedField(input.request.object)
     this.#quotable = input.params?.kind === 'Secret' ? 0 : READS.params
-    this.#activation = activationOf(input, authorizer !== undefined)
+    this.#activation = createActivation(input, authorizer !== undefined)
     if (setup.variables.length > 0) {
       this.#activation.variables = new Variables(setup.variables, this.#activation)
     }
@@ -114,7 +114,7 @@ export class FieldEvaluator {
   }
 
   #plan({ node }: Term): Program {
-    const planned = plannerOf(this.#setup.minor)({ source: '', type: 'dyn', ast: node, needs: [] })
+    const planned = getPlanner(this.#setup.minor)({ source: '', type: 'dyn', ast: node, needs: [] })
     if (!planned.ok) throw new RangeError(planned.message)
     return planned.program
   }

@@ -1,6 +1,6 @@
 import type { ChainContext } from '../../apiserver/context.ts'
 import type { ExpressionInput } from '../../apiserver/expressions/activation.ts'
-import { authorizerHost } from '../../apiserver/expressions/authorizer.ts'
+import { createAuthorizerHost } from '../../apiserver/expressions/authorizer.ts'
 import type { AdmissionExpression } from '../../apiserver/expressions/compile.ts'
 import type { PolicyPrograms } from '../../apiserver/policies/compile.ts'
 import type { JsonObject } from '../../json.ts'
@@ -134,7 +134,7 @@ function getFields(
   { input, context }: FailedValidation,
   object: JsonObject,
 ): FailingField[] {
-  const host = context && term.reads & READS.authorizer ? authorizerHost(context) : undefined
+  const host = context && term.reads & READS.authorizer ? createAuthorizerHost(context) : undefined
   const evaluator = new FieldEvaluator(setup, input, host)
   const demands = rankDemands(evaluator.explain(term, true)?.demands ?? [])
   // If a key is missing, say in the params, a field that is set may be right as it is.

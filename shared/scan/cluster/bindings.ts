@@ -1,5 +1,5 @@
 import type { ClusterState } from '../../apiserver/context.ts'
-import { nameOf, stringAt } from '../../apiserver/fields.ts'
+import { getName, stringAt } from '../../apiserver/fields.ts'
 import { type BoundPolicy, bindPolicies } from '../../apiserver/policies/bind.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { JsonObject } from '../../json.ts'
@@ -26,7 +26,7 @@ export function applyPolicies(
   const of = <Each extends InputObject>(all: readonly Each[], kind: string) =>
     all.filter((each) => getKind(each) === kind && isAdmissionRule(each))
   const { policies, orphans } = bindPolicies(of(usable, POLICY), of(usable, BINDING), cluster)
-  const sources = new Map(of(given, POLICY).map(({ object, from }) => [nameOf(object), from]))
+  const sources = new Map(of(given, POLICY).map(({ object, from }) => [getName(object), from]))
   const bound = new Set(
     of(given, BINDING).map(({ object }) => stringAt(object, 'spec', 'policyName')),
   )
@@ -61,8 +61,8 @@ function denying(
   const all = cluster.list(resource.gvr)
   const from = (source: GivenObject['from']) => {
     const ofKind = given.filter((each) => each.from === source && getKind(each) === kind)
-    const names = new Set(ofKind.map(({ object }) => nameOf(object)))
-    return all.filter((each) => names.has(nameOf(each)))
+    const names = new Set(ofKind.map(({ object }) => getName(object)))
+    return all.filter((each) => names.has(getName(each)))
   }
   // An application's ConfigMap among the scanned files was never meant as params.
   const choices = [from('policies'), resource.kind.custom ? from('files') : [], from('libraries')]
@@ -71,7 +71,7 @@ function denying(
     const unknownReason = `no binding says which ${kind} holds its params; give a binding, or exactly one ${kind} with --policies`
     return withoutParams(policy, unknownReason)
   }
-  const paramRef = { name: nameOf(params), namespace: stringAt(params, 'metadata', 'namespace') }
+  const paramRef = { name: getName(params), namespace: stringAt(params, 'metadata', 'namespace') }
   return { policy: withBinding(policy, paramRef) }
 }
 

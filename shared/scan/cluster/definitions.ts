@@ -1,4 +1,4 @@
-import { groupVersionOf } from '../../apiserver/api-version.ts'
+import { parseGroupVersion } from '../../apiserver/api-version.ts'
 import { stringAt } from '../../apiserver/fields.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { JsonObject } from '../../json.ts'
@@ -14,7 +14,7 @@ export function assumeDefinitions(
   const definitions = given.filter((each) => getKind(each) === DEFINITION)
   const known = definitions.length
   for (const { apiVersion, kind } of getParamKinds(given.filter(isAdmissionRule))) {
-    const { group } = groupVersionOf(apiVersion)
+    const { group } = parseGroupVersion(apiVersion)
     const defines = ({ object: { spec } }: InputObject) =>
       stringAt(spec, 'group') === group && stringAt(spec, 'names', 'kind') === kind
     if (!isCustomGroup(group) || definitions.some(defines)) continue
@@ -36,7 +36,7 @@ export function assumeDefinitions(
 }
 
 function getDefinition(apiVersion: string, kind: string, scope: string): JsonObject {
-  const { group, version } = groupVersionOf(apiVersion)
+  const { group, version } = parseGroupVersion(apiVersion)
   const plural = `${kind.toLowerCase()}s`
   const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
   const versions = [{ name: version, served: true, storage: true, schema: { openAPIV3Schema } }]

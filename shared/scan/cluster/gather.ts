@@ -1,4 +1,4 @@
-import { fieldAt, nameOf, objectAt, stringAt } from '../../apiserver/fields.ts'
+import { fieldAt, getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { type JsonObject, stringifyJson } from '../../json.ts'
@@ -80,7 +80,7 @@ function getText(policies: readonly InputObject[]): string {
 export function getParamKinds(rules: readonly InputObject[]) {
   return rules
     .map(({ object }) => ({
-      policy: nameOf(object),
+      policy: getName(object),
       apiVersion: stringAt(object, 'spec', 'paramKind', 'apiVersion'),
       kind: stringAt(object, 'spec', 'paramKind', 'kind'),
     }))
@@ -98,6 +98,6 @@ export function createParamTest(rules: readonly InputObject[]): (input: InputObj
   })
   return (each) =>
     sought.some(
-      ({ kind, name }) => kind === getKind(each) && (!name || name === nameOf(each.object)),
+      ({ kind, name }) => kind === getKind(each) && (!name || name === getName(each.object)),
     )
 }

@@ -1,4 +1,4 @@
-import { ADMISSION_GROUP, groupVersionOf } from '../../apiserver/api-version.ts'
+import { ADMISSION_GROUP, parseGroupVersion } from '../../apiserver/api-version.ts'
 import { stringAt } from '../../apiserver/fields.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
@@ -39,7 +39,7 @@ export function isCustomGroup(group: string): boolean {
 }
 
 export function getGroup({ object }: InputObject): string {
-  return groupVersionOf(stringAt(object, 'apiVersion')).group
+  return parseGroupVersion(stringAt(object, 'apiVersion')).group
 }
 
 /** True for an admission policy or a binding. */

@@ -1,4 +1,4 @@
-import { nameOf, stringAt } from '../../apiserver/fields.ts'
+import { getName, stringAt } from '../../apiserver/fields.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { ClusterEntry } from '../../apiserver/server/cluster.ts'
 import { loadUsable } from '../../apiserver/server/load.ts'
@@ -68,7 +68,7 @@ export async function loadCluster(
   )
   const held = given.filter((each) =>
     isPolicy(each)
-      ? chosen.has(nameOf(each.object))
+      ? chosen.has(getName(each.object))
       : isHeld(each, input) && !isOrphan(each, given, input, diagnostics),
   )
   const objects = [
@@ -96,7 +96,7 @@ export async function loadCluster(
     knownPolicies,
     live: given.filter(isLive),
     sourceFiles: new Set(held.filter(isSource).map(({ locate }) => locate?.('').file)),
-    libraryPolicies: new Set(fromLibraries.map(({ object }) => nameOf(object))),
+    libraryPolicies: new Set(fromLibraries.map(({ object }) => getName(object))),
   }
 }
 
@@ -128,9 +128,9 @@ function isOrphan(
 ): boolean {
   const name = stringAt(each.object, 'spec', 'policyName')
   const isItsPolicy = (other: GivenObject) =>
-    nameOf(other.object) === name && `${getKind(other)}Binding` === getKind(each)
+    getName(other.object) === name && `${getKind(other)}Binding` === getKind(each)
   if (isComplete || name === '' || !isAdmissionRule(each) || given.some(isItsPolicy)) return false
-  const message = `binding ${nameOf(each.object)} names the policy ${JSON.stringify(name)}, which was not given`
+  const message = `binding ${getName(each.object)} names the policy ${JSON.stringify(name)}, which was not given`
   diagnostics.addError(message, each.locate?.('spec.policyName'))
   return true
 }
@@ -143,7 +143,7 @@ function isHeld(each: GivenObject, { skipKinds }: ScanInput): boolean {
   if (isImagePolicy(each) || isWebhook(each)) return false
   if (isAdmissionRule(each)) return true
   if (isCustomGroup(getGroup(each)) && isOfKinds(each, skipKinds)) return false
-  return each.from !== 'files' || nameOf(each.object) !== ''
+  return each.from !== 'files' || getName(each.object) !== ''
 }
 
 /** kubectl refuses these, and a misspelled `matchConditions` would change every verdict. */
@@ -151,7 +151,7 @@ function checkFields(input: ClusterEntry, diagnostics: ScanDiagnostics): void {
   const { object, locate, unknownFields = [] } = input
   for (const path of unknownFields) {
     diagnostics.addError(
-      `${getKind(input)} ${JSON.stringify(nameOf(object))}: unknown field "${path}"`,
+      `${getKind(input)} ${JSON.stringify(getName(object))}: unknown field "${path}"`,
       locate?.(path),
     )
   }

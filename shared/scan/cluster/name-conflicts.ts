@@ -1,5 +1,5 @@
-import { nameOf, withMetadata } from '../../apiserver/fields.ts'
-import { identityOf, placed } from '../../apiserver/input/cluster.ts'
+import { getName, withMetadata } from '../../apiserver/fields.ts'
+import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { groupsOf } from '../../grouped.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
@@ -24,7 +24,7 @@ export function withoutNameConflicts(
 ): GivenObject[] {
   const isParam = createParamTest(given.filter(isAdmissionRule))
   const all = given.map((each) => ({ ...each, object: inScope(each, namespace) }))
-  const named = groupsOf(all, ({ object }) => identityOf(object)).flatMap((group) => {
+  const named = groupsOf(all, ({ object }) => getIdentity(object)).flatMap((group) => {
     const own = group.filter(({ from }) => from !== 'libraries')
     const isRule = group.some(isAdmissionRule)
     // Nobody applies a library, so it replaces nothing that the cluster holds.
@@ -79,7 +79,7 @@ function withoutSharedControls(all: GivenObject[], diagnostics: ScanDiagnostics)
     // The user's own policies may share a label: the cluster applies them all.
     if (!group.some(({ from }) => from === 'libraries')) continue
     for (const rival of rivals) {
-      const message = `control ${getControl(first)} is claimed by both ${nameOf(rival.object)} and ${nameOf(first.object)} at ${describeLocation(first)}, so neither is used; --skip one by its name`
+      const message = `control ${getControl(first)} is claimed by both ${getName(rival.object)} and ${getName(first.object)} at ${describeLocation(first)}, so neither is used; --skip one by its name`
       diagnostics.addError(message, rival.locate?.('metadata.labels.controlId'))
       dropped.add(first).add(rival)
     }
@@ -88,7 +88,7 @@ function withoutSharedControls(all: GivenObject[], diagnostics: ScanDiagnostics)
 }
 
 function getSubject(input: InputObject): string {
-  return `${getKind(input)} ${JSON.stringify(nameOf(input.object))}`
+  return `${getKind(input)} ${JSON.stringify(getName(input.object))}`
 }
 
 function describeLocation({ locate }: InputObject): string {

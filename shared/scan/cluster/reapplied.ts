@@ -1,4 +1,4 @@
-import { nameOf, objectAt, stringAt, withFields, withMetadata } from '../../apiserver/fields.ts'
+import { getName, objectAt, stringAt, withFields, withMetadata } from '../../apiserver/fields.ts'
 import { lastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { JsonObject, JsonValue } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
@@ -36,7 +36,7 @@ export function reapplyManifests(
   if (earlier === undefined && kept.length > 0 && held.object.kind === 'Namespace') {
     diagnostics.notice(
       'assumed',
-      `namespace ${nameOf(held.object)} keeps the labels that its manifest lacks: ${kept.join(', ')}`,
+      `namespace ${getName(held.object)} keeps the labels that its manifest lacks: ${kept.join(', ')}`,
       place,
     )
   }

@@ -1,7 +1,7 @@
 import type { ServedResource } from '../../apiserver/catalog.ts'
 import type { ClusterState } from '../../apiserver/context.ts'
 import { fieldAt, objectAt } from '../../apiserver/fields.ts'
-import { inVersionOf } from '../../apiserver/input/target.ts'
+import { getInVersion } from '../../apiserver/input/target.ts'
 import { NAMESPACES } from '../../apiserver/match.ts'
 import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { resourceText } from '../../apiserver/status.ts'
@@ -33,7 +33,7 @@ export function createLookups(cluster: ClusterState): ClusterSession {
       const served = servedAt(collection)
       if (resourceText(served.gvr) === NAMESPACES.resource) return namespace(name)
       const found = cluster.get(served.gvr, collection.namespace, name)
-      if (found !== undefined) return inVersionOf(served, found, catalog)
+      if (found !== undefined) return getInVersion(served, found, catalog)
       return absent(
         `${served.kind.gvk.kind} ${collection.namespace && `${collection.namespace}/`}${name}`,
       )
@@ -48,7 +48,7 @@ export function createLookups(cluster: ClusterState): ClusterSession {
         .filter((each) =>
           wanted.every(([key, value]) => fieldAt(each, 'metadata', 'labels', key) === value),
         )
-        .map((each) => inVersionOf(served, each, catalog))
+        .map((each) => getInVersion(served, each, catalog))
       return {
         apiVersion: collection.apiVersion,
         kind: `${served.kind.gvk.kind}List`,

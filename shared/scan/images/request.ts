@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '../../admission/types.ts'
 import type { ServedResource } from '../../apiserver/catalog.ts'
 import type { RequestAttributes } from '../../apiserver/context.ts'
 import { matchRequest } from '../../apiserver/match.ts'
-import { convertedTo } from '../../apiserver/review.ts'
+import { convertRequest } from '../../apiserver/review.ts'
 import { createInstanceState, type InstanceState } from '../../engine/instance.ts'
 import { selectDemandingDigests } from '../../engine/kept-tags.ts'
 import { selectKeepingTags } from '../../engine/pinning.ts'
@@ -92,7 +92,7 @@ function convert(
     guesses.push(getOutcome('unknown', `it would have to assume that ${text}`, 'matchConstraints'))
   const request = toAdmissionRequest(
     resource,
-    convertedTo(resource, attributes, { ...context, assume }),
+    convertRequest(resource, attributes, { ...context, assume }),
   )
   return { request, guess: guesses[0] }
 }

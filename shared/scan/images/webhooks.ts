@@ -5,7 +5,7 @@ import type { ServedResource } from '../../apiserver/catalog.ts'
 import type { RequestAttributes } from '../../apiserver/context.ts'
 import { compileConditions } from '../../apiserver/expressions/conditions.ts'
 import { TYPES_MINOR } from '../../apiserver/kinds/load.ts'
-import { criteriaOf, type MatchCriteria } from '../../apiserver/match.ts'
+import { type MatchCriteria, readCriteria } from '../../apiserver/match.ts'
 import { reviewRequest } from '../../apiserver/review.ts'
 import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { loadRegex } from '../../cel/regex/load.ts'
@@ -49,7 +49,7 @@ export async function getWebhooks(
     return {
       route: { scope: identity.route, granted: new Set(keys) },
       keys,
-      criteria: criteriaOf({ rules: rules.map((rule) => ({ ...rule })), matchPolicy }, 'rules'),
+      criteria: readCriteria({ rules: rules.map((rule) => ({ ...rule })), matchPolicy }, 'rules'),
       bootstrap: identity.failure === 'fail' ? bootstrap : undefined,
     }
   })

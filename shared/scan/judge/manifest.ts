@@ -1,7 +1,7 @@
 import { stringAt } from '../../apiserver/fields.ts'
 import { fixedRandom } from '../../apiserver/generated.ts'
-import { controllerRequests, idleSetting } from '../../apiserver/input/controllers.ts'
-import { stepsOf } from '../../apiserver/input/objects.ts'
+import { idleSetting, listControllerRequests } from '../../apiserver/input/controllers.ts'
+import { splitFieldPath } from '../../apiserver/input/objects.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import type { ChainRequest } from '../../apiserver/types.ts'
 import type { JsonObject } from '../../json.ts'
@@ -141,7 +141,10 @@ export class ManifestJudge {
       startedAt: this.#settings.now,
       random: fixedRandom(),
     }
-    for (const { request: sent, object, template } of controllerRequests({ object: owner }, view)) {
+    for (const { request: sent, object, template } of listControllerRequests(
+      { object: owner },
+      view,
+    )) {
       const inOwner = (fields: readonly FailingField[]) =>
         toWrittenFields(
           fields.map((each) => inTemplate(each, template, owner)),
@@ -190,5 +193,8 @@ function inTemplate(field: FailingField, template: string, owner: JsonObject): F
   if (path[0] === 'metadata' && path[1] === 'namespace') return field
   // A ReplicaSet has the spec of its Deployment, but the labels of its Pods.
   const isPodLabel = template === '' && path[0] === 'metadata' && path[1] === 'labels'
-  return { ...field, path: [...stepsOf(isPodLabel ? 'spec.template' : template, owner), ...path] }
+  return {
+    ...field,
+    path: [...splitFieldPath(isPodLabel ? 'spec.template' : template, owner), ...path],
+  }
 }

@@ -1,4 +1,4 @@
-import { nameOf, stringAt } from '../../apiserver/fields.ts'
+import { getName, stringAt } from '../../apiserver/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ScanManifest } from '../input.ts'
 import type { ScanFinding, ScannedObject } from '../report.ts'
@@ -15,7 +15,7 @@ export function identify(
   return {
     apiVersion: stringAt(object, 'apiVersion'),
     kind: stringAt(object, 'kind'),
-    name: nameOf(object) || `${stringAt(object, 'metadata', 'generateName')}*`,
+    name: getName(object) || `${stringAt(object, 'metadata', 'generateName')}*`,
     namespace,
     place: manifest.locate([]),
   }

@@ -12,7 +12,7 @@ import {
   type PolicyFindings,
   validate,
 } from '../../apiserver/policies/validate.ts'
-import { convertedTo } from '../../apiserver/review.ts'
+import { convertRequest } from '../../apiserver/review.ts'
 import type { JsonObject } from '../../json.ts'
 import { findFailingFields } from '../attribution/fields.ts'
 import { toWrittenFields } from '../attribution/written.ts'
@@ -38,7 +38,7 @@ export class PolicyJudge {
     const { matched, params, label, policy } = invocation
     const context = this.#context
     context.takeUnknownReason()
-    const request = convertedTo(matched, this.#request, context)
+    const request = convertRequest(matched, this.#request, context)
     const unconverted = context.takeUnknownReason()
     if (unconverted !== undefined)
       return [createFinding(label, 'unknown', 'matchConstraints', unconverted)]

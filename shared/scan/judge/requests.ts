@@ -1,8 +1,8 @@
 import { type Catalog, DecodeError, type ServedResource } from '../../apiserver/catalog.ts'
-import { nameOf, stringAt, withMetadata } from '../../apiserver/fields.ts'
-import { identityOf, placed } from '../../apiserver/input/cluster.ts'
-import { requestFor } from '../../apiserver/input/request.ts'
-import { namespaceOf, servedAs, Unsendable } from '../../apiserver/input/target.ts'
+import { getName, stringAt, withMetadata } from '../../apiserver/fields.ts'
+import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
+import { createRequest } from '../../apiserver/input/request.ts'
+import { getNamespace, servedAs, Unsendable } from '../../apiserver/input/target.ts'
 import { userNamed } from '../../apiserver/input/user.ts'
 import { hasLastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { InputObject } from '../../apiserver/source.ts'
@@ -29,7 +29,7 @@ export class ScanClient {
     this.#diagnostics = diagnostics
     for (const each of listObjects(input.old ?? [], diagnostics)) this.#addOld(each)
     for (const { object } of live) {
-      const identity = identityOf(this.#inScope(object))
+      const identity = getIdentity(this.#inScope(object))
       if (!this.#old.has(identity)) this.#old.set(identity, object)
     }
   }
@@ -65,36 +65,36 @@ export class ScanClient {
     // Unlike kubectl, Helm lets an object name another namespace than the command line does.
     const own = isFromHelm ? stringAt(written, 'metadata', 'namespace') : ''
     const namespace = resource.isNamespaced
-      ? own || namespaceOf(written, this.#input.namespace)
+      ? own || getNamespace(written, this.#input.namespace)
       : ''
     const old = this.#oldOf(written, resource)
     const isOldKnown = old !== undefined || operation !== 'UPDATE'
     const stored = isOldKnown ? old : this.#inScope(written)
-    const target = { resource, parent: resource, namespace, name: nameOf(written), stored }
+    const target = { resource, parent: resource, namespace, name: getName(written), stored }
     const settings = { manifests: [], cluster: [], operation, user: user ?? this.#anybody }
-    const sent = requestFor({ object: written }, target, settings)
+    const sent = createRequest({ object: written }, target, settings)
     const hasUnknownOwners =
       sent.patch && old && stringAt(old, 'metadata', 'uid') !== '' && !hasLastApplied(old)
     const afresh = hasUnknownOwners
-      ? requestFor({ object: written }, target, { ...settings, operation: 'CREATE' })
+      ? createRequest({ object: written }, target, { ...settings, operation: 'CREATE' })
       : undefined
     return { sent, afresh, written, isUserKnown: user !== undefined, isOldKnown }
   }
 
   #addOld({ object: written, locate }: InputObject): void {
     const object = this.#inScope(written)
-    const identity = identityOf(object)
-    if (nameOf(object) === '') return
+    const identity = getIdentity(object)
+    if (getName(object) === '') return
     if (isJsonEqual(this.#old.get(identity) ?? object, object)) this.#old.set(identity, object)
     else
       this.#diagnostics.addError(
-        `--old has two different versions of ${nameOf(object)}`,
+        `--old has two different versions of ${getName(object)}`,
         locate?.('metadata.name'),
       )
   }
 
   #oldOf(written: JsonObject, resource: ServedResource): JsonObject | undefined {
-    const old = this.#old.size > 0 && this.#old.get(identityOf(this.#inScope(written)))
+    const old = this.#old.size > 0 && this.#old.get(getIdentity(this.#inScope(written)))
     if (!old) return undefined
     this.#hasUsedOld = true
     if (old.apiVersion === written.apiVersion) return old

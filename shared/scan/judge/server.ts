@@ -1,14 +1,14 @@
 import { createScriptedClient } from '../../apiserver/answers/scripted.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
-import { nameOf, stringAt } from '../../apiserver/fields.ts'
+import { getName, stringAt } from '../../apiserver/fields.ts'
 import { fixedRandom } from '../../apiserver/generated.ts'
-import { mergedList } from '../../apiserver/input/cluster.ts'
-import { stepsOf } from '../../apiserver/input/objects.ts'
+import { mergeObjectList } from '../../apiserver/input/cluster.ts'
+import { splitFieldPath } from '../../apiserver/input/objects.ts'
 import { NAMESPACES } from '../../apiserver/match.ts'
 import {
+  getStorageKey,
   namespaceAssumption,
   SYSTEM_NAMESPACES,
-  storageKeyOf,
 } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
 import type {
@@ -86,7 +86,7 @@ export class ScanServer {
         served.seen = request
       },
       invalid(path, message) {
-        const fields = path === '' ? [] : [{ path: stepsOf(path, written) }]
+        const fields = path === '' ? [] : [{ path: splitFieldPath(path, written) }]
         served.findings.push({
           ...createFinding(SERVER_LABEL, 'fail', 'validation', message),
           fields,
@@ -124,7 +124,7 @@ export class ScanServer {
     const hasPorts = name === 'services' && stringAt(object, 'spec', 'type') !== 'ClusterIP'
     if (!hasPorts && !(namespace && this.#chain.cluster.list(QUOTAS, namespace).length > 0)) return
     const kept = this.#rivals.get(name) ?? new Map<string, JsonObject>()
-    this.#rivals.set(name, kept.set(storageKeyOf(object), object))
+    this.#rivals.set(name, kept.set(getStorageKey(object), object))
   }
 
   #assumeNamespace({ namespace }: ChainRequest): void {
@@ -137,7 +137,7 @@ export class ScanServer {
   /** The cluster may hold the very object that is scanned, which must not stand in its own way. */
   #without({ resource: own, namespace = '', name, object }: ChainRequest): ClusterState {
     const { cluster } = this.#chain
-    const key = `${namespace}/${name ?? nameOf(object)}`
+    const key = `${namespace}/${name ?? getName(object)}`
     const isOwn = ({ group, resource }: GroupResource) =>
       resource === own.resource && group === own.group
     return {
@@ -149,8 +149,8 @@ export class ScanServer {
       list: (resource, within) => {
         const held = cluster.list(resource, within)
         if (!isOwn(resource)) return held
-        return mergedList(held, this.#rivals.get(resourceText(own)), within).filter(
-          (each) => storageKeyOf(each) !== key,
+        return mergeObjectList(held, this.#rivals.get(resourceText(own)), within).filter(
+          (each) => getStorageKey(each) !== key,
         )
       },
     }

@@ -1,5 +1,5 @@
 import type { WrittenValue } from '../../apiserver/input/documents.ts'
-import { inputObjectOf } from '../../apiserver/input/objects.ts'
+import { toInputObject } from '../../apiserver/input/objects.ts'
 import { eachObject, eachObjectOfKinds } from '../../apiserver/input/stream.ts'
 import type { InputError } from '../../apiserver/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
@@ -30,7 +30,7 @@ export function* readManifests(
     const own = findDirectives(name, each)
     yield {
       object: each.value,
-      input: inputObjectOf(name, each),
+      input: toInputObject(name, each),
       locate: (path) => findFieldRegion(name, each, path),
       template: getTemplate(each) ?? template,
       directives: own.length === 0 ? shared : [...shared, ...own],

@@ -2,7 +2,7 @@ import {
   type CompiledConditions,
   compileConditions,
 } from '../../apiserver/expressions/conditions.ts'
-import { nameOf, objectsAt, stringAt } from '../../apiserver/fields.ts'
+import { getName, objectsAt, stringAt } from '../../apiserver/fields.ts'
 import type { InputError, InputObject } from '../../apiserver/source.ts'
 import { type ExceptionSpec, exceptionDocument } from '../../policy/document/exception.ts'
 import { kindOf } from '../../policy/document/kinds.ts'
@@ -25,7 +25,7 @@ export function readException(
 ): ScanException | undefined {
   const refs = objectsAt(object, 'spec', 'policyRefs').filter(({ kind }) => kind === EXCEPTED_KIND)
   if (refs.length === 0) return undefined
-  const title = `PolicyException ${nameOf(object)}`
+  const title = `PolicyException ${getName(object)}`
   const report = (path: string, why: string, offset?: number) =>
     errors.push({ message: `${title}: ${path}: ${why}`, place: locate?.(path, offset) })
 

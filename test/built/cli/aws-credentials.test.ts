@@ -6,7 +6,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { bundleFunctions } from '#cli/commands/build/functions.ts'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { deploymentOf, TOKEN } from '#test/contract/deploy.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
@@ -39,7 +39,7 @@ const signers: string[] = []
 
 /** KMS, STS and a container's credentials in one. The access key says who gave it out. */
 const aws = createServer(async (request, response) => {
-  const action = /Action=(\w+)/.exec(String(await bodyOf(request)))?.[1]
+  const action = /Action=(\w+)/.exec(String(await readRequestBody(request)))?.[1]
   const keys = { AccessKeyId: action ?? 'CONTAINER', SecretAccessKey: 'test' }
   const Expiration = '2100-01-01T00:00:00Z'
   if (request.headers['x-amz-target'] !== undefined) {

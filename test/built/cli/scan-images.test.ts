@@ -138,7 +138,7 @@ describe('registries', () => {
   ] as const)('one that %s is unknown, also under Ignore', async (_, error, on) => {
     const { scan, registry, change } = await project()
     change({ failurePolicy: 'Ignore' })
-    registry.errors.add(error, { on })
+    registry.failures.add(error, { on })
     expect((await scan('@signed @pinned @unsigned --images')).verdicts).toBe(
       'unknown unknown unknown',
     )

@@ -130,7 +130,7 @@ describe('a library in a registry', () => {
 
   test.each([/manifests/, /blobs/])('other bytes under %s are refused', async (on) => {
     const { scan, registry } = await published()
-    registry.errors.add({ kind: 'wrong-bytes' }, { on })
+    registry.failures.add({ kind: 'wrong-bytes' }, { on })
     expect(await scan()).toMatchObject(ended(2, '--library'))
   })
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { recordingFetch } from '#cli/commands/test/record.ts'
+import { createRecordingFetch } from '#cli/commands/test/record.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { imagePolicy, signedProject, TOKEN } from '#test/cli/commands/simulate/signed-project.ts'
 import { manifest, POD } from '#test/shared/apiserver/input/manifests.ts'
@@ -45,7 +45,10 @@ describe("a project's functions", () => {
 
   test('read images from OCI layouts when offline', async () => {
     const { simulate, registry, at } = await signedProject()
-    await recordingFetch(at('layouts'), fetch)(`${registry.url}/v2/web/manifests/unsigned`, {})
+    await createRecordingFetch(at('layouts'), fetch)(
+      `${registry.url}/v2/web/manifests/unsigned`,
+      {},
+    )
     const asked = registry.requests.length
     const { said } = await simulate('-f @unsigned --config @config --registry @layouts --offline')
     expect([said, registry.requests.length]).toEqual([

@@ -2,9 +2,9 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { layoutFetch } from '#cli/commands/test/layouts.ts'
+import { createLayoutFetch } from '#cli/commands/test/layouts.ts'
 import { NO_FETCH } from '#cli/commands/test/live.ts'
-import { recordingFetch } from '#cli/commands/test/record.ts'
+import { createRecordingFetch } from '#cli/commands/test/record.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pushBlob } from '#cli/emulators/publish/push.ts'
 import type { FetchPort } from '#shared/ports.ts'
@@ -56,8 +56,8 @@ describe('what is recorded replays offline', () => {
       ])
     }
 
-    expect(await ask(recordingFetch(folder, network))).toEqual([one, two, three, 'hello'])
+    expect(await ask(createRecordingFetch(folder, network))).toEqual([one, two, three, 'hello'])
     expect(await readdir(folder)).toEqual([registry.host.replace(':', '_')])
-    expect(await ask(layoutFetch(folder, NO_FETCH))).toEqual([one, two, three, 'hello'])
+    expect(await ask(createLayoutFetch(folder, NO_FETCH))).toEqual([one, two, three, 'hello'])
   })
 })

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { hashOf } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/token.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { CONFIG, POLICY, PROJECT, SECOND, saved } from './saved-project.ts'
 
@@ -32,7 +32,7 @@ describe.each<[string, (text: string) => Buffer]>([
   })
 
   test.each(['@/prod.token', '-'])('a token is read from %s', async (from) => {
-    const config = CONFIG.replace('a'.repeat(64), await hashOf('sesame'))
+    const config = CONFIG.replace('a'.repeat(64), await hashToken('sesame'))
     const token = save('sesame\n')
     const { run } = await saved({ ...PROJECT, 'countersign.yaml': config, 'prod.token': token })
     const line = `webhooks --config @/countersign.yaml --cluster prod --token-file ${from}`
@@ -42,7 +42,7 @@ describe.each<[string, (text: string) => Buffer]>([
   test('a config that gets another token is saved as it was', async () => {
     const { run, at } = await saved({ ...PROJECT, 'countersign.yaml': save(CONFIG) })
     const { out } = await run('tokens rotate --config @/countersign.yaml --cluster prod')
-    const hash = await hashOf(/\b[0-9a-f]{40}\b/.exec(out)?.[0] ?? '')
+    const hash = await hashToken(/\b[0-9a-f]{40}\b/.exec(out)?.[0] ?? '')
     expect(await readFile(at('countersign.yaml'))).toEqual(save(`${CONFIG}      - "${hash}"\n`))
   })
 })

@@ -1,12 +1,12 @@
 import picocolors from 'picocolors'
 import { describe, expect, test } from 'vitest'
-import { forTerminal } from '#cli/common/terminal.ts'
+import { escapeForTerminal } from '#cli/common/terminal.ts'
 
-describe('forTerminal', () => {
+describe('escapeForTerminal', () => {
   test('leaves text, lines and colours of ours as they are', () => {
     const { red, bold, dim } = picocolors.createColors(true)
     const text = `${bold('token')} ${red(`✗ ${dim('no')}`)}\n\tä\r\n`
-    expect(forTerminal(text)).toBe(text)
+    expect(escapeForTerminal(text)).toBe(text)
   })
 
   test.each([
@@ -19,6 +19,6 @@ describe('forTerminal', () => {
     { name: 'ends the text for some', text: 'a\u0000b', shown: 'a\\u0000b' },
     { name: 'turns the order around', text: 'a\u202eb\u2066c', shown: 'a\\u202eb\\u2066c' },
   ])('shows what $name', ({ text, shown }) => {
-    expect(forTerminal(text)).toBe(shown)
+    expect(escapeForTerminal(text)).toBe(shown)
   })
 })

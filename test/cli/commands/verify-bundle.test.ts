@@ -6,17 +6,17 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
   ARTIFACT,
   type BundleOptions,
+  generatePair,
   ISSUER,
-  pairOf,
   SigstoreWorld,
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
 import { countersign } from '../harness.ts'
 
 const world = new SigstoreWorld()
-const key = pairOf('P-256')
-const rsa = pairOf('RSA')
-const ed25519 = pairOf('Ed25519')
+const key = generatePair('P-256')
+const rsa = generatePair('RSA')
+const ed25519 = generatePair('Ed25519')
 const pemOf = (pair: typeof key) => pair.publicKey.export({ type: 'spki', format: 'pem' })
 const DIGEST = `sha256:${createHash('sha256').update(ARTIFACT).digest('hex')}`
 const OTHER = `sha256:${'0'.repeat(64)}`

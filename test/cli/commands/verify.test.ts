@@ -48,7 +48,7 @@ afterAll(async () => {
   await Promise.all([registry.close(), kms.close(), rm(folder, { recursive: true })])
 })
 
-afterEach(() => registry.errors.clear())
+afterEach(() => registry.failures.clear())
 
 function newSigner(): [Signer, string] {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -298,7 +298,7 @@ describe('verify', () => {
       says: /hashes to|digest/,
     },
   ])('while the registry $name nobody can tell', async ({ error, says }) => {
-    registry.errors.add(error)
+    registry.failures.add(error)
     const ran = await countersign(
       [
         'verify',

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { acceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#cli/http/admission-response.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonValue } from '#shared/json.ts'
 
 const UID = '6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10'
 const read = (review: JsonValue, phase: Phase) =>
-  acceptedResponse(JSON.stringify(review), UID, phase)
+  readAcceptedResponse(JSON.stringify(review), UID, phase)
 
-describe('acceptedResponse', () => {
+describe('readAcceptedResponse', () => {
   const good = { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview' }
   const answer = (response: { [key: string]: JsonValue }): JsonValue => ({
     ...good,

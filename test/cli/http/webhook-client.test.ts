@@ -3,7 +3,7 @@ import https from 'node:https'
 import { gzipSync } from 'node:zlib'
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { bodyOf, closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody, streamForever } from '#cli/http/loopback.ts'
 import { createHttpsClient } from '#cli/http/webhook-client.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 
@@ -11,7 +11,9 @@ const GZIP = { 'content-encoding': 'gzip' }
 const ROUTES: Record<string, RequestListener> = {
   '/echo?timeout=5s': async (request, response) => {
     const { method, headers } = request
-    response.end(`${method} ${headers.host} ${headers['content-type']} ${await bodyOf(request)}`)
+    response.end(
+      `${method} ${headers.host} ${headers['content-type']} ${await readRequestBody(request)}`,
+    )
   },
   '/port': (request, response) => response.end(`${request.socket.remotePort}`),
   '/moved': (_, response) => response.writeHead(307, { Location: '/port' }).end(),
@@ -25,7 +27,7 @@ const ROUTES: Record<string, RequestListener> = {
   '/stalled': (_, response) => response.write('{'),
   '/closed': (request) => request.socket.destroy(),
   '/cut': (request, response) => response.write('{', () => request.socket.end()),
-  '/endless': (_, response) => pour(response),
+  '/endless': (_, response) => streamForever(response),
   '/noise': (request) => request.socket.end('noise\r\n\r\n'),
   '/upgrade': (_, response) =>
     response.writeHead(101, { connection: 'upgrade', upgrade: 'x' }).end(),

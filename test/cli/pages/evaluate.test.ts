@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { evaluateState } from '#cli/pages/playground/engine/evaluate.ts'
 import { POD, POD_RULE, webhook } from '#cli/pages/playground/examples/parts.ts'
-import { outcomeOf } from '#cli/pages/playground/outcome.ts'
+import { renderOutcome } from '#cli/pages/playground/outcome.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 
 const evaluate = (state: PlaygroundState) => evaluateState({ object: POD, ...state }, 0)
-const shown = async (state: PlaygroundState) => outcomeOf(await evaluate(state))
+const shown = async (state: PlaygroundState) => renderOutcome(await evaluate(state))
 
 const KMS = '{key: {kms: "awskms:///alias/release"}}'
 const SIGNED = 'images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)'

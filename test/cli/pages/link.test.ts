@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { deflateSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { fragmentOf, MAX_LINK_CHARS, readLink } from '#cli/pages/playground/link.ts'
+import { MAX_LINK_CHARS, readLink, toFragment } from '#cli/pages/playground/link.ts'
 import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
 
 const packed = (json: string) => `#v1.${deflateSync(json).toString('base64url')}`
@@ -9,7 +9,7 @@ const GOOD = packed('{"object":"kind: Pod"}')
 
 test('a link holds any text, whichever page it points to', async () => {
   const state = { object: 'a: "#ü😀\ud800"\n', user: 'dana' }
-  expect(await readLink(`file:///elsewhere.html${await fragmentOf(state)}\n`)).toEqual({ state })
+  expect(await readLink(`file:///elsewhere.html${await toFragment(state)}\n`)).toEqual({ state })
 })
 
 test('version 1 is JSON in zlib and base64url', async () => {
@@ -33,6 +33,6 @@ test.each([
 
 test('no link is made that could not be opened', async () => {
   const noise = createHash('shake128', { outputLength: 0.75 * MAX_LINK_CHARS }).digest('base64')
-  expect(await fragmentOf({ object: noise })).toBeUndefined()
-  expect(await fragmentOf({ object: ' '.repeat(MAX_PLAYGROUND_BYTES) })).toBeUndefined()
+  expect(await toFragment({ object: noise })).toBeUndefined()
+  expect(await toFragment({ object: ' '.repeat(MAX_PLAYGROUND_BYTES) })).toBeUndefined()
 })

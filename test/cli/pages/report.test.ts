@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { tracePage } from '#cli/commands/playground/page.ts'
+import { renderTracePage } from '#cli/commands/playground/page.ts'
 import { labels, MAP, playScenario, resourceOf } from '#test/shared/apiserver/scenarios/scenario.ts'
 
 test.each([
@@ -9,6 +9,8 @@ test.each([
 ])('a page opens on %s', async (_, hooks, open) => {
   const request = { operation: 'CREATE', resource: resourceOf(MAP), user: {} } as const
   const results = await Promise.all(hooks.map((a) => playScenario({ hooks: { a } })))
-  const page = await tracePage(results.map((result, n) => ({ title: `${n}`, request, result })))
+  const page = await renderTracePage(
+    results.map((result, n) => ({ title: `${n}`, request, result })),
+  )
   expect(page.match(/request \d" open/g)).toEqual([`request ${open}" open`])
 })

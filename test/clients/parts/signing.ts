@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
-import { type Pair, pairOf } from '#cli/emulators/sigstore/keys.ts'
+import { generatePair, type Pair } from '#cli/emulators/sigstore/keys.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { type Result, type RunOptions, Workspace } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
@@ -46,8 +46,8 @@ export async function newImage(registry: RegistryName = 'docker-registry'): Prom
 }
 
 /** Writes `NAME.key` and `NAME.pub`. */
-export function writeKey(name: string, kind: Parameters<typeof pairOf>[0] = 'P-256'): Pair {
-  const pair = pairOf(kind)
+export function writeKey(name: string, kind: Parameters<typeof generatePair>[0] = 'P-256'): Pair {
+  const pair = generatePair(kind)
   workspace.write(`${name}.key`, `${pair.privateKey.export({ type: 'pkcs8', format: 'pem' })}`)
   workspace.write(`${name}.pub`, `${pair.publicKey.export({ type: 'spki', format: 'pem' })}`)
   return pair

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { digestOf, pairOf, spkiOf } from '#cli/emulators/sigstore/keys.ts'
+import { computeDigest, exportSpki, generatePair } from '#cli/emulators/sigstore/keys.ts'
 import { concat, toBase64, utf8 } from '#shared/bytes.ts'
 import { freePort } from '#test/cluster/parts/ports.ts'
 import { SEARCH_PATH } from '#test/cluster/parts/programs.ts'
@@ -57,7 +57,7 @@ async function serveRekor(workspace: Workspace) {
   const port = await freePort()
   const url = `http://127.0.0.1:${port}`
   const name = 'rekor.example.com'
-  const pair = pairOf('Ed25519')
+  const pair = generatePair('Ed25519')
   const pem = `${pair.privateKey.export({ type: 'pkcs8', format: 'pem' })}`
   const flags = [
     ...[`--hostname=${name}`, `--signer-filepath=${workspace.write('rekor.pem', pem)}`],
@@ -66,9 +66,9 @@ async function serveRekor(workspace: Workspace) {
     `--http-metrics-port=${await freePort()}`,
   ]
   await workspace.serve('rekor-server-posix', ['serve', ...flags], answers(`${url}/healthz`))
-  const spki = spkiOf(pair)
+  const spki = exportSpki(pair)
   // The key id of a signed note: https://c2sp.org/signed-note
-  const id = digestOf(concat(utf8(`${name}\n\x01`), spki.subarray(-32)))
+  const id = computeDigest(concat(utf8(`${name}\n\x01`), spki.subarray(-32)))
   const log = {
     baseUrl: `https://${name}`,
     hashAlgorithm: 'SHA2_256',

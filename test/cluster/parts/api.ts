@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
-import { bodyOf } from '#cli/http/loopback.ts'
+import { readRequestBody } from '#cli/http/loopback.ts'
 
 /** Sends one request to an API server and gives the body of its answer. Throws what the server refuses. */
 export type Api = (method: 'GET' | 'POST' | 'PATCH', path: string, body?: object) => Promise<string>
@@ -31,7 +31,7 @@ export function apiSender(server: string, ca: string, token: string): Send {
     const { warning = [] } = response.headersDistinct
     return {
       code: response.statusCode!,
-      text: (await bodyOf(response)).toString('utf8'),
+      text: (await readRequestBody(response)).toString('utf8'),
       warnings: warning.map((header) =>
         JSON.parse(Buffer.from(header.slice(header.indexOf('"')), 'latin1').toString()),
       ),

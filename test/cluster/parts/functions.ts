@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:https'
 import path from 'node:path'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { type Lambda, startLambda } from '#test/contract/runtimes/lambda.ts'
 import type { KubeObject } from './objects.ts'
 import { AWS_ENV, type Workspace } from './workspace.ts'
@@ -48,7 +48,7 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
   async function forward(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     const { url = '', method = 'GET' } = incoming
     const phase = /\/(mutate|validate|image-review)\b/.exec(url)?.[1] ?? 'validate'
-    const body = (await bodyOf(incoming)).toString('utf8')
+    const body = (await readRequestBody(incoming)).toString('utf8')
     if (outage[phase] === 'down') outgoing.destroy()
     if (outage[phase] !== undefined) return
     const start = performance.now()

@@ -1,7 +1,7 @@
 import { createServer } from 'node:https'
 import { vi } from 'vitest'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import type { Api } from './api.ts'
 import type { KubeObject } from './objects.ts'
 import type { Workspace } from './workspace.ts'
@@ -15,7 +15,7 @@ export type Neighbours = Awaited<ReturnType<typeof startNeighbours>>
 export async function startNeighbours(workspace: Workspace, tls: DevCertificates, api: Api) {
   const mutations: Mutation[] = []
   const server = createServer({ key: tls.key, cert: tls.cert }, async (incoming, outgoing) => {
-    const { request, ...review } = JSON.parse((await bodyOf(incoming)).toString('utf8'))
+    const { request, ...review } = JSON.parse((await readRequestBody(incoming)).toString('utf8'))
     const patch = mutations[Number.parseInt(incoming.url!.slice(1), 10)]!(request.object)
     const change = patch.length > 0 && {
       patchType: 'JSONPatch',

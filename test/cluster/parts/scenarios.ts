@@ -1,7 +1,7 @@
 import { createServer } from 'node:https'
 import { vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import { stringAt } from '#shared/apiserver/fields.ts'
 import type { ChainRequest } from '#shared/apiserver/types.ts'
@@ -47,7 +47,7 @@ export async function startScenarioServer(workspace: Workspace) {
   let current: { answer: WebhookClient; calls: HookCall[]; path: string }
 
   const server = createServer(tls, async (incoming, outgoing) => {
-    const body = (await bodyOf(incoming)).toString('utf8')
+    const body = (await readRequestBody(incoming)).toString('utf8')
     const url = new URL(incoming.url!, origin)
     const webhook = `${url.pathname.split('/').at(-1)}.hooks.test`
     const call = { webhook, url: url.href, ...(body && { review: JSON.parse(body) }) } as HookCall

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { listAt, nameOf, objectAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
+import { getName, listAt, objectAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
 import type { ServerStatus } from '#shared/apiserver/status.ts'
 import type { JsonObject } from '#shared/json.ts'
 import {
@@ -45,7 +45,7 @@ export class Situations {
   /** Adds a CRD for good, because the API server is slow to forget one. */
   async define(definition: JsonObject): Promise<void> {
     await this.#plane.api('POST', await this.#collection(definition), definition)
-    await this.#plane.kubectl(`wait --for=condition=Established crd/${nameOf(definition)}`)
+    await this.#plane.kubectl(`wait --for=condition=Established crd/${getName(definition)}`)
     this.#definitions.push(definition)
   }
 
@@ -88,7 +88,11 @@ export class Situations {
       const { code, stdout, stderr } = await this.#plane.kubectl(line, situation.manifest)
       return code === 0 ? { object: comparable(JSON.parse(stdout)) } : { stderr }
     }
-    const path = [await this.#collection(stored ?? object!, namespace), nameOf(stored), subresource]
+    const path = [
+      await this.#collection(stored ?? object!, namespace),
+      getName(stored),
+      subresource,
+    ]
     const query = Object.entries({ ...options, ...(isDryRun && { dryRun: 'All' }) })
     const url = `${path.filter(Boolean).join('/')}?${query.map((pair) => pair.join('=')).join('&')}`
     const { code, text, warnings } = patch
@@ -100,14 +104,14 @@ export class Situations {
 
   async read(object: JsonObject): Promise<JsonObject> {
     return JSON.parse(
-      await this.#plane.api('GET', `${await this.#collection(object)}/${nameOf(object)}`),
+      await this.#plane.api('GET', `${await this.#collection(object)}/${getName(object)}`),
     )
   }
 
   async #store(object: JsonObject): Promise<void> {
     const { api, send } = this.#plane
     const collection = await this.#collection(object)
-    const path = `${collection}/${nameOf(object)}`
+    const path = `${collection}/${getName(object)}`
     const { managedFields, deletionTimestamp } = objectAt(object, 'metadata')
     // The plugins' caches may still hold the rules of the last situation.
     const create = () => api('POST', collection, withMetadata(object, { managedFields: undefined }))

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
-import { nameOf, withMetadata } from '#shared/apiserver/fields.ts'
+import { getName, withMetadata } from '#shared/apiserver/fields.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { ADMIN, type Edits, edited } from '#test/shared/apiserver/kinds/objects/samples.ts'
@@ -93,15 +93,15 @@ export async function twins(send: Send, definitions: readonly JsonObject[]) {
       const stored = await fetched('POST', urlOf(object), object)
       if (object.kind !== 'CustomResourceDefinition') return stored
       // The API server goes on writing the status of a new CRD.
-      const read = () => fetched('GET', urlOf(object, nameOf(object)))
+      const read = () => fetched('GET', urlOf(object, getName(object)))
       while (!JSON.stringify(await read()).includes('InitialNamesAccepted')) await sleep(50)
       return stored
     },
     create: (object: JsonObject) => both(urlOf(object), object),
     /** Edits the stored object that has this one's name, in this one's version. */
     async update(like: JsonObject, edits: Edits, subresource = '') {
-      const url = urlOf(like, nameOf(like), subresource)
-      const stored = await fetched('GET', urlOf(like, nameOf(like)))
+      const url = urlOf(like, getName(like), subresource)
+      const stored = await fetched('GET', urlOf(like, getName(like)))
       const current = subresource === 'scale' ? await fetched('GET', url) : stored
       return both(url, edited(current, edits), stored, subresource)
     },

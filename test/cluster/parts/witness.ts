@@ -1,7 +1,7 @@
 import { createServer } from 'node:https'
 import { vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import type { GroupVersionResource } from '#shared/admission/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { Api } from './api.ts'
@@ -22,7 +22,7 @@ export async function startWitness(
   const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
   const seen: Awaited<ReturnType<Witness>>['seen'] = []
   const server = createServer({ key: tls.key, cert: tls.cert }, async (incoming, outgoing) => {
-    const { request, ...review } = JSON.parse((await bodyOf(incoming)).toString('utf8'))
+    const { request, ...review } = JSON.parse((await readRequestBody(incoming)).toString('utf8'))
     seen.push(request)
     const allowed = Number.parseInt(incoming.url!.slice(1), 10) < versions.length
     outgoing.setHeader('content-type', 'application/json')

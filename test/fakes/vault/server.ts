@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
-import { bodyOf, closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { type TransitCall, TransitKey, VaultError } from './store.ts'
 
 /** A failure to inject. */
@@ -92,7 +92,7 @@ async function handle(
   state: State,
 ): Promise<void> {
   try {
-    const text = (await bodyOf(request)).toString('utf8')
+    const text = (await readRequestBody(request)).toString('utf8')
     const { method = '', url: path = '' } = request
     const body = text === '' ? undefined : parseBody(text)
     state.requests.push({ method, path, body })

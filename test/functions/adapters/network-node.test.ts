@@ -5,7 +5,7 @@ import type { Socket } from 'node:net'
 import { brotliCompressSync, createGzip, deflateSync, gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
-import { bodyOf, closeServer, listenLocally, pour } from '#cli/http/loopback.ts'
+import { closeServer, listenLocally, readRequestBody, streamForever } from '#cli/http/loopback.ts'
 import { createNodeFetch, IDLE_CONNECTION_FOR_WRITES_MS } from '#functions/adapters/http/fetch.ts'
 import { lendFetch, nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
@@ -122,7 +122,9 @@ describe('the fetch of Node', () => {
     ],
   ])('sends %s', async (_, init, seen) => {
     const { url } = await serve(async (request, response) => {
-      response.end(JSON.stringify({ ...request.headers, body: String(await bodyOf(request)) }))
+      response.end(
+        JSON.stringify({ ...request.headers, body: String(await readRequestBody(request)) }),
+      )
     })
     expect(JSON.parse(await textOf(nodeFetch(url, init)))).toMatchObject(seen)
   })
@@ -171,14 +173,14 @@ describe('the fetch of Node', () => {
   })
 
   test.each<[string, RequestListener]>([
-    ['an endless body', (_, response) => pour(response)],
+    ['an endless body', (_, response) => streamForever(response)],
     [
       'a body that unpacks without end',
       (_, response) => {
         const gzip = createGzip()
         gzip.pipe(response.writeHead(200, { 'content-encoding': 'gzip' }))
         response.on('close', () => gzip.destroy())
-        pour(gzip as unknown as ServerResponse)
+        streamForever(gzip as unknown as ServerResponse)
       },
     ],
   ])('hangs up on %s at the bound', async (_, listener) => {

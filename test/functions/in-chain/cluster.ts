@@ -1,4 +1,4 @@
-import { chainOf } from '#cli/emulators/apiserver/server.ts'
+import { createChain } from '#cli/emulators/apiserver/server.ts'
 import { type Submission, toChainRequest } from '#cli/http/submission.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { scriptedReply } from '#shared/apiserver/answers/scripted.ts'
@@ -56,7 +56,7 @@ export async function drawCluster(
     ...(random.chance(0.25) && { failurePolicy: 'Ignore' }),
   }
   const webhooks = objectsAt(ours.mutating, 'webhooks').map((each) => ({ ...each, ...edits }))
-  const chain = await chainOf([
+  const chain = await createChain([
     { ...ours.mutating, webhooks },
     ...(isValidated ? [ours.validating] : []),
     ...neighbours.flatMap(({ objects }) => objects),

@@ -1,4 +1,4 @@
-import { catchAll, type OtherWebhook, replyOf } from '#cli/emulators/apiserver/server.ts'
+import { catchAll, type OtherWebhook, toReply } from '#cli/emulators/apiserver/server.ts'
 import { type ScriptedAnswer, scriptedReply } from '#shared/apiserver/answers/scripted.ts'
 import { objectsAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
 import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
@@ -86,7 +86,7 @@ export function otherWebhook(random: Random, place: string, means: NeighbourMean
     )
   }
   const [does, effect, change] = random.pick(changesOf(means))
-  return made(does, effect, (call) => replyOf(change, call))
+  return made(does, effect, (call) => toReply(change, call))
 }
 
 /** A MutatingAdmissionPolicy. It runs before all webhooks, and in round 1 after their first calls. */

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { changesBetween } from '#shared/apiserver/changes.ts'
+import { findChanges } from '#shared/apiserver/changes.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
@@ -121,7 +121,7 @@ function traitsOf({ verdict, steps }: ChainResult, subjects: readonly string[]):
 async function unrestOf(object: JsonObject, cluster: GeneratedCluster): Promise<string[]> {
   const again = await cluster.submit({ operation: 'UPDATE', object, oldObject: object })
   if (again.verdict !== 'admitted') return [again.status.message]
-  const paths = changesBetween(object, again.object).map(({ path }) => path)
+  const paths = findChanges(object, again.object).map(({ path }) => path)
   // Mutate is then shown a new image each time, and cannot know that it will be taken back.
   return cluster.isContested ? paths.filter((path) => !path.includes(SEAL_ANNOTATION)) : paths
 }

@@ -1,5 +1,5 @@
 import type { Submission } from '#cli/http/submission.ts'
-import { nameOf, objectAt, objectsAt, withMetadata } from '#shared/apiserver/fields.ts'
+import { getName, objectAt, objectsAt, withMetadata } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { Random } from '#test/generator/random.ts'
 import { imagesIn, manifestOf, podSpecOf, withContainer, withFieldsAt } from './objects.ts'
@@ -25,7 +25,7 @@ export function drawRequest(
     oldObject: stored,
   })
   const running = (text: string) => withContainer(stored, 'containers', 'app', text)
-  const copied = { name: nameOf(stored), annotations: objectAt(stored, 'metadata', 'annotations') }
+  const copied = { name: getName(stored), annotations: objectAt(stored, 'metadata', 'annotations') }
   const byTag = running(imagesIn(stored)[0]!.replace(/@.*/, ''))
   return random.pick<DrawnRequest>([
     update('set image', running(image)),

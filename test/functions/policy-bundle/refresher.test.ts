@@ -194,7 +194,7 @@ describe('a function that has just started', () => {
   })
 
   test('leaves the review time for a verdict when the store does not answer', async () => {
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     const { ask } = await instance()
     expect((await ask('built', 'validate?timeout=1s')).said).toEqual(denied('built'))
   })
@@ -227,7 +227,7 @@ describe('requests that come at once to a function that has just started', () =>
 
   test('from nobody whom the config knows look a few times, too', async () => {
     const { app, transport } = await instance()
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     const stranger = () =>
       handleRequest(
         app,
@@ -241,9 +241,9 @@ describe('requests that come at once to a function that has just started', () =>
 
   test('look again when those before them have ended without a word', async () => {
     const { said, clock, put, ask } = await instance()
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     await Promise.all(many.map(() => ask('built', 'validate?timeout=1s')))
-    store.errors.clear()
+    store.failures.clear()
     await put('stored')
     clock.now += 5000
     expect(await said('stored')).toEqual(denied('stored'))
@@ -350,7 +350,7 @@ describe('a function that has a bundle', () => {
     const { put, said, settled, clock, lines } = await instance({}, { metrics: true })
     await put('stored')
     await said('any')
-    store.errors.add({ kind: 'status', status: 503 })
+    store.failures.add({ kind: 'status', status: 503 })
     clock.now += 60_000
     await said('any')
     await settled()
@@ -425,7 +425,7 @@ describe('a function that has a bundle', () => {
     const { put, said, clock } = await instance({}, { fetch })
     await put('first')
     await said('any')
-    store.errors.add({ kind: 'stall' }, { times: 1 })
+    store.failures.add({ kind: 'stall' }, { times: 1 })
     await put('second', { sequence: 2 })
     clock.now += 60_000
     await said('any')
@@ -678,7 +678,7 @@ describe('the last good bundle stays when what is stored', () => {
 })
 
 describe('a place that does not give a bundle', () => {
-  test.each<[string, Parameters<ObjectStore['errors']['add']>[0], RegExp]>([
+  test.each<[string, Parameters<ObjectStore['failures']['add']>[0], RegExp]>([
     ['is not there', { kind: 'down' }, /connection failed/],
     ['answers 403', { kind: 'status', status: 403 }, /answered 403/],
     ['answers 404', { kind: 'status', status: 404 }, /answered 404/],
@@ -695,7 +695,7 @@ describe('a place that does not give a bundle', () => {
   ])('%s', async (_, error, message) => {
     const { put, said, told } = await instance()
     await put('stored')
-    store.errors.add(error)
+    store.failures.add(error)
     expect(await said('built')).toEqual(denied('built'))
     expect(told()).toEqual([
       [expect.stringMatching(/^(failed|refused)$/), expect.stringMatching(message)],
@@ -707,7 +707,7 @@ describe('a place that does not give a bundle', () => {
   test('and never answers is given up', async () => {
     const { put, said, settled, told } = await instance()
     await put('stored')
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     expect(await said('built')).toEqual(denied('built'))
     await settled()
     const place = `${new URL(store.url).host}${PLACE}`

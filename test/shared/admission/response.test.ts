@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { acceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#cli/http/admission-response.ts'
 import {
   admitted,
   denied,
@@ -15,7 +15,7 @@ const UID = '6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10'
 
 /** What the API server makes of a decision. */
 function received(decision: Decision, phase: Phase = 'mutate') {
-  return acceptedResponse(JSON.stringify(toReview(UID, decision, phase)), UID, phase)
+  return readAcceptedResponse(JSON.stringify(toReview(UID, decision, phase)), UID, phase)
 }
 
 describe('toReview', () => {

@@ -255,7 +255,7 @@ describe('an unsigned image is denied however the policy is written', () => {
     for (const state of ['up', 'down in part', 'too slow']) {
       const engine = await world.engine([text])
       if (state === 'down in part') {
-        world.registry.errors.add({ kind: 'status', status: 503 }, { on: /\.sig|referrers/ })
+        world.registry.failures.add({ kind: 'status', status: 503 }, { on: /\.sig|referrers/ })
       }
       const signal = state === 'too slow' ? AbortSignal.abort() : new AbortController().signal
       const validated = await engine.validate(requestFor(podWith([pinned])), callFor({ signal }))
@@ -287,7 +287,7 @@ describe('none of these keys, as a policy,', () => {
   ])('is not passed by a registry $name', async ({ error, on }) => {
     const { pinned } = await world.push('banned/app', ['other'])
     const engine = await world.engine([text()])
-    world.registry.errors.add(error, { on })
+    world.registry.failures.add(error, { on })
     const validated = await engine.validate(requestFor(podWith([pinned])), callFor())
     expect(validated.status?.message).toMatch(/^Policy signed error: .*could not verify image /)
   })
@@ -434,7 +434,7 @@ describe('what is remembered between requests', () => {
     const admits = async (image: string) =>
       (await engine.validate(requestFor(podWith([image])), callFor())).allowed
     expect(await admits(pinned)).toBe(true)
-    world.registry.errors.add({ kind: 'status', status: 404 }, { on: /\.sig|referrers/ })
+    world.registry.failures.add({ kind: 'status', status: 404 }, { on: /\.sig|referrers/ })
     world.clock.now = START + FACT_TTL_MS - 1
     expect(await admits(pinned)).toBe(true)
     expect(await admits(untagged)).toBe(true)
@@ -470,7 +470,7 @@ describe('what is remembered between requests', () => {
     const admits = async () =>
       (await engine.validate(requestFor(podWith([tagged])), callFor())).allowed
     expect(await admits()).toBe(true)
-    world.registry.errors.add(
+    world.registry.failures.add(
       { kind: 'moving-tag', digests: [other.digest] },
       { on: /memory\/moving\/manifests\/1\.0/ },
     )
@@ -901,7 +901,7 @@ describe('a seal', () => {
     const audit = await world.engine([both('  validationActions: [Audit]')])
     const object = podWith([good.tagged])
     const final = patched(object, await audit.mutate(requestFor(object), callFor()))
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const deny = await world.engine([both()])
     const validated = await deny.validate(requestFor(final), callFor())
     expect(validated).toMatchObject({ allowed: false, record: { seal: 'open' } })

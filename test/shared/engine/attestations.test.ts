@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import {
   type Attested,
-  attestationLayer,
-  attestationOf,
-  bundleReferrer,
+  createAttestation,
+  createAttestationLayer,
   envelopeBundle,
+  toBundleReferrer,
   toBytes,
 } from '#cli/emulators/publish/formats.ts'
 import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.ts'
@@ -264,7 +264,7 @@ describe('an attestation that does not count', () => {
       name: 'has a payload that was changed',
       prepare: async () => {
         const one = await image()
-        const layer = await attestationLayer(one, world.signers.release, PROVENANCE)
+        const layer = await createAttestationLayer(one, world.signers.release, PROVENANCE)
         const envelope = JSON.parse(Buffer.from(layer.bytes).toString())
         const payload = Buffer.from(envelope.payload, 'base64').toString()
         envelope.payload = Buffer.from(payload.replace('ci.example', 'my.example')).toString(
@@ -281,7 +281,7 @@ describe('an attestation that does not count', () => {
       prepare: async () => {
         const one = await image()
         const bundle = await envelopeBundle(Buffer.from('not JSON'), world.signers.release)
-        await pushReferrer(one.target, one.descriptor, bundleReferrer(bundle, 'dsse', SLSA))
+        await pushReferrer(one.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
         return one
       },
       reason: /none of 1 attestations of .* JSON/,
@@ -290,11 +290,11 @@ describe('an attestation that does not count', () => {
       name: 'is signed as text',
       prepare: async () => {
         const one = await image()
-        const layer = await attestationLayer(one, world.signers.release, PROVENANCE)
+        const layer = await createAttestationLayer(one, world.signers.release, PROVENANCE)
         const { payload } = JSON.parse(Buffer.from(layer.bytes).toString())
         const signed = Buffer.from(payload, 'base64')
         const bundle = await envelopeBundle(signed, world.signers.release, 'text/plain')
-        await pushReferrer(one.target, one.descriptor, bundleReferrer(bundle, 'dsse', SLSA))
+        await pushReferrer(one.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
         return one
       },
       reason: /DSSE payload type is "text\/plain", expected application\/vnd\.in-toto\+json/,
@@ -303,7 +303,7 @@ describe('an attestation that does not count', () => {
       name: 'has two signatures in one envelope',
       prepare: async () => {
         const one = await image()
-        const layer = await attestationLayer(one, world.signers.release, PROVENANCE)
+        const layer = await createAttestationLayer(one, world.signers.release, PROVENANCE)
         const envelope = JSON.parse(Buffer.from(layer.bytes).toString())
         envelope.signatures.push(envelope.signatures[0])
         const bytes = Buffer.from(JSON.stringify(envelope))
@@ -317,7 +317,7 @@ describe('an attestation that does not count', () => {
       prepare: async () => {
         const [one, other] = [await attested({ layout: 'dsse' }), await image()]
         const bundle = await envelopeBundle(Buffer.from('{}'), world.signers.release)
-        await pushReferrer(other.target, one.descriptor, bundleReferrer(bundle, 'dsse', SLSA))
+        await pushReferrer(other.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
         return other
       },
       reason: /not found, found \[\]/,
@@ -330,7 +330,7 @@ describe('an attestation that does not count', () => {
 
   test('is one that cannot be read: that is no "no"', async () => {
     const one = await attested()
-    world.registry.errors.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
+    world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
     expect(
       await verdict(
         policy(
@@ -347,7 +347,7 @@ describe('an attestation that does not count', () => {
 
   test('is one of many more than are looked at: that is no "no" either', async () => {
     const one = await image()
-    const layer = await attestationLayer(one, world.signers.other, PROVENANCE)
+    const layer = await createAttestationLayer(one, world.signers.other, PROVENANCE)
     await pushAttestationTag(one.target, one.digest, Array(251).fill(layer))
     expect(await verdict(policy(), one)).toMatch(
       /^Policy built error: .* at least 1 beyond the bound of 250 were not looked at/,
@@ -434,7 +434,7 @@ describe('extractPayload', () => {
       const one = await image()
       const layers = await Promise.all(
         ['https://a.example.com', 'https://b.example.com', BUILDER].map((id) =>
-          attestationLayer(one, world.signers.release, { ...PROVENANCE, ...builtBy(id) }),
+          createAttestationLayer(one, world.signers.release, { ...PROVENANCE, ...builtBy(id) }),
         ),
       )
       await pushAttestationTag(one.target, one.digest, layers)
@@ -459,17 +459,17 @@ describe('extractPayload', () => {
     test('is the last of more layers than are looked at', async () => {
       const one = await image()
       const old = { ...PROVENANCE, ...builtBy('https://old.example.com') }
-      const before = await attestationLayer(one, world.signers.release, old)
-      const ours = await attestationLayer(one, world.signers.release, PROVENANCE)
+      const before = await createAttestationLayer(one, world.signers.release, old)
+      const ours = await createAttestationLayer(one, world.signers.release, PROVENANCE)
       await pushAttestationTag(one.target, one.digest, [...Array(1010).fill(before), ours])
       expect(await verdict(policy(), one)).toBe('admitted')
     })
 
     test('is the last that verifies, whoever attached others', async () => {
       const one = await image()
-      const ours = await attestationLayer(one, world.signers.release, PROVENANCE)
+      const ours = await createAttestationLayer(one, world.signers.release, PROVENANCE)
       const evil = { ...PROVENANCE, ...builtBy('https://evil.example.com') }
-      const theirs = await attestationLayer(one, world.signers.other, evil)
+      const theirs = await createAttestationLayer(one, world.signers.other, evil)
       await pushAttestationTag(one.target, one.digest, [theirs, ours, theirs, theirs, theirs])
       expect(await verdict(policy(), one)).toBe('admitted')
     })
@@ -478,11 +478,11 @@ describe('extractPayload', () => {
       const one = await image()
       const layers = await Promise.all(
         ['https://old.example.com', 'https://new.example.com'].map((id) =>
-          attestationLayer(one, world.signers.release, { ...PROVENANCE, ...builtBy(id) }),
+          createAttestationLayer(one, world.signers.release, { ...PROVENANCE, ...builtBy(id) }),
         ),
       )
       await pushAttestationTag(one.target, one.digest, layers)
-      world.registry.errors.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
+      world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
       const validations = [{ expression: `${COUNT} > 0` }, { expression: `${PAYLOAD} != null` }]
       expect(await verdict(policy({ validations }), one)).toMatch(
         /^Policy built error: registry \S+ is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
@@ -493,8 +493,8 @@ describe('extractPayload', () => {
     test('is that of the attestor who was asked first', async () => {
       const one = await image()
       const layers = [
-        await attestationLayer(one, world.signers.release, PROVENANCE),
-        await attestationLayer(one, world.signers.audit, {
+        await createAttestationLayer(one, world.signers.release, PROVENANCE),
+        await createAttestationLayer(one, world.signers.audit, {
           ...PROVENANCE,
           ...builtBy('https://audit.example.com'),
         }),
@@ -788,7 +788,7 @@ describe('what the seal hands over', () => {
 
     test.each(['dsseEnvelope', 'dsseEnv\\u0065lope'])('as %s in an envelope', async (name) => {
       const one = await image()
-      const layer = await attestationLayer(one, world.signers.release, elsewhere)
+      const layer = await createAttestationLayer(one, world.signers.release, elsewhere)
       const signed = JSON.parse(Buffer.from(layer.bytes).toString())
       const text = JSON.stringify({ ...signed, dsseEnvelope: { ...signed, payload: forged } })
       const bytes = Buffer.from(text.replace('dsseEnvelope', name))
@@ -798,10 +798,10 @@ describe('what the seal hands over', () => {
 
     test.each(['dsseEnvelope', 'dsseEnv\\u0065lope'])('beside the %s of a bundle', async (name) => {
       const one = await image()
-      const statement = toBytes(attestationOf(one, elsewhere))
+      const statement = toBytes(createAttestation(one, elsewhere))
       const signed = await envelopeBundle(statement, world.signers.release)
       const text = JSON.stringify({ payload: forged, ...signed }).replace('dsseEnvelope', name)
-      const referrer = bundleReferrer(signed, 'dsse', SLSA)
+      const referrer = toBundleReferrer(signed, 'dsse', SLSA)
       const layers = referrer.layers.map((layer) => ({ ...layer, bytes: Buffer.from(text) }))
       await pushReferrer(one.target, one.descriptor, { ...referrer, layers })
       expect(await denial(one)).toMatch(REFUSED)
@@ -826,7 +826,7 @@ describe('what the seal hands over', () => {
   test('other bytes under the digest of the sealed blob are refused', async () => {
     const one = await attested()
     const { final, fresh } = await handedOver(one, policy())
-    world.registry.errors.add({ kind: 'wrong-bytes' }, { on: /\/blobs\// })
+    world.registry.failures.add({ kind: 'wrong-bytes' }, { on: /\/blobs\// })
     expect(said(await validate(fresh, final))).toMatch(
       /^Policy built error: failed to evaluate policy: failed to get payload: .*(hashes to sha256:|expected sha256:|not \d+ bytes)/,
     )
@@ -907,7 +907,7 @@ describe('what an isolate remembers', () => {
     const one = await attested()
     const engine = await world.engine([policy()])
     const pinned = podWith([one.pinned])
-    const heal = world.registry.errors.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
+    const heal = world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
     expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(false)
     heal()
     expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(true)

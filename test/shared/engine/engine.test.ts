@@ -215,7 +215,7 @@ describe('the seal', () => {
     const mutated = await engine.mutate(requestFor(podWith([signed.tagged])), callFor())
     const sealed = patched(podWith([signed.tagged]), mutated)
     const final = strip ? { ...sealed, metadata: { name: 'web', namespace: 'shop' } } : sealed
-    if (registryDown) world.registry.errors.add({ kind: 'down' })
+    if (registryDown) world.registry.failures.add({ kind: 'down' })
     const fresh = await world.engine([policyText(world.keys)])
     const validated = await fresh.validate(requestFor(final), callFor())
     expect(validated.allowed).toBe(allowed)
@@ -516,7 +516,7 @@ describe('actions, required evidence and digests', () => {
 
 describe('when the outside fails', () => {
   test('a registry that is down leaves the tag unpinned, and the denial says so', async () => {
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)])
     const { mutated, validated } = await admit(engine, podWith([signed.tagged]))
     expect([mutated.allowed, mutated.warnings, validated.warnings]).toEqual([true, [], []])
@@ -526,7 +526,7 @@ describe('when the outside fails', () => {
   })
 
   test('a registry that serves other bytes for a digest is not believed', async () => {
-    world.registry.errors.add({ kind: 'wrong-bytes' }, { on: /manifests\/sha256:/ })
+    world.registry.failures.add({ kind: 'wrong-bytes' }, { on: /manifests\/sha256:/ })
     const engine = await world.engine([policyText(world.keys)])
     const validated = await engine.validate(requestFor(podWith([signed.pinned])), callFor())
     expect(validated.allowed).toBe(false)
@@ -545,7 +545,7 @@ describe('when the outside fails', () => {
   })
 
   test('failurePolicy Ignore does not admit what could not be verified', async () => {
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const spec = '  failurePolicy: Ignore'
     const engine = await world.engine([policyText(world.keys, { spec })])
     const validated = await engine.validate(requestFor(podWith([signed.pinned])), callFor())

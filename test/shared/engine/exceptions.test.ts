@@ -348,7 +348,7 @@ describe('an exception for images', () => {
     const files = texts([before.tagged])
     const object = podWith([before.tagged])
     const mutated = await (await world.engine(files)).mutate(requestFor(object), callFor())
-    world.registry.errors.add(
+    world.registry.failures.add(
       { kind: 'status', status: 404 },
       { on: /tools\/moving\/manifests\/1\.0/ },
     )
@@ -364,14 +364,14 @@ describe('an exception for images', () => {
   })
 
   test('whose tag cannot be looked up does not deny a signed image', async () => {
-    world.registry.errors.add({ kind: 'status', status: 500 }, { on: /manifests\/1\.0/ })
+    world.registry.failures.add({ kind: 'status', status: 500 }, { on: /manifests\/1\.0/ })
     const engine = await world.engine(texts([signed.tagged]))
     const validated = await engine.validate(requestFor(podWith([signed.pinned])), callFor())
     expect(validated.allowed).toBe(true)
   })
 
   test('that cannot be judged, since the registry is down, exempts nothing', async () => {
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine(texts([excused.tagged]))
     const validated = await engine.validate(requestFor(podWith([excused.pinned])), callFor())
     expect(validated.status?.message).toMatch(/^Policy signed error: registry \S+ is unavailable/)

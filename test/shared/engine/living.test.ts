@@ -328,7 +328,7 @@ describe('an UPDATE that changes what a policy reads', () => {
       { name: 'also while the registry is down', spec: '', isDown: true },
       { name: 'also where the other is not about the update', spec: ON_NEW_SPEC },
     ])('$name', async ({ spec, isDown }) => {
-      if (isDown) world.registry.errors.add({ kind: 'down' })
+      if (isDown) world.registry.failures.add({ kind: 'down' })
       const object = objectOf('Pod', { c: signed.pinned })
       const { said } = await write(await engineWith(spec), labelled(object, { bad: '' }), object)
       expect(said).toContain('Policy labels failed: no bad label')
@@ -344,7 +344,7 @@ describe('an UPDATE that changes what a policy reads', () => {
   test('is refused while nobody can tell what the old object was', async () => {
     const engine = await world.engine([policy()])
     const object = objectOf('Pod', { c: unsigned.pinned })
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const { said } = await write(engine, labelled(object, { team: 'mine' }), object)
     expect(said).toContain('could not verify image')
   })
@@ -446,7 +446,7 @@ describe('an old object that cannot be judged', () => {
     const spec =
       '  matchConditions:\n    - {name: new, expression: "oldObject == null || object.spec != oldObject.spec"}'
     const engine = await world.engine([about('apps', 'replicasets', spec)])
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const scaled = (replicas: number) =>
       objectOf('ReplicaSet', { c: unsigned.tagged }, { spec: { replicas } })
     const { validated } = await write(engine, scaled(0), scaled(3))
@@ -587,7 +587,7 @@ describe('what must not be patched', () => {
       says: 'is unavailable',
     },
   ])('$name', async ({ image, isDown, says }) => {
-    if (isDown) world.registry.errors.add({ kind: 'down' })
+    if (isDown) world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([aboutPods()])
     const request = by('system:nodes', mirror(image().tagged))
     expect((await engine.mutate(request, callFor())).patch).toEqual([])

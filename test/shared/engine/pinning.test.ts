@@ -213,7 +213,7 @@ describe("an extractor's image", () => {
     const engine = await engineFor(extractor)
     const first = await write(engine, widget(spec(signed.tagged)))
     expect(first).toMatchObject({ spec: spec(signed.pinned), said: 'admitted' })
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const again = await write(engine, widget(spec(signed.tagged)), first.stored)
     expect(again).toMatchObject({ stored: first.stored, said: 'admitted' })
   })
@@ -340,7 +340,7 @@ describe('a digest that is written back', () => {
     const current = tag === 'moved' ? await moveTag(image) : ''
     if (tag === 'gone') repository.tags.delete('1.0')
     if (digest === 'gone') repository.manifests.delete(image.digest)
-    if (digest === 'not answered') world.registry.errors.add({ kind: 'down' }, { on: /sha256:/ })
+    if (digest === 'not answered') world.registry.failures.add({ kind: 'down' }, { on: /sha256:/ })
     const warning = (await reapply(image)).join()
     expect(warning).toMatch(says)
     expect(warning).toContain(current)
@@ -353,7 +353,7 @@ describe('a digest that is written back', () => {
     { kind: 'status', status: 429 },
   ] as const)('asks a registry once that fails with %j, and cuts nothing off', async (error) => {
     const engine = await world.engine([policy()], { now: Date.now })
-    const mend = world.registry.errors.add(error)
+    const mend = world.registry.failures.add(error)
     expect(await reapply(signed, engine)).toEqual([])
     expect(world.registry.requests).toHaveLength(1)
     mend()
@@ -482,7 +482,7 @@ describe.each([
   ])("is judged as in enforcement if another webhook's policy $name", async (row) => {
     const texts = [policy({ spec: row.spec }), policy({ name: 'digests', spec: DIGESTS_ONLY })]
     const engine = await world.engine(texts)
-    if (row.isDown) world.registry.errors.add({ kind: 'down' })
+    if (row.isDown) world.registry.failures.add({ kind: 'down' })
     const request = requestFor(workload(kind, signed.tagged))
     const call = callFor({ pin, policies: ['digests'] })
     expect(said(await engine.validate(request, call))).toContain(row.says)
@@ -497,7 +497,7 @@ test.each([
   'without a seal, validate resolves what was left as written: $name',
   async ({ image, isDown, says }) => {
     const engine = await world.engine([policy()])
-    if (isDown) world.registry.errors.add({ kind: 'down' })
+    if (isDown) world.registry.failures.add({ kind: 'down' })
     const request = requestFor(workload('Deployment', image()))
     expect(said(await engine.validate(request, callFor({ pin: 'pods' })))).toContain(says)
   },

@@ -126,7 +126,7 @@ test.each([
         let first: Pod | undefined
         for (const each of steps) {
           world.reset()
-          if (each.isRegistryDown) world.registry.errors.add({ kind: 'status', status: 501 })
+          if (each.isRegistryDown) world.registry.failures.add({ kind: 'status', status: 501 })
           const sent = changed(stored ?? manifest, each, first)
           const before = placesOf(stored)
           const next = await write(engine, sent, stored, each)

@@ -62,7 +62,7 @@ describe('under the strict contract', () => {
   })
 
   test('a registry that is down is named', async () => {
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)], STRICT)
     for (const image of [signed.tagged, signed.pinned]) {
       const { validated } = await admit(engine, podWith([image]))
@@ -81,7 +81,7 @@ describe('where no seal can say why', () => {
   })
 
   test('kubectl debug is told of the registry that is down', async () => {
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)])
     const oldObject = podWith([signed.pinned])
     const ephemeralContainers = [{ name: 'debugger', image: signed.tagged }]
@@ -100,7 +100,7 @@ describe('where no seal can say why', () => {
   })
 
   test('the registry is named although the sealing key is down as well', async () => {
-    world.registry.errors.add({ kind: 'down' })
+    world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)], sealingWith(NO_KMS))
     const { validated } = await admit(engine, podWith([signed.tagged]))
     expect(said(validated)).toMatch(/^Policy signed error: registry \S+ is unavailable: /)
@@ -148,7 +148,7 @@ describe('the readable record', () => {
   }
 
   test('names every policy that any webhook asked about, also those that could not tell', async () => {
-    world.registry.errors.add({ kind: 'status', status: 500 }, { on: /\.sig|referrers/ })
+    world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\.sig|referrers/ })
     const engine = await world.engine(texts())
     let object = podWith([signed.pinned])
     for (const name of ['first', 'second', 'first']) {

@@ -40,7 +40,7 @@ async function challenging(challenge: string | undefined): Promise<LocalRegistry
   const registry = await start()
   const headers: Record<string, string> =
     challenge === undefined ? {} : { 'www-authenticate': challenge }
-  registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+  registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
   return registry
 }
 
@@ -122,7 +122,7 @@ describe('logging in by token', () => {
     const registry = await start()
     const challenge = `Bearer realm="${registry.url}/token?a=b",service="s&x=y",scope="repository:*:*"`
     const headers = { 'www-authenticate': challenge }
-    registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+    registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
     await pull(client([registry]), registry)
     expect(registry.requests[1]?.url).toBe(
       '/token?a=b&service=s%26x%3Dy&scope=repository%3Aapp%3Apull',
@@ -273,7 +273,7 @@ describe('logging in by token', () => {
     { name: '429', status: 429, body: '', code: 'REGISTRY_THROTTLED' },
   ])('fails when the token service answers $name', async ({ status = 200, body, code }) => {
     const registry = await registryWith({ kind: 'bearer', ...login, anonymousPull: true })
-    registry.errors.add({ kind: 'status', status, body }, { on: /\/token/ })
+    registry.failures.add({ kind: 'status', status, body }, { on: /\/token/ })
     const expected = code ?? 'REGISTRY_UNAUTHORIZED'
     expect(await pull(client([registry]), registry)).toBe(expected)
   })
@@ -281,7 +281,7 @@ describe('logging in by token', () => {
   test('a refresh token is not sent on by a redirect', async () => {
     const registry = await registryWith({ kind: 'bearer', ...login, identityToken: 'id' })
     const other = await start()
-    registry.errors.add({ kind: 'redirect', to: `${other.url}/token` }, { on: /\/token/ })
+    registry.failures.add({ kind: 'redirect', to: `${other.url}/token` }, { on: /\/token/ })
     const credentials = only(registry, { kind: 'identity', token: 'id' })
     expect(await pull(client([registry, other], { credentials }), registry)).toBe(
       'REGISTRY_UNREACHABLE',
@@ -305,7 +305,7 @@ describe('challenges', () => {
   ])('$name', async ({ of }) => {
     const registry = await registryWith({ kind: 'bearer', ...login, anonymousPull: true })
     const headers = { 'www-authenticate': of(bearer(registry)) }
-    registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\//, times: 1 })
+    registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\//, times: 1 })
     const pulling = client([registry])
     expect(await pull(pulling, registry)).toBe('no error')
     expect(registry.requests).toHaveLength(3)
@@ -349,8 +349,8 @@ describe('credentials', () => {
     const pulling = client([registry, storage], { credentials: only(registry, basic) })
     await pull(pulling, registry)
     registry.requests.length = 0
-    registry.errors.add({ kind: 'redirect', to: `${storage.url}/away` }, { times: 1 })
-    storage.errors.add({ kind: 'redirect', to: `${registry.url}/v2/app/manifests/v1` })
+    registry.failures.add({ kind: 'redirect', to: `${storage.url}/away` }, { times: 1 })
+    storage.failures.add({ kind: 'redirect', to: `${registry.url}/v2/app/manifests/v1` })
     expect(await pull(pulling, registry)).not.toBe('REGISTRY_FORBIDDEN_ADDRESS')
     expect(authorizations(storage)).toEqual([undefined])
     expect(authorizations(registry).slice(0, 2)).toEqual([expect.any(String), undefined])
@@ -359,7 +359,7 @@ describe('credentials', () => {
   test('are not asked for by what a redirect leads to', async () => {
     const registry = await start()
     const evil = await challenging('Basic realm="registry"')
-    registry.errors.add({ kind: 'redirect', to: `${evil.url}/v2/` })
+    registry.failures.add({ kind: 'redirect', to: `${evil.url}/v2/` })
     const pulling = client([registry, evil], { credentials: async () => basic })
     expect(await pull(pulling, registry)).toBe('REGISTRY_UNAUTHORIZED')
     expect([...authorizations(registry), ...authorizations(evil)]).toEqual([undefined, undefined])

@@ -57,7 +57,10 @@ describe('resolving an image', () => {
     const registry = await start()
     const one = await pushImage(target(registry), { text: 'one', tag: 'v1' })
     const two = await pushImage(target(registry), { text: 'two' })
-    registry.errors.add({ kind: 'moving-tag', digests: [one.digest, two.digest] }, { on: /\/v1$/ })
+    registry.failures.add(
+      { kind: 'moving-tag', digests: [one.digest, two.digest] },
+      { on: /\/v1$/ },
+    )
     registry.requests.length = 0
     const session = client([registry]).session(never())
     const asked = reference(registry, { tag: 'v1' })
@@ -108,7 +111,7 @@ describe('content that is not what was asked for', () => {
   test('other bytes for a digest are refused, whatever Docker-Content-Digest says', async () => {
     const registry = await start()
     const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
-    registry.errors.add({ kind: 'wrong-bytes' })
+    registry.failures.add({ kind: 'wrong-bytes' })
     const session = client([registry]).session(never())
     expect(await codeOf(session.manifest(app(registry), image.digest))).toBe(
       'REGISTRY_DIGEST_MISMATCH',
@@ -118,7 +121,7 @@ describe('content that is not what was asked for', () => {
   test('other bytes for a tag than its header claims are refused', async () => {
     const registry = await start()
     await pushImage(target(registry), { text: 'one', tag: 'v1' })
-    registry.errors.add({ kind: 'wrong-bytes' })
+    registry.failures.add({ kind: 'wrong-bytes' })
     const session = client([registry]).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe('REGISTRY_DIGEST_MISMATCH')
   })
@@ -169,7 +172,7 @@ describe('content that is not what was asked for', () => {
   ])('of blobs: $name', async ({ change, wrong, code }) => {
     const registry = await start()
     const blob = await pushBlob(target(registry), Buffer.from('hello'))
-    if (wrong) registry.errors.add({ kind: 'wrong-bytes' })
+    if (wrong) registry.failures.add({ kind: 'wrong-bytes' })
     const session = client([registry]).session(never())
     expect(await codeOf(session.blob(app(registry), { ...blob, ...change }, 100))).toBe(code)
   })
@@ -250,7 +253,7 @@ describe('content that is not what was asked for', () => {
     const registry = await start()
     const content = Buffer.from(bytes ?? JSON.stringify(body))
     await pushManifest(target(registry), content, { tag: 'v1', mediaType: OCI_MANIFEST })
-    if (sent !== undefined) registry.errors.add({ kind: 'media-type', mediaType: sent })
+    if (sent !== undefined) registry.failures.add({ kind: 'media-type', mediaType: sent })
     const session = client([registry]).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe(code)
     expect(({} as { manifests?: unknown }).manifests).toBeUndefined()
@@ -321,7 +324,7 @@ describe('referrers', () => {
     const image = await pushImage(target(registry), { text: 'one' })
     await pushReferrer(target(registry), image, sbom)
     const headers = { 'content-type': 'text/html' }
-    registry.errors.add({ kind: 'status', status, headers, body: '<html>' }, { on: /referrers/ })
+    registry.failures.add({ kind: 'status', status, headers, body: '<html>' }, { on: /referrers/ })
     const referrers = client([registry]).session(never()).referrers(app(registry), image.digest)
     if (code === 'no error') expect((await referrers).descriptors).toHaveLength(1)
     else expect(await codeOf(referrers)).toBe(code)
@@ -422,7 +425,7 @@ describe('referrers', () => {
     const headers = { 'content-type': OCI_INDEX, link }
     for (const [index, body] of bodies.entries()) {
       const scope = index === bodies.length - 1 ? {} : { times: 1 }
-      registry.errors.add({ kind: 'status', status: 200, headers, body }, scope)
+      registry.failures.add({ kind: 'status', status: 200, headers, body }, scope)
     }
     const listed = client([registry]).session(never()).referrers(app(registry), subject)
     return { registry, listed }
@@ -508,7 +511,7 @@ describe('referrers', () => {
       headers: { 'content-type': OCI_INDEX, link: `<${other.url}/v2/app/referrers/x>; rel="next"` },
       body: '{"manifests":[]}',
     } as const
-    registry.errors.add(page, { on: /referrers/ })
+    registry.failures.add(page, { on: /referrers/ })
     const session = client([registry, other]).session(never())
     expect(await codeOf(session.referrers(app(registry), subject))).toBe('REGISTRY_UNREACHABLE')
     expect(other.requests).toEqual([])
@@ -517,7 +520,7 @@ describe('referrers', () => {
   test('an empty list may be written as null', async () => {
     const registry = await start()
     const headers = { 'content-type': OCI_INDEX }
-    registry.errors.add({ kind: 'status', status: 200, headers, body: '{"manifests":null}' })
+    registry.failures.add({ kind: 'status', status: 200, headers, body: '{"manifests":null}' })
     const session = client([registry]).session(never())
     const none = { descriptors: [], omitted: 0 }
     expect(await session.referrers(app(registry), subject)).toEqual(none)
@@ -550,7 +553,7 @@ describe('sessions', () => {
 
   test('a failure is shared in a session and forgotten with it', async () => {
     const registry = await start()
-    registry.errors.add({ kind: 'status', status: 403 }, { times: 1 })
+    registry.failures.add({ kind: 'status', status: 403 }, { times: 1 })
     const registries = client([registry])
     const session = registries.session(never())
     const twice = [session.manifest(app(registry), 'v1'), session.manifest(app(registry), 'v1')]

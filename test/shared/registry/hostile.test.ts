@@ -130,7 +130,7 @@ describe('a hostile registry', () => {
     const registry = await start()
     await pushImage(target(registry), { text: 'one', tag: 'v1' })
     registry.requests.length = 0
-    registry.errors.add(error)
+    registry.failures.add(error)
     const session = client([registry], { callTimeoutMs: ms }).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe(code)
     expect(registry.requests).toHaveLength(requests)
@@ -141,7 +141,7 @@ describe('a hostile registry', () => {
     const registry = await start()
     const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
     for (const error of [{ kind: 'down' }, { kind: 'status', status: 503 }] as const) {
-      registry.errors.add(error, { times: 1 })
+      registry.failures.add(error, { times: 1 })
       const manifest = await client([registry]).session(never()).manifest(app(registry), 'v1')
       expect(manifest?.descriptor).toEqual(image)
     }
@@ -166,7 +166,7 @@ describe('a hostile registry', () => {
     'javascript:0',
   ])('that redirects to %s is not followed', async (to) => {
     const registry = await start()
-    registry.errors.add({ kind: 'redirect', to })
+    registry.failures.add({ kind: 'redirect', to })
     const session = client([registry]).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe('REGISTRY_FORBIDDEN_ADDRESS')
     expect(registry.requests).toHaveLength(1)
@@ -176,7 +176,7 @@ describe('a hostile registry', () => {
   test('that redirects back to another port of its own is elsewhere, too', async () => {
     const registry = await start()
     const other = await start()
-    registry.errors.add({ kind: 'redirect', to: `${other.url}/v2/app/manifests/v1` })
+    registry.failures.add({ kind: 'redirect', to: `${other.url}/v2/app/manifests/v1` })
     const session = client([registry]).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe('REGISTRY_FORBIDDEN_ADDRESS')
     expect(other.requests).toEqual([])
@@ -187,10 +187,10 @@ describe('a hostile registry', () => {
     const storage = await start()
     const blob = await pushBlob(target(registry), Buffer.from('hello'))
     await pushBlob(target(storage), Buffer.from('hello'))
-    registry.errors.add({ kind: 'redirect', to: `${storage.url}/v2/app/blobs/${blob.digest}` })
+    registry.failures.add({ kind: 'redirect', to: `${storage.url}/v2/app/blobs/${blob.digest}` })
     const session = client([registry, storage]).session(never())
     expect(Buffer.from(await session.blob(app(registry), blob, 100)).toString()).toBe('hello')
-    storage.errors.add({ kind: 'wrong-bytes' })
+    storage.failures.add({ kind: 'wrong-bytes' })
     const another = client([registry, storage]).session(never())
     expect(await codeOf(another.blob(app(registry), blob, 100))).toBe('REGISTRY_DIGEST_MISMATCH')
   })
@@ -407,7 +407,7 @@ describe('messages', () => {
   test('hold the error code of a registry and nothing else it says', async () => {
     const registry = await start()
     const body = JSON.stringify({ errors: [{ code: 'DENIED', message: 'Bearer s3cr3t' }] })
-    registry.errors.add({ kind: 'status', status: 403, body })
+    registry.failures.add({ kind: 'status', status: 403, body })
     const session = client([registry]).session(never())
     await expect(session.manifest(app(registry), 'v1')).rejects.toMatchObject({
       message: `${registry.host}/app: answered 403 DENIED`,
@@ -421,7 +421,7 @@ describe('messages', () => {
     { name: 'nothing', body: '' },
   ])('pass on no $name', async ({ body }) => {
     const registry = await start()
-    registry.errors.add({ kind: 'status', status: 403, body })
+    registry.failures.add({ kind: 'status', status: 403, body })
     const session = client([registry]).session(never())
     await expect(session.manifest(app(registry), 'v1')).rejects.toMatchObject({
       message: `${registry.host}/app: answered 403`,
@@ -430,7 +430,7 @@ describe('messages', () => {
 
   test('name no query of a redirect', async () => {
     const registry = await start()
-    registry.errors.add({ kind: 'redirect', to: 'https://10.0.0.1/blob?signature=s3cr3t' })
+    registry.failures.add({ kind: 'redirect', to: 'https://10.0.0.1/blob?signature=s3cr3t' })
     const session = client([registry]).session(never())
     await expect(session.manifest(app(registry), 'v1')).rejects.toMatchObject({
       message: expect.not.stringContaining('s3cr3t'),

@@ -22,8 +22,8 @@ async function redirecting(path: (digest: string) => string, error?: InjectedFai
   const other = await start()
   const image = await pushImage(target(registry), { text: 'one' })
   const headers = { location: `${other.url}${path(image.digest)}` }
-  registry.errors.add({ kind: 'status', status: 303, headers }, { on: /referrers/ })
-  if (error !== undefined) other.errors.add(error)
+  registry.failures.add({ kind: 'status', status: 303, headers }, { on: /referrers/ })
+  if (error !== undefined) other.failures.add(error)
   const list = (options = {}, signal = never()) =>
     client([registry, other], options).session(signal).referrers(app(registry), image.digest)
   return { registry, other, image, list }
@@ -76,7 +76,7 @@ describe('referrers that are redirected to a web page', () => {
 
   test('cannot be told when the fallback tag cannot be read either', async () => {
     const { registry, list } = await redirecting(WEB_PAGE, status(429))
-    registry.errors.add(status(503), { on: /manifests/ })
+    registry.failures.add(status(503), { on: /manifests/ })
     expect(await codeOf(list())).toBe('REGISTRY_UNREACHABLE')
   })
 
@@ -123,8 +123,8 @@ describe('referrers that are redirected to the API of another registry', () => {
 
 test('a redirect within the registry that ends in throttling cannot tell', async () => {
   const registry = await start()
-  registry.errors.add({ kind: 'redirect', to: '/busy' }, { on: /referrers/ })
-  registry.errors.add(status(429), { on: /busy/ })
+  registry.failures.add({ kind: 'redirect', to: '/busy' }, { on: /referrers/ })
+  registry.failures.add(status(429), { on: /busy/ })
   const session = client([registry]).session(never())
   const listed = session.referrers(app(registry), `sha256:${'2'.repeat(64)}`)
   expect(await codeOf(listed)).toBe('REGISTRY_THROTTLED')

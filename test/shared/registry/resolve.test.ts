@@ -15,7 +15,7 @@ async function holding(error?: InjectedFailure, options: LocalRegistryOptions = 
   const registry = await start(options)
   const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
   registry.requests.length = 0
-  if (error !== undefined) registry.errors.add(error, { on: /^HEAD/ })
+  if (error !== undefined) registry.failures.add(error, { on: /^HEAD/ })
   const session = client([registry]).session(never())
   const resolve = async (part: { tag?: string; digest?: string } = { tag: 'v1' }) =>
     (await session.resolve(reference(registry, part))).descriptor
@@ -82,7 +82,7 @@ describe('resolving by HEAD', () => {
 
   test('a refusal has the reason that only a GET gives', async () => {
     const { registry, resolve } = await holding()
-    registry.errors.add({ kind: 'status', status: 403, body: '{"errors":[{"code":"DENIED"}]}' })
+    registry.failures.add({ kind: 'status', status: 403, body: '{"errors":[{"code":"DENIED"}]}' })
     await expect(resolve()).rejects.toThrow('answered 403 DENIED')
   })
 
@@ -95,7 +95,7 @@ describe('resolving by HEAD', () => {
   test('the manifest behind a digest that a header named is still hashed', async () => {
     const { registry, session, resolve } = await holding()
     const { digest } = await resolve()
-    registry.errors.add({ kind: 'wrong-bytes' })
+    registry.failures.add({ kind: 'wrong-bytes' })
     expect(await codeOf(session.manifest(app(registry), digest))).toBe('REGISTRY_DIGEST_MISMATCH')
   })
 })

@@ -2,15 +2,15 @@ import type { KeyObject } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { localSigner, witnessed } from '#cli/emulators/publish/evidence.ts'
 import {
-  bundleReferrer,
   dsseBundle,
   envelopeBundle,
   type SignedImage,
   tagLayer,
+  toBundleReferrer,
 } from '#cli/emulators/publish/formats.ts'
 import { pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushSignatureTag, signImage } from '#cli/emulators/publish/sign.ts'
-import { signWith, spkiOf } from '#cli/emulators/sigstore/keys.ts'
+import { exportSpki, signWith } from '#cli/emulators/sigstore/keys.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { signatureTag } from '#shared/signature/layouts/cosign.ts'
@@ -83,7 +83,7 @@ describe('a registry without the referrers API', () => {
     },
   ])('$name', async ({ type }) => {
     const image = await fallback.image()
-    const referrer = bundleReferrer(await dsseBundle(image, k1), 'dsse')
+    const referrer = toBundleReferrer(await dsseBundle(image, k1), 'dsse')
     const told = type === undefined ? {} : { fallbackArtifactType: type }
     await pushReferrer(fallback.target, image.descriptor, { ...referrer, ...told })
     expect(await count(image, {}, fallback)).toBe(1)
@@ -97,9 +97,9 @@ describe('a registry without the referrers API', () => {
 
   test('an error is neither "unsigned" nor a pass', async () => {
     const image = await stage.image()
-    stage.registry.errors.add({ kind: 'status', status: 500 }, { on: /referrers/ })
+    stage.registry.failures.add({ kind: 'status', status: 500 }, { on: /referrers/ })
     const { status } = await stage.verify(image, await attestorOf())
-    stage.registry.errors.clear()
+    stage.registry.failures.clear()
     expect(status).toBe('inconclusive')
   })
 })
@@ -171,7 +171,7 @@ describe('a provenance that the policy takes for a signature', () => {
   ])('not one $name', async ({ payload, type }) => {
     const image = await stage.image()
     const bundle = await envelopeBundle(utf8(payload), k1, type)
-    const referrer = bundleReferrer(bundle, 'dsse', PROVENANCE)
+    const referrer = toBundleReferrer(bundle, 'dsse', PROVENANCE)
     await pushReferrer(stage.target, image.descriptor, referrer)
     expect(await count(image, { predicateTypes: [PROVENANCE] })).toBe(0)
   })
@@ -202,12 +202,12 @@ describe('material inside the artifact is no key', () => {
     { name: 'a hint that names it', material: { publicKey: { hint: k2.hint } } },
     {
       name: 'a certificate that is one',
-      material: { certificate: { rawBytes: toBase64(spkiOf(K2)) } },
+      material: { certificate: { rawBytes: toBase64(exportSpki(K2)) } },
     },
   ])('$name in a bundle', async ({ material }) => {
     const image = await stage.image()
     const bundle = { ...(await dsseBundle(image, k2)), verificationMaterial: material }
-    await pushReferrer(stage.target, image.descriptor, bundleReferrer(bundle, 'dsse'))
+    await pushReferrer(stage.target, image.descriptor, toBundleReferrer(bundle, 'dsse'))
     expect(await count(image)).toBe(0)
     expect((await stage.verify(image, await identity())).status).toBe('rejected')
   })

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { keylessSigner, localSigner } from '#cli/emulators/publish/evidence.ts'
-import { bundleReferrer, type SignedImage, tagLayer } from '#cli/emulators/publish/formats.ts'
+import { type SignedImage, tagLayer, toBundleReferrer } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { pushSignatureTag } from '#cli/emulators/publish/sign.ts'
 import { createKeylessAttestor } from '#shared/signature/sigstore/attestor.ts'
@@ -36,7 +36,11 @@ const statement = (image: SignedImage): BundleOptions => ({
 
 async function attach(image: SignedImage, options: BundleOptions): Promise<void> {
   const layout = options.content ?? 'message'
-  await pushReferrer(stage.target, image.descriptor, bundleReferrer(world.bundle(options), layout))
+  await pushReferrer(
+    stage.target,
+    image.descriptor,
+    toBundleReferrer(world.bundle(options), layout),
+  )
 }
 
 describe('an attestor of identities', () => {

@@ -1,11 +1,11 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import {
-  bundleReferrer,
   dsseBundle,
   messageBundle,
   type SignedImage,
   tagLayer,
+  toBundleReferrer,
 } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { pushSignatureTag, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
@@ -40,7 +40,7 @@ beforeAll(async () => {
   stage = await openStage()
   attestor = await attestorOf(keyPair('P-256').publicKey)
 })
-afterEach(() => stage.registry.errors.clear())
+afterEach(() => stage.registry.failures.clear())
 afterAll(() => stage.close())
 
 const codeOf = (verification: Verification) =>
@@ -85,7 +85,7 @@ describe('both layouts are looked at', () => {
   test('so many foreign bundles do not hide a good one within the bound', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, Array(12).fill(theirs), 'dsse')
-    const unrelated = bundleReferrer({ mediaType: 'junk' }, 'dsse')
+    const unrelated = toBundleReferrer({ mediaType: 'junk' }, 'dsse')
     await pushReferrer(stage.target, image.descriptor, unrelated)
     await signImage(stage.target, image, [ours], 'dsse')
     expect((await stage.verify(image, attestor)).status).toBe('verified')
@@ -94,7 +94,7 @@ describe('both layouts are looked at', () => {
   test('and one that does not answer does not hold up the other', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
-    stage.registry.errors.add({ kind: 'stall' }, { on: /referrers/ })
+    stage.registry.failures.add({ kind: 'stall' }, { on: /referrers/ })
     expect((await stage.verify(image, attestor)).status).toBe('verified')
   })
 
@@ -145,7 +145,7 @@ describe('an image is rejected', () => {
     const image = await stage.image()
     const other = await stage.image()
     const bundle = await messageBundle(other, ours)
-    await pushReferrer(stage.target, image.descriptor, bundleReferrer(bundle, 'message'))
+    await pushReferrer(stage.target, image.descriptor, toBundleReferrer(bundle, 'message'))
     const session = stage.session()
     // A session that breaks its contract: the image's digest gives the other manifest.
     const registry: RegistrySession = {
@@ -263,7 +263,7 @@ describe('the verifier cannot tell', () => {
   ] as const)('$name', async ({ error, on, code }) => {
     const image = await stage.image()
     await signImage(stage.target, image, [theirs], 'tag')
-    stage.registry.errors.add(error, { on })
+    stage.registry.failures.add(error, { on })
     const verification = await stage.verify(image, attestor)
     expect(codeOf(verification)).toBe(code)
     expect(detailsOf(verification)).toContainEqual(expect.stringMatching(new RegExp(`^${code}: `)))
@@ -272,7 +272,7 @@ describe('the verifier cannot tell', () => {
   test('when its time is up', async () => {
     const image = await stage.image()
     const controller = new AbortController()
-    stage.registry.errors.add({ kind: 'stall' })
+    stage.registry.failures.add({ kind: 'stall' })
     const verifying = stage.verify(image, attestor, { signal: controller.signal })
     controller.abort()
     expect(codeOf(await verifying)).toBe('DEADLINE_EXCEEDED')
@@ -301,7 +301,7 @@ describe('the verifier cannot tell', () => {
   test('but it can when the other layout holds a good signature', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'dsse')
-    stage.registry.errors.add({ kind: 'status', status: 503 }, { on: /\.sig/ })
+    stage.registry.failures.add({ kind: 'status', status: 503 }, { on: /\.sig/ })
     expect((await stage.verify(image, attestor)).status).toBe('verified')
   })
 })
@@ -354,7 +354,7 @@ describe('verdicts are remembered', () => {
     const ask = verifierAt({ now: NOW })
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
-    const heal = stage.registry.errors.add({ kind: 'down' })
+    const heal = stage.registry.failures.add({ kind: 'down' })
     expect((await ask(image)).status).toBe('inconclusive')
     heal()
     expect(await ask(image)).toEqual({ status: 'verified', asked: true })
@@ -422,7 +422,7 @@ describe('verifyImage', () => {
     await pushReferrer(
       stage.target,
       image.descriptor,
-      bundleReferrer(await dsseBundle(image, ours), 'dsse'),
+      toBundleReferrer(await dsseBundle(image, ours), 'dsse'),
     )
     expect(codeOf(await stage.verify(image, byKms, { kms }))).toBe('KMS_UNAVAILABLE')
     expect(asked).toEqual(['key'])

@@ -1,16 +1,16 @@
-import { chainOf } from '#cli/emulators/apiserver/server.ts'
+import { createChain } from '#cli/emulators/apiserver/server.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import { ADMISSION_API_VERSION, type AdmissionRequest } from '#shared/admission/types.ts'
-import { typeMetaOf } from '#shared/apiserver/api-version.ts'
+import { getTypeMeta } from '#shared/apiserver/api-version.ts'
 import type { RequestAttributes } from '#shared/apiserver/context.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
-import { criteriaOf, matchRequest } from '#shared/apiserver/match.ts'
+import { matchRequest, readCriteria } from '#shared/apiserver/match.ts'
 import { validatingPolicies } from '#shared/apiserver/policies/validating.ts'
-import { convertedTo, reviewRequest } from '#shared/apiserver/review.ts'
+import { convertRequest, reviewRequest } from '#shared/apiserver/review.ts'
 import { pastContext } from '#shared/apiserver/server/stored.ts'
 import { StatusError } from '#shared/apiserver/status.ts'
 import type { StepReport } from '#shared/apiserver/trace.ts'
-import { type Hook, hooksOf } from '#shared/apiserver/webhooks/hook.ts'
+import { type Hook, readHooks } from '#shared/apiserver/webhooks/hook.ts'
 import { selectHook } from '#shared/apiserver/webhooks/select.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { CompanionPolicy } from '#shared/webhook/companion/objects.ts'
@@ -66,7 +66,7 @@ function definitionOf(kind: string, plural: string): JsonObject {
   }
 }
 
-const { cluster } = await chainOf([
+const { cluster } = await createChain([
   definitionOf('Widget', 'widgets'),
   definitionOf('Deployment', 'deployments'),
   ...Object.entries(NAMESPACES).map(([name, labels]) => ({
@@ -92,7 +92,7 @@ function attributesOf(asked: Asked): RequestAttributes {
       ? { name: namespace, labels: namespaceLabels(asked) }
       : { name: 'x', labels: asked.labels }
   const metadata = { name, labels, ...(owner && { ownerReferences: [owner] }) }
-  const object = { ...typeMetaOf(resource.kind.gvk), metadata, spec }
+  const object = { ...getTypeMeta(resource.kind.gvk), metadata, spec }
   return {
     operation,
     resource,
@@ -108,7 +108,7 @@ function attributesOf(asked: Asked): RequestAttributes {
 
 /** The form in which match constraints take a request; undefined if they do not match. */
 export function formFor(constraints: object, asked: Asked): Form | undefined {
-  const criteria = criteriaOf({ ...constraints }, 'resourceRules')
+  const criteria = readCriteria({ ...constraints }, 'resourceRules')
   const match = matchRequest(criteria, attributesOf(asked), context)
   return match.isMatch ? match.resource.kind.gvk : undefined
 }
@@ -116,7 +116,7 @@ export function formFor(constraints: object, asked: Asked): Form | undefined {
 /** The review that a call sends. */
 export function reviewOf(asked: Asked, form: Form): AdmissionRequest {
   const matched = cluster.catalog.resource({ ...asked, ...form }, asked.subResource)!
-  const converted = convertedTo(matched, attributesOf(asked), context)
+  const converted = convertRequest(matched, attributesOf(asked), context)
   const request = { uid: 'u', ...reviewRequest(matched, converted) }
   return parseReview({ apiVersion: ADMISSION_API_VERSION, kind: 'AdmissionReview', request })
 }
@@ -127,7 +127,7 @@ const inputOf = (object: object) => [{ object: { ...object } }]
 /** Whether and how an API server calls a webhook, by its rules, selectors and match conditions. */
 export function callOf(webhook: Webhook, asked: Asked): Call {
   const own =
-    hooks.get(webhook) ?? hooksOf(inputOf({ webhooks: [webhook] }), 'validate', cluster.minor)
+    hooks.get(webhook) ?? readHooks(inputOf({ webhooks: [webhook] }), 'validate', cluster.minor)
   hooks.set(webhook, own)
   try {
     const invocation = selectHook(own[0]!, attributesOf(asked), context)

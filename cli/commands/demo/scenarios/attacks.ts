@@ -142,7 +142,7 @@ export const ATTACKS: readonly Scenario[] = [
     async *steps({ push, registry }) {
       const image = await push('tampered', { signer: 'release-key' })
       const manifest = new RegExp(`manifests/${image.digest}$`)
-      const restore = registry.errors.add({ kind: 'wrong-bytes' }, { on: manifest })
+      const restore = registry.failures.add({ kind: 'wrong-bytes' }, { on: manifest })
       yield {
         sent: `Pod with ${image.pinned}, signed, but the registry serves other bytes`,
         pod: createPod('tampered', image.pinned),

@@ -13,7 +13,7 @@ export const OUTAGES: readonly Scenario[] = [
     title: 'While the registry is down, unverified images are denied',
     async *steps({ push, registry }) {
       const image = await push('registry-down', { signer: 'release-key' })
-      const restore = registry.errors.add({ kind: 'down' })
+      const restore = registry.failures.add({ kind: 'down' })
       yield {
         sent: `Pod with ${image.pinned}, signed, while the registry drops every connection`,
         pod: createPod('registry-down', image.pinned),
@@ -44,7 +44,7 @@ export const OUTAGES: readonly Scenario[] = [
     title: 'If the registry hangs, the denial arrives before the webhook times out',
     async *steps({ push, registry }) {
       const image = await push('deadline', { signer: 'release-key' })
-      const restore = registry.errors.add({ kind: 'stall' })
+      const restore = registry.failures.add({ kind: 'stall' })
       yield {
         sent: `Pod with ${image.pinned}, signed, with timeoutSeconds: 2 and a registry that hangs`,
         pod: createPod('deadline', image.pinned),

@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { clusterNamed } from '#cli/common/deployment.ts'
+import { findCluster } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
@@ -20,7 +20,7 @@ export async function loadConfiguredImages(
   const project = options.config === undefined ? undefined : await readOwnFiles(options.config)
   const { config, policyOptions } = project ?? (await createBareConfig(io.env))
   const named = (project && options.cluster) ?? config.clusters[0]?.name ?? ''
-  const cluster = clusterNamed(config, named, options.config ?? '')
+  const cluster = findCluster(config, named, options.config ?? '')
   const outside =
     options.images || options.registry !== undefined
       ? await (await import('./services.ts')).openServices(io, options, config, cluster)

@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises'
 import { badInput } from '#cli/common/errors.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { layoutFetch } from '../../test/layouts.ts'
+import { createLayoutFetch } from '../../test/layouts.ts'
 
 /** Where signatures are looked for. The recording of an unsigned image has nothing there. */
 const SIGNATURE_TAG = /\/manifests\/sha256-[^/]+$/
@@ -23,7 +23,7 @@ export async function createRecordedFetch(folder: string, network?: FetchPort): 
     )
   }
   const noLayout = new Response()
-  const layouts = layoutFetch(folder, async () => noLayout)
+  const layouts = createLayoutFetch(folder, async () => noLayout)
   return async (url, init) => {
     const response = await layouts(url, init)
     if (response === noLayout && network !== undefined) return network(url, init)

@@ -3,7 +3,7 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { ImageServices } from '#shared/scan/images/types.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
 import { getLocalVariables, toLocalDeployment } from '../../simulate/own/local.ts'
-import { projectClients } from '../../test/live.ts'
+import { createProjectClients } from '../../test/live.ts'
 import { deduplicateCalls } from './once.ts'
 import { createRecordedFetch } from './recorded.ts'
 import type { ScanImageOptions } from './types.ts'
@@ -33,7 +33,7 @@ export async function openServices(
   // A scan needs no sealing key, no event sinks and no token for the cluster.
   const local = await toLocalDeployment({ config, policies: [], hash: '' }, cluster)
   const env = { ...io.env, ...getLocalVariables() }
-  const { live, http, notes } = await projectClients(
+  const { live, http, notes } = await createProjectClients(
     { fetch, env, offline, config: local.config, layouts: options.registry },
     options.config !== undefined,
   )

@@ -1,4 +1,4 @@
-import { readDockerLogins } from '#cli/common/docker-config.ts'
+import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { Bytes } from '#shared/bytes.ts'
@@ -43,7 +43,7 @@ export async function pullLibrary(
         : await createRecordedFetch(registry, images ? fetch : undefined),
     now: Date.now,
     async credentials(...asked) {
-      const dockerConfig = await readDockerLogins(io.env)
+      const dockerConfig = await readDockerCredentials(io.env)
       notes = dockerConfig.notes
       return dockerConfig.credentials(...asked)
     },

@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
-import { cacheFolder } from '#cli/common/cache-folder.ts'
+import { getCacheFolder } from '#cli/common/cache-folder.ts'
 import type { Io } from '#cli/common/io.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { type Bytes, sha256Digest } from '#shared/bytes.ts'
@@ -15,7 +15,7 @@ export async function readThroughCache(
   digest: string,
   download: () => Promise<Bytes>,
 ): Promise<Bytes> {
-  const base = cacheFolder(env)
+  const base = getCacheFolder(env)
   if (base === undefined) return download()
   const file = path.join(base, 'libraries', digest.replace(':', '-'))
   const kept = await intact(file, digest).catch(() => undefined)

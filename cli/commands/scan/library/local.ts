@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
-import { boundedBytes, STDIN } from '#cli/common/input.ts'
+import { readBoundedBytes, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { isDigest, sha256Digest } from '#shared/bytes.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
@@ -21,7 +21,7 @@ export async function readLocalLibrary(
     if (pin !== undefined) throw badInput('a folder has no digest: pin a file or an OCI artifact')
     return folderFiles(where)
   }
-  const bytes = await boundedBytes(
+  const bytes = await readBoundedBytes(
     where === '-' ? io.input : createReadStream(where),
     MAX_LIBRARY_BYTES,
   )

@@ -1,5 +1,5 @@
 import { closeSync, createReadStream, fstatSync, openSync, readFileSync, readSync } from 'node:fs'
-import { boundedBytes } from '#cli/common/input.ts'
+import { readBoundedBytes } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
@@ -30,7 +30,7 @@ export class SourceReader {
   async stream({ name, absolute }: DiskPath): Promise<string | undefined> {
     try {
       const stream = absolute === '-' ? this.#io.input : createReadStream(absolute)
-      return this.#text(await boundedBytes(stream, this.#bytesLeft))
+      return this.#text(await readBoundedBytes(stream, this.#bytesLeft))
     } catch (thrown) {
       return this.#failed(name, thrown)
     }

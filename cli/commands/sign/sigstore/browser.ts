@@ -35,7 +35,7 @@ export async function logInWithBrowser(
   issuer: string,
   options: IdentityOptions,
 ): Promise<string> {
-  const redirect = redirectOf(options.oidcRedirectUrl ?? REDIRECT)
+  const redirect = parseRedirect(options.oidcRedirectUrl ?? REDIRECT)
   const server = createServer()
   const port = await listenLocally(server, Number(redirect.port || 80)).catch(() => {
     throw badInput(`cannot listen on ${redirect.host} for the login`)
@@ -92,12 +92,12 @@ async function logIn(
   openBrowser(url, io.env)
   const late = () =>
     badInput(`the browser login timed out after ${BROWSER_LOGIN_MS / 1000} seconds`)
-  const answer = await withTimeout(io.signal, BROWSER_LOGIN_MS, 'login', () => called, late)
+  const params = await withTimeout(io.signal, BROWSER_LOGIN_MS, 'login', () => called, late)
   const response = await oauth.authorizationCodeGrantRequest(
     provider,
     client,
     authentication,
-    oauth.validateAuthResponse(provider, client, answer, state),
+    oauth.validateAuthResponse(provider, client, params, state),
     redirect.href,
     verifier,
     http,
@@ -132,7 +132,7 @@ function openBrowser(url: URL, env: Io['env']): void {
     .unref()
 }
 
-function redirectOf(text: string): URL {
+function parseRedirect(text: string): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined
   if (url?.protocol === 'http:' && ['localhost', '127.0.0.1'].includes(url.hostname)) return url
   throw badInput('--oidc-redirect-url must start with http://localhost or http://127.0.0.1')

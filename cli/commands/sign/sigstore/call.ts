@@ -59,7 +59,7 @@ export function serviceError(service: string, url: string, reason: string): Admi
 }
 
 /** Why a call of `@sigstore/sign` failed. Its own messages are left out: one of them holds the token. */
-export function libraryReason(thrown: unknown): string {
+export function describeLibraryError(thrown: unknown): string {
   const { cause } = Object(thrown) as { cause?: unknown }
   if (cause instanceof Error && 'statusCode' in cause) {
     return `answered ${cause.message.replace(/^\((\d+)\) /, '$1: ')}`

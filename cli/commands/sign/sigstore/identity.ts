@@ -14,7 +14,7 @@ export type IdentitySource = () => Promise<string>
  * Picks the first available token source: a file, `SIGSTORE_ID_TOKEN`, GitHub Actions, or a browser
  * if there is a terminal. Throws `CommandError` if there is none.
  */
-export function tokenSourceOf(
+export function findTokenSource(
   io: Io,
   options: IdentityOptions,
 ): (issuer: string | undefined) => IdentitySource {
@@ -59,14 +59,14 @@ async function tokenOfActions(address: string, bearer: string, signal: AbortSign
   serviceUrl(address.split('?')[0], service, 'secret')
   const url = new URL(address)
   url.searchParams.set('audience', 'sigstore')
-  const answer = await callService({
+  const response = await callService({
     service,
     url: url.href,
     headers: { accept: 'application/json' },
     authorization: `Bearer ${bearer}`,
     signal,
   })
-  const token = dig(parseSecretJson(Buffer.from(answer).toString()), 'value')
+  const token = dig(parseSecretJson(Buffer.from(response).toString()), 'value')
   if (typeof token === 'string') return token
   throw serviceError(service, address, 'answered without a token')
 }

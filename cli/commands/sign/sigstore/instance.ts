@@ -9,7 +9,7 @@ import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
 import { MAX_SERVICE_BYTES } from '#shared/limits/signing.ts'
 import type { Claim } from '../claim.ts'
 import type { SigningOptions } from '../options.ts'
-import { type SigstoreServices, servicesOf } from './signing-config.ts'
+import { type SigstoreServices, selectServices } from './signing-config.ts'
 
 /** The services that will see a signature, and the trusted root to check their answers with. */
 export interface SigstoreInstance extends SigstoreServices {
@@ -23,7 +23,7 @@ const SIGNING_CONFIG = 'signing_config.v0.2.json'
  * Resolves the Sigstore instance from the options. A key alone uses none, and missing URLs never
  * default to public services. Throws `CommandError` if the signature could not be verified.
  */
-export async function instanceOf(io: Io, options: SigningOptions): Promise<SigstoreInstance> {
+export async function resolveInstance(io: Io, options: SigningOptions): Promise<SigstoreInstance> {
   if (options.rekorVersion !== undefined && options.rekorUrl === undefined) {
     throw badInput('--rekor-version needs --rekor-url')
   }
@@ -57,7 +57,7 @@ async function findInstance(io: Io, options: SigningOptions): Promise<SigstoreIn
   const logVersions = tlogUpload === false ? [] : versions
   if (signingConfig !== undefined) {
     const file = await readText(signingConfig, 'CONFIG_INVALID', MAX_SERVICE_BYTES)
-    return servicesOf(file, logVersions)
+    return selectServices(file, logVersions)
   }
   const hasUrls = (fulcioUrl ?? rekorUrl ?? timestampServerUrl) !== undefined
   const wantsTuf = options.key === undefined || tlogUpload || (options.mirror ?? options.root)
@@ -70,16 +70,19 @@ async function findInstance(io: Io, options: SigningOptions): Promise<SigstoreIn
     }
   }
   const mirror = checkMirror(options.mirror ?? (io.env.TUF_MIRROR || undefined))
-  const root = await tufRootOf(mirror, options.root ?? (io.env.TUF_ROOT_JSON || undefined))
+  const root = await readTufRoot(mirror, options.root ?? (io.env.TUF_ROOT_JSON || undefined))
   const targets = await fetchTargets({ mirror, root, signal: io.signal }, [
     SIGNING_CONFIG,
     TRUSTED_ROOT,
   ])
   const [text = '', trustedRoot] = targets.map(fromUtf8)
-  return { ...servicesOf({ file: `${mirror} ${SIGNING_CONFIG}`, text }, logVersions), trustedRoot }
+  return {
+    ...selectServices({ file: `${mirror} ${SIGNING_CONFIG}`, text }, logVersions),
+    trustedRoot,
+  }
 }
 
-async function tufRootOf(mirror: string, file: string | undefined): Promise<Uint8Array> {
+async function readTufRoot(mirror: string, file: string | undefined): Promise<Uint8Array> {
   if (file !== undefined) return utf8((await readText(file, 'CONFIG_INVALID')).text)
   if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
   throw badInput(`the TUF repository ${mirror} needs its root: give --root or set TUF_ROOT_JSON`)
@@ -132,7 +135,7 @@ const PUBLIC_HOST = /(^|\.)(sigstore|sigstage)\.dev\.?$/
  * config or URL that names a public service also prompts. Throws `CommandError` if there is neither
  * `--yes` nor a terminal.
  */
-export async function agreesToPublish(
+export async function confirmPublishing(
   io: Io,
   { fulcio, logs }: SigstoreServices,
   { command }: Claim,

@@ -6,7 +6,7 @@ import { toBytes } from '#cli/signing/formats.ts'
 import { fromUtf8, toBase64 } from '#shared/bytes.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import type { SigningKey } from '../key.ts'
-import { callService, FETCH_OPTIONS, libraryReason, serviceError } from './call.ts'
+import { callService, describeLibraryError, FETCH_OPTIONS, serviceError } from './call.ts'
 import type { RekorService } from './signing-config.ts'
 
 /** The keys that Rekor v2 takes, by their name and hash, as Sigstore's `PublicKeyDetails` call them. */
@@ -20,7 +20,7 @@ const KEY_DETAILS: Readonly<Record<string, string>> = {
 }
 
 /** Records signatures of this key in the log. Throws `CommandError` if the log cannot take them. */
-export function logWitness(
+export function createLogWitness(
   { url, version }: RekorService,
   key: SigningKey,
   signal: AbortSignal,
@@ -43,14 +43,14 @@ export function logWitness(
         digest: createHash(key.hash).update(message).digest('base64'),
         signature: { content: toBase64(signature), verifier: { ...verifier, keyDetails } },
       }
-      const answer = await callService({
+      const response = await callService({
         service: 'Rekor',
         url: `${url}/api/v2/log/entries`,
         headers: { 'content-type': 'application/json', accept: 'application/json' },
         body: toBytes({ hashedRekordRequestV002 }),
         signal,
       })
-      return { tlogEntries: [entryIn(answer, url)] }
+      return { tlogEntries: [entryIn(response, url)] }
     },
   }
 }
@@ -61,7 +61,7 @@ function firstVersion(url: string): Witness {
   return {
     async testify(content, signer) {
       const material = await rekor.testify(content, signer).catch((thrown: unknown) => {
-        const reason = libraryReason(thrown)
+        const reason = describeLibraryError(thrown)
         const hint = reason.startsWith('answered 404') ? '; Rekor v2 needs --rekor-version 2' : ''
         throw serviceError('Rekor', url, `${reason}${hint}`)
       })
@@ -80,10 +80,10 @@ function signedIn(content: SignatureBundle) {
   return { message: preAuthenticationEncoding(payloadType, payload), signature }
 }
 
-function entryIn(answer: Uint8Array, url: string) {
+function entryIn(response: Uint8Array, url: string) {
   try {
     const { logId, kindVersion, ...entry } = TransparencyLogEntry.fromJSON(
-      JSON.parse(fromUtf8(answer)),
+      JSON.parse(fromUtf8(response)),
     )
     if (logId && kindVersion && entry.inclusionProof) return { ...entry, logId, kindVersion }
   } catch {

@@ -1,16 +1,16 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { FulcioSigner, type Signer } from '@sigstore/sign'
 import { localSigner } from '#cli/signing/keys.ts'
-import { checkedKey, type SigningKey } from '../key.ts'
-import { FETCH_OPTIONS, libraryReason, serviceError } from './call.ts'
+import { type SigningKey, toSigningKey } from '../key.ts'
+import { describeLibraryError, FETCH_OPTIONS, serviceError } from './call.ts'
 import type { IdentitySource } from './identity.ts'
 
 /** A Fulcio certificate is replaced this long before it ends, milliseconds: the log and the timestamp have to see it valid. */
 const CERTIFICATE_SLACK_MS = 180_000
 
 /** A key for one run, which is never stored. */
-export function ephemeralKey(): Promise<SigningKey> {
-  return checkedKey(localSigner(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey))
+export function createEphemeralKey(): Promise<SigningKey> {
+  return toSigningKey(localSigner(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey))
 }
 
 /**
@@ -18,7 +18,7 @@ export function ephemeralKey(): Promise<SigningKey> {
  * envelope's `keyid`, and cosign skips a signature whose `keyid` is not its own kind of
  * fingerprint.
  */
-export function plainSigner(key: SigningKey): Signer {
+export function createPlainSigner(key: SigningKey): Signer {
   return {
     sign: async (data) => ({
       signature: Buffer.from(await key.sign(data)),
@@ -31,8 +31,12 @@ export function plainSigner(key: SigningKey): Signer {
  * Signs with a Fulcio certificate. The certificate is reused, because a browser token expires
  * before an index is signed, and each new token needs another login.
  */
-export function certifiedSigner(key: SigningKey, fulcio: string, source: IdentitySource): Signer {
-  const keyHolder = plainSigner(key)
+export function createCertifiedSigner(
+  key: SigningKey,
+  fulcio: string,
+  source: IdentitySource,
+): Signer {
+  const keyHolder = createPlainSigner(key)
   let held: { certificate: string; until: number } | undefined
   const certify = async () => {
     const token = await source()
@@ -44,7 +48,7 @@ export function certifiedSigner(key: SigningKey, fulcio: string, source: Identit
     })
     // The library hands out a certificate only along with a signature.
     const { key: issued } = await signer.sign(Buffer.alloc(0)).catch((thrown: unknown) => {
-      throw serviceError('Fulcio', fulcio, libraryReason(thrown).replaceAll(token, '…'))
+      throw serviceError('Fulcio', fulcio, describeLibraryError(thrown).replaceAll(token, '…'))
     })
     const certificate = issued.$case === 'x509Certificate' ? issued.certificate : ''
     const parsed = certificateIn(certificate)

@@ -27,7 +27,7 @@ const MEDIA_TYPE = 'application/vnd.dev.sigstore.signingconfig.v0.2+json'
  *
  * @param logVersions the Rekor APIs that will do, best first; none to leave the logs out
  */
-export function servicesOf(
+export function selectServices(
   { file, text }: { file: string; text: string },
   logVersions: readonly number[],
 ): SigstoreServices {
@@ -43,15 +43,15 @@ export function servicesOf(
   ) => {
     if (listed.length === 0 || versions.length === 0) return []
     const found = usable(listed, versions)
-    const wanted = new Map([
+    const needed = new Map([
       [ServiceSelector.ANY, 1],
       [ServiceSelector.ALL, Math.max(1, found.length)],
       [ServiceSelector.EXACT, count],
     ]).get(selector)
-    if (!wanted) throw badInput(`${file} does not say how many of its ${what} to use`)
-    if (found.length >= wanted) return found.slice(0, wanted)
+    if (!needed) throw badInput(`${file} does not say how many of its ${what} to use`)
+    if (found.length >= needed) return found.slice(0, needed)
     const api = `API version ${versions.join(' or ')}`
-    throw badInput(`${file} has ${found.length} ${what} of ${api} today, expected ${wanted}`)
+    throw badInput(`${file} has ${found.length} ${what} of ${api} today, expected ${needed}`)
   }
   const logs = select('logs', config.rekorTlogUrls, logVersions, config.rekorTlogConfig)
   const authorities = select('timestamp authorities', config.tsaUrls, [1], config.tsaConfig)

@@ -14,7 +14,7 @@ const SHA256 = der.sequence(der.oid('2.16.840.1.101.3.4.2.1'), der.element(0x05)
  * An RFC 3161 response over the bytes. The request is DER, which every authority takes;
  * `@sigstore/sign` sends JSON, which only Sigstore's own does.
  */
-export async function timestampOf(
+export async function requestTimestamp(
   bytes: Uint8Array,
   url: string,
   signal: AbortSignal,
@@ -35,14 +35,14 @@ export async function timestampOf(
 }
 
 /** Has the signature of a Sigstore bundle timestamped. */
-export function timestampWitness(url: string, signal: AbortSignal): Witness {
+export function createTimestampWitness(url: string, signal: AbortSignal): Witness {
   return {
     async testify(content) {
       const signature =
         content.$case === 'dsseEnvelope'
           ? content.dsseEnvelope.signatures[0]?.sig
           : content.messageSignature.signature
-      const signedTimestamp = await timestampOf(signature ?? new Uint8Array(), url, signal)
+      const signedTimestamp = await requestTimestamp(signature ?? new Uint8Array(), url, signal)
       return { rfc3161Timestamps: [{ signedTimestamp }] }
     },
   }

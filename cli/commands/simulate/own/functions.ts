@@ -11,8 +11,8 @@ import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { layoutFetch } from '../../test/layouts.ts'
-import { NO_FETCH, projectClients } from '../../test/live.ts'
+import { createLayoutFetch } from '../../test/layouts.ts'
+import { createProjectClients, NO_FETCH } from '../../test/live.ts'
 import { parseOwnRoute } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
@@ -71,7 +71,7 @@ async function outsideFetch({
   const network: FetchPort = offline ? refused : globalThis.fetch
   if (registry === undefined) return network
   if (!(await isThere(registry))) throw badInput(`--registry ${registry}: no such folder`)
-  return layoutFetch(registry, network)
+  return createLayoutFetch(registry, network)
 }
 
 async function compose(
@@ -80,7 +80,7 @@ async function compose(
   ports: FunctionPorts,
   { options: { offline = false, registry }, notes }: SimulateSession,
 ): Promise<PhaseApps> {
-  const clients = await projectClients(
+  const clients = await createProjectClients(
     { ...ports, config: deployment.config, offline, layouts: registry },
     isConfigured,
   )

@@ -1,4 +1,4 @@
-import { hashOf } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/token.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -32,7 +32,7 @@ export async function toLocalDeployment(
       ...config.outcomes,
       key: { kind: 'secrets', secrets: [{ id: 'simulated', env: KEY_VARIABLE }] },
     },
-    clusters: [{ ...caller, api, tokens: [await hashOf(LOCAL_TOKEN)] }],
+    clusters: [{ ...caller, api, tokens: [await hashToken(LOCAL_TOKEN)] }],
   }
   return hashed(local, policies)
 }

@@ -1,8 +1,8 @@
-import { apiVersionOf } from '#shared/apiserver/api-version.ts'
+import { formatApiVersion } from '#shared/apiserver/api-version.ts'
 import type { ServedResource } from '#shared/apiserver/catalog.ts'
 import type { ClusterState } from '#shared/apiserver/context.ts'
 import { fieldAt } from '#shared/apiserver/fields.ts'
-import { inVersionOf } from '#shared/apiserver/input/target.ts'
+import { getInVersion } from '#shared/apiserver/input/target.ts'
 import { bareNamespace, SYSTEM_NAMESPACES } from '#shared/apiserver/server/cluster.ts'
 import { resourceText } from '#shared/apiserver/status.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
@@ -30,14 +30,14 @@ export class ClusterLookups {
   answer({ pathname, searchParams }: URL): Response {
     const [, group = '', version = '', namespace = '', resource, name] =
       ROUTE.exec(decodeURIComponent(pathname)) ?? []
-    const apiVersion = apiVersionOf({ group, version })
+    const apiVersion = formatApiVersion({ group, version })
     if (resource === undefined) return json(200, { resources: this.#discovered(apiVersion) })
     const cluster = this.#cluster
     const served = cluster?.catalog.resource({ group, version, resource })
     if (cluster === undefined || served === undefined) return absent({})
     const read = (object: JsonObject) => {
       this.#session.masker.lookedUp(object)
-      return inVersionOf(served, object, cluster.catalog)
+      return getInVersion(served, object, cluster.catalog)
     }
     if (name !== undefined) {
       const found = cluster.get(served.gvr, namespace, name) ?? this.#assumed(served, name)

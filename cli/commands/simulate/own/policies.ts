@@ -1,6 +1,6 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { TextFile } from '#cli/files/read.ts'
-import { identityOf } from '#shared/apiserver/input/cluster.ts'
+import { getIdentity } from '#shared/apiserver/input/cluster.ts'
 import { compileImagePolicies } from '#shared/apiserver/input/image-policies.ts'
 import { isImagePolicy, readObjects } from '#shared/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
@@ -29,7 +29,7 @@ export async function compileTogether(
   const own = files
     .flatMap(({ file, text }) => readObjects(file, text).objects)
     .filter(isImagePolicy)
-  const byIdentity = new Map([...own, ...given].map((each) => [identityOf(each.object), each]))
+  const byIdentity = new Map([...own, ...given].map((each) => [getIdentity(each.object), each]))
   const { policies, errors } = await compileImagePolicies([...byIdentity.values()], options)
   throwIfErrors(errors)
   return policies

@@ -1,6 +1,6 @@
-import { clusterNamed, loadDeployment } from '#cli/common/deployment.ts'
+import { findCluster, loadDeployment } from '#cli/common/deployment.ts'
 import { badInput, CommandError } from '#cli/common/errors.ts'
-import { hashOf, isGeneratedToken } from '#cli/common/token.ts'
+import { hashToken, isGeneratedToken } from '#cli/common/token.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFiles, type TellNote } from '#cli/config/policy-files.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
@@ -55,7 +55,7 @@ export async function readProject(
   }
   const cluster = withGrants(
     given,
-    clusterNamed(config, named ?? config.clusters[0]?.name ?? '', source ?? ''),
+    findCluster(config, named ?? config.clusters[0]?.name ?? '', source ?? ''),
     options.namespace,
   )
   const origin =
@@ -116,7 +116,7 @@ async function bareDeployment(
 
 /** False for a placeholder. */
 async function isForeignToken(token: string, { tokens }: ClusterConfig): Promise<boolean> {
-  return isGeneratedToken(token) && !tokens.includes(await hashOf(token))
+  return isGeneratedToken(token) && !tokens.includes(await hashToken(token))
 }
 
 async function generated(

@@ -6,13 +6,13 @@ import { loadTrust } from '#cli/config/trust/store.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { imagePolicyKey, isException } from '#shared/apiserver/input/image-policies.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
-import { kmsSettingsOf } from '../../test/live.ts'
+import { readKmsSettings } from '../../test/live.ts'
 
 /** Without a config, keys are found through the environment, and any login may be named. */
 export async function createBareConfig(
   env: Io['env'],
 ): Promise<Pick<ConfigFiles, 'config' | 'policyOptions'>> {
-  const { region } = kmsSettingsOf(env)
+  const { region } = readKmsSettings(env)
   const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
   const trust = await loadTrust([], '.', Date.now())
   const { registries: _, ...policyOptions } = policyOptionsOf(config, trust, Date.now())

@@ -1,5 +1,5 @@
 import { cut } from '#cli/common/wrap.ts'
-import { runsOf } from '#cli/pages/trace/runs.ts'
+import { groupRuns } from '#cli/pages/trace/runs.ts'
 import { durationText } from '#cli/pages/trace/step.ts'
 import { STAGE_LABELS } from '#shared/apiserver/display/labels.ts'
 import type {
@@ -33,7 +33,7 @@ const MAX_REASON_CHARS = 400
 export function writeTrace(printer: Sheet, { steps, refusedAt = -1, ms }: ChainResult): void {
   if (steps.length === 0) return
   printer.heading('Trace', ms > 0 ? `(${durationText(ms)})` : '')
-  for (const { key, items } of runsOf(steps, formatStageTitle)) {
+  for (const { key, items } of groupRuns(steps, formatStageTitle)) {
     printer.line(`  ${key}`)
     const folds = printer.verbose
       ? []

@@ -63,12 +63,12 @@ export async function evaluateState(
     notes: [
       ...images.notes,
       ...ours.notes(),
-      ...undecodedFields([...given.objects, ...old.objects], catalog),
-      ...unusedAnswers(answers.places, [...images.cluster, ...manifests.objects]),
+      ...findUndecodedFields([...given.objects, ...old.objects], catalog),
+      ...findUnusedAnswers(answers.places, [...images.cluster, ...manifests.objects]),
     ],
     refusedFields: [
-      ...undecodedFields(manifests.objects, catalog),
-      ...simulations.flatMap(invalidFields),
+      ...findUndecodedFields(manifests.objects, catalog),
+      ...simulations.flatMap(findInvalidFields),
     ],
   }
 }
@@ -76,7 +76,7 @@ export async function evaluateState(
 // These findings are underlined in the editors, but do not stop the chain from running.
 
 /** Unknown fields, and values of the wrong type. The catalog is missing if no request was sent. */
-function undecodedFields(
+function findUndecodedFields(
   objects: readonly InputObject[],
   catalog: Catalog | undefined,
 ): KeyedError[] {
@@ -97,7 +97,7 @@ function undecodedFields(
 }
 
 /** The fields that object validation refused. */
-function invalidFields({ request, result }: Simulation): InputError[] {
+function findInvalidFields({ request, result }: Simulation): InputError[] {
   if (result.steps[result.refusedAt ?? -1]?.stage !== 'object-validation') return []
   const causes = objectsAt(result.status.details, 'causes').slice(0, MAX_SHOWN_ITEMS)
   return causes.map((cause) => {
@@ -107,7 +107,7 @@ function invalidFields({ request, result }: Simulation): InputError[] {
 }
 
 /** Answers whose name no webhook has. */
-function unusedAnswers(
+function findUnusedAnswers(
   places: ReadonlyMap<string, InputPlace>,
   objects: readonly InputObject[],
 ): InputError[] {

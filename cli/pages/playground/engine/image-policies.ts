@@ -115,7 +115,7 @@ async function offlineReply(
     now: () => now,
   })
   const request = parseReview(call.review ?? null)
-  const decision = await engine[call.phase](request, routeOf(call))
+  const decision = await engine[call.phase](request, getRoute(call))
   if (hasReachedOut) return undefined
   const body = JSON.stringify(toReview(request.uid, decision, call.phase))
   const headers = { 'content-type': 'application/json' }
@@ -123,7 +123,7 @@ async function offlineReply(
 }
 
 /** The path is `/<scope>/<phase>/<policy>…`. */
-function routeOf({ url }: HookCall): EngineCall {
+function getRoute({ url }: HookCall): EngineCall {
   const [, scope, , ...policies] = new URL(url).pathname.split('/')
   const { signal } = new AbortController()
   return { cluster: 'playground', scope: scope === 'nivpol' ? scope : 'ivpol', policies, signal }

@@ -29,7 +29,7 @@ export const ADD_SIDECAR = `  delaySeconds: 0.12
       value: {name: proxy, image: "mesh.example.net/proxy:2.1"}`
 
 /** These documents, followed by the Namespace of `POD`. */
-export function clusterOf(...documents: string[]): string {
+export function joinDocuments(...documents: string[]): string {
   const namespace = `apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,6 +1,6 @@
 import {
   ADD_SIDECAR,
-  clusterOf,
+  joinDocuments,
   type PlaygroundExample,
   POD,
   POD_RULE,
@@ -59,7 +59,7 @@ export const POLICY_EXAMPLES: PlaygroundExample[] = [
       'The manifest obeys the policy, but policies judge the object after mutation. Move the image in the answer to registry.example.com.',
     state: {
       object: POD,
-      cluster: clusterOf(
+      cluster: joinDocuments(
         validatingPolicy('own-registry', OWN_REGISTRY),
         webhook('Mutating', 'mesh'),
       ),
@@ -70,7 +70,10 @@ export const POLICY_EXAMPLES: PlaygroundExample[] = [
     title: 'A policy sees fields that are not in the manifest',
     lesson:
       'The manifest has no tolerations, but the in-tree plugin DefaultTolerationSeconds adds two, so this policy refuses every Pod.',
-    state: { object: POD, cluster: clusterOf(validatingPolicy('no-tolerations', NO_TOLERATIONS)) },
+    state: {
+      object: POD,
+      cluster: joinDocuments(validatingPolicy('no-tolerations', NO_TOLERATIONS)),
+    },
   },
   {
     title: 'An update depends on who sends it',
@@ -79,7 +82,7 @@ export const POLICY_EXAMPLES: PlaygroundExample[] = [
     state: {
       object: POD.replace('app: web', 'app: checkout'),
       old: POD,
-      cluster: clusterOf(
+      cluster: joinDocuments(
         validatingPolicy('fixed-label', FIXED_LABEL, POD_RULE.replace('CREATE', 'UPDATE')),
       ),
       user: 'dana',
@@ -90,6 +93,6 @@ export const POLICY_EXAMPLES: PlaygroundExample[] = [
     title: 'An image policy, as far as it works offline',
     lesson:
       'Countersign answers the webhook of an ImageValidatingPolicy right in this page. Set mutateDigest to true: pinning needs a registry, so the verdict is left to countersign simulate.',
-    state: { object: POD.replace('1.4.2', 'latest'), cluster: clusterOf(IMAGE_POLICY) },
+    state: { object: POD.replace('1.4.2', 'latest'), cluster: joinDocuments(IMAGE_POLICY) },
   },
 ]

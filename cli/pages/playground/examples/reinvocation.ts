@@ -1,6 +1,6 @@
 import {
   ADD_SIDECAR,
-  clusterOf,
+  joinDocuments,
   type PlaygroundExample,
   POD,
   POD_RULE,
@@ -44,7 +44,7 @@ export const REINVOCATION_EXAMPLES: PlaygroundExample[] = [
       'Configurations run in the order of their names, so limits is done before mesh adds its proxy, which gets no limit. Change Never to IfNeeded.',
     state: {
       object: POD,
-      cluster: clusterOf(
+      cluster: joinDocuments(
         webhook('Mutating', 'limits', 'reinvocationPolicy: Never'),
         webhook('Mutating', 'mesh'),
       ),
@@ -57,7 +57,7 @@ export const REINVOCATION_EXAMPLES: PlaygroundExample[] = [
       'In round 1 the ServiceAccount plugin mounts a token into the new container, and that change makes mesh run again. Its patch is not idempotent, so the Pod ends up with two containers of one name. Change IfNeeded to Never.',
     state: {
       object: POD,
-      cluster: clusterOf(webhook('Mutating', 'mesh', IF_NEEDED)),
+      cluster: joinDocuments(webhook('Mutating', 'mesh', IF_NEEDED)),
       answers: `mesh.example.com:\n${ADD_SIDECAR}`,
     },
   },
@@ -67,7 +67,7 @@ export const REINVOCATION_EXAMPLES: PlaygroundExample[] = [
       'Two webhooks overwrite the same label. Each runs twice, and blue never sees the last change: IfNeeded does not give a webhook the last word.',
     state: {
       object: POD,
-      cluster: clusterOf(
+      cluster: joinDocuments(
         webhook('Mutating', 'blue', IF_NEEDED),
         webhook('Mutating', 'green', IF_NEEDED),
       ),
@@ -80,7 +80,7 @@ export const REINVOCATION_EXAMPLES: PlaygroundExample[] = [
       'The label that mesh selects comes from a later webhook, and only what ran in round 0 can run in round 1. Rename the configuration opt-in to enrol, so that it comes first.',
     state: {
       object: POD,
-      cluster: clusterOf(
+      cluster: joinDocuments(
         webhook('Mutating', 'opt-in'),
         webhook('Mutating', 'mesh', IF_NEEDED, 'objectSelector: {matchLabels: {mesh: enabled}}'),
       ),
@@ -93,7 +93,7 @@ export const REINVOCATION_EXAMPLES: PlaygroundExample[] = [
       'A call whose failure was ignored still counts as a call. After the change by owner it is repeated, and a timeout of 5 seconds costs 10.',
     state: {
       object: POD,
-      cluster: clusterOf(
+      cluster: joinDocuments(
         webhook('Mutating', 'legacy', IF_NEEDED, 'failurePolicy: Ignore', 'timeoutSeconds: 5'),
         webhook('Mutating', 'owner'),
       ),
@@ -104,6 +104,6 @@ export const REINVOCATION_EXAMPLES: PlaygroundExample[] = [
     title: 'A mutating policy reinvokes itself',
     lesson:
       'Unlike a webhook, a MutatingAdmissionPolicy runs again after its own change, so the label becomes web-eu-eu. Change IfNeeded to Never.',
-    state: { object: POD, cluster: clusterOf(APPENDING_POLICY) },
+    state: { object: POD, cluster: joinDocuments(APPENDING_POLICY) },
   },
 ]

@@ -1,6 +1,6 @@
 import {
   ADD_SIDECAR,
-  clusterOf,
+  joinDocuments,
   type PlaygroundExample,
   POD,
   setLabel,
@@ -20,7 +20,7 @@ export const TOUR: PlaygroundExample = {
     'Two webhooks change this Pod, one of them is called again, and a policy and two more webhooks judge the result. Edit anything: for a start, remove "shop" from the policy.',
   state: {
     object: POD,
-    cluster: clusterOf(
+    cluster: joinDocuments(
       validatingPolicy('known-team', HAS_TEAM),
       webhook('Mutating', 'labels', 'reinvocationPolicy: IfNeeded'),
       webhook('Mutating', 'mesh'),
@@ -45,7 +45,7 @@ export const WEBHOOK_EXAMPLES: PlaygroundExample[] = [
       'Both webhooks have failurePolicy Ignore, but they run in turn, and together they outlast the request. Lower timeoutSeconds to 5.',
     state: {
       object: POD,
-      cluster: clusterOf(
+      cluster: joinDocuments(
         ...['labels', 'mesh'].map((name) =>
           webhook('Mutating', name, 'failurePolicy: Ignore', 'timeoutSeconds: 20'),
         ),
@@ -59,7 +59,7 @@ export const WEBHOOK_EXAMPLES: PlaygroundExample[] = [
       'The Pod has no annotations, so the patch cannot add one. That is not a failed call, and failurePolicy does not apply. Change annotations to labels in the answer.',
     state: {
       object: POD,
-      cluster: clusterOf(webhook('Mutating', 'owner', 'failurePolicy: Ignore')),
+      cluster: joinDocuments(webhook('Mutating', 'owner', 'failurePolicy: Ignore')),
       answers: `owner.example.com:
   patch: [{op: add, path: /metadata/annotations/team, value: shop}]`,
     },

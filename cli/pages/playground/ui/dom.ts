@@ -6,7 +6,10 @@ export function byId<Type extends HTMLElement>(id: string, type: new () => Type)
 }
 
 /** Replaces an element's content. Keyed `<details>` that the reader opened or closed stay so. */
-export function contentOf(holder: HTMLElement): { replace(html: string): void; reset(): void } {
+export function createContentView(holder: HTMLElement): {
+  replace(html: string): void
+  reset(): void
+} {
   const chosen = new Map<string, boolean>()
   const keyOf = (details: HTMLElement) =>
     `${details.closest<HTMLElement>('.request')?.dataset.key} ${details.dataset.key}`

@@ -1,4 +1,4 @@
-import { fragmentOf, readLink } from '../link.ts'
+import { readLink, toFragment } from '../link.ts'
 import type { PlaygroundState } from '../state.ts'
 import { byId } from './dom.ts'
 
@@ -15,7 +15,7 @@ export function connectSharing(
   const status = byId('sharing-status', HTMLElement)
 
   byId('share', HTMLElement).addEventListener('click', async () => {
-    const fragment = await fragmentOf(read())
+    const fragment = await toFragment(read())
     link.value = fragment ? pageUrl() + fragment : ''
     copy.disabled = !fragment
     status.textContent = fragment

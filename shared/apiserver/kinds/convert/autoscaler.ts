@@ -48,17 +48,17 @@ export function autoscalerToV1(autoscaler: JsonObject, types: TypeLookup): JsonO
       ? stringifyJson(untagged(spec.behavior, types(BEHAVIOR_TYPE)))
       : undefined,
   })
-  const wanted = metrics.flatMap((metric) => cpuUtilization(metric, 'target') ?? [])
+  const desired = metrics.flatMap((metric) => cpuUtilization(metric, 'target') ?? [])
   const measured = current.flatMap((metric) => cpuUtilization(metric, 'current') ?? [])
   return {
     ...annotated,
-    spec: withFields(spec, { targetCPUUtilizationPercentage: wanted[0] }),
+    spec: withFields(spec, { targetCPUUtilizationPercentage: desired[0] }),
     status: withFields(status, { currentCPUUtilizationPercentage: measured.at(-1) }),
   }
 }
 
 export function autoscalerToV2(autoscaler: JsonObject, types: TypeLookup): JsonObject {
-  const { targetCPUUtilizationPercentage: wanted, ...spec } = objectAt(autoscaler, 'spec')
+  const { targetCPUUtilizationPercentage: desired, ...spec } = objectAt(autoscaler, 'spec')
   const { currentCPUUtilizationPercentage: measured, ...status } = objectAt(autoscaler, 'status')
   const decode = (name: string, value: JsonValue) =>
     decodeStruct(types(name), value, uncapitalized).object
@@ -67,7 +67,7 @@ export function autoscalerToV2(autoscaler: JsonObject, types: TypeLookup): JsonO
       listAt(list).map((item) => decode(ITEM_TYPES[key], item)),
     )
   const metrics = items(METRICS)?.map((metric) => metricToV2(metric, 'target')) ?? []
-  if (wanted !== undefined || metrics.length === 0) metrics.push(cpuMetric(wanted))
+  if (desired !== undefined || metrics.length === 0) metrics.push(cpuMetric(desired))
   const currentMetrics =
     items(CURRENT)?.map((metric) => metricToV2(metric, 'current')) ??
     (measured === undefined ? null : [cpuMetric(measured, 'current')])

@@ -5,7 +5,7 @@ import { fieldAt, objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { StatusError } from '../../status.ts'
 import type { GoType } from '../go/types.ts'
 import { pruneResource } from './prune.ts'
-import { memberSchema, mergeSchemaOf, PRESERVE } from './schema.ts'
+import { memberSchema, PRESERVE, toMergeSchema } from './schema.ts'
 
 const VERBS = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update', 'watch']
 const SUBRESOURCE_VERBS = ['get', 'patch', 'update']
@@ -54,7 +54,7 @@ function customKind(
     gvk,
     custom,
     get schema() {
-      schema ??= mergeSchemaOf(root, metadata, true)
+      schema ??= toMergeSchema(root, metadata, true)
       return schema
     },
     decode: (value) => pruneResource(value, root, metadata),

@@ -1,7 +1,7 @@
 import { isJsonObject, type JsonObject } from '../../../json.ts'
 import type { TypeSchema } from '../../catalog.ts'
 import { fieldAt, objectAt, stringAt, stringsAt } from '../../fields.ts'
-import { scalarOf, schemaOfType, topologyOf } from '../go/schema.ts'
+import { getScalar, getTopology, schemaOfType } from '../go/schema.ts'
 import type { GoType } from '../go/types.ts'
 
 export const PRESERVE = 'x-kubernetes-preserve-unknown-fields'
@@ -18,23 +18,23 @@ export function memberSchema(schema: JsonObject, key: string): JsonObject | unde
 }
 
 /** What merging needs to know of a CRD's OpenAPI schema. */
-export function mergeSchemaOf(
+export function toMergeSchema(
   schema: JsonObject,
   metadata: GoType,
   isResource = schema[EMBEDDED] === true,
 ): TypeSchema {
   const keys = stringsAt(schema, 'x-kubernetes-list-map-keys')
   return {
-    ...shapeOf(schema, metadata, isResource),
-    ...scalarOf(stringAt(schema, 'type')),
-    ...topologyOf(schema['x-kubernetes-list-type'] ?? schema['x-kubernetes-map-type']),
+    ...getShape(schema, metadata, isResource),
+    ...getScalar(stringAt(schema, 'type')),
+    ...getTopology(schema['x-kubernetes-list-type'] ?? schema['x-kubernetes-map-type']),
     ...(keys.length > 0 && { keys }),
     ...(schema.default !== undefined && { default: schema.default }),
   }
 }
 
-function shapeOf(schema: JsonObject, metadata: GoType, isResource: boolean): TypeSchema {
-  const at = (...path: string[]) => mergeSchemaOf(objectAt(schema, ...path), metadata)
+function getShape(schema: JsonObject, metadata: GoType, isResource: boolean): TypeSchema {
+  const at = (...path: string[]) => toMergeSchema(objectAt(schema, ...path), metadata)
   if (schema.type === 'array') return { type: 'list', items: at('items') }
   const names = Object.keys(objectAt(schema, 'properties'))
   const fields = new Map(names.map((name) => [name, at('properties', name)]))

@@ -18,7 +18,7 @@ export function defaulter(afterwards: RewriteTable): ValueRewrite {
   const planOf = (type: GoType) => {
     const known = plans.get(type)
     if (known !== undefined) return known
-    const changes = [...fillersOf(type), DERIVED_DEFAULTS[type.name], afterwards[type.name]]
+    const changes = [...getFillers(type), DERIVED_DEFAULTS[type.name], afterwards[type.name]]
     const plan = changes.filter((change) => change !== undefined)
     plans.set(type, plan)
     return plan
@@ -48,7 +48,7 @@ function typesWithin(type: GoType): GoType[] {
   return type.form === 'leaf' ? [] : [type.items]
 }
 
-function fillersOf(type: GoType): Change[] {
+function getFillers(type: GoType): Change[] {
   if (type.form !== 'struct') return []
   const fields = type.fields()
   const declared: JsonObject[] = [...fields.values()].flatMap((field) =>

@@ -1,10 +1,10 @@
 import { listAt, objectAt, stringAt } from '../../fields.ts'
-import { pullPolicyOf } from './pod.ts'
+import { getPullPolicy } from './pod.ts'
 import { type DefaultsTable, when } from './rule.ts'
 
 const CONTAINER: DefaultsTable[string] = [
   { terminationMessagePath: '/dev/termination-log', terminationMessagePolicy: 'File' },
-  (container) => ({ imagePullPolicy: pullPolicyOf(stringAt(container, 'image')) }),
+  (container) => ({ imagePullPolicy: getPullPolicy(stringAt(container, 'image')) }),
 ]
 const FILE_MODE = { defaultMode: 0o644 }
 

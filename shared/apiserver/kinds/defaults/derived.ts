@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../../json.ts'
 import {
+  getName,
   listAt,
-  nameOf,
   objectAt,
   objectsAt,
   stringAt,
@@ -81,7 +81,7 @@ function withTemplateLabels(workload: JsonObject): JsonObject {
 }
 
 function withNameLabel(namespace: JsonObject): JsonObject {
-  const name = nameOf(namespace)
+  const name = getName(namespace)
   const labels = {
     ...objectAt(namespace, 'metadata', 'labels'),
     'kubernetes.io/metadata.name': name,

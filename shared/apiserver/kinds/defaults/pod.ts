@@ -12,7 +12,7 @@ const LATEST =
 const IMAGE_ID = /^[a-f\d]{64}$/
 
 /** `Always` for a valid reference with the tag `latest`, or with neither tag nor digest. */
-export function pullPolicyOf(image: string): string {
+export function getPullPolicy(image: string): string {
   const isName = image.length <= MAX_REFERENCE_CHARS && !IMAGE_ID.test(image)
   return isName && LATEST.test(image.replace(HOST, '')) ? 'Always' : 'IfNotPresent'
 }

@@ -6,7 +6,7 @@ import {
   stringifyJson,
 } from '../../../json.ts'
 import { DecodeError, type ServedKind } from '../../catalog.ts'
-import { leafOf } from './leaves.ts'
+import { getLeaf } from './leaves.ts'
 import type { GoField, GoType } from './types.ts'
 
 /** Unknown fields reported for one built-in object: the API server's decoder stops listing here. */
@@ -152,7 +152,7 @@ class Decoder {
   }
 
   #leaf(base: string, name: string, value: JsonValue): JsonValue {
-    const leaf = leafOf(base)
+    const leaf = getLeaf(base)
     if (value === null) return leaf.zero
     try {
       const result = leaf.read(value)
@@ -169,21 +169,21 @@ class Decoder {
     }
   }
 
-  #mismatch(found: string, wanted: string): string {
+  #mismatch(found: string, expected: string): string {
     const fields = this.#steps.filter((step) => step.struct)
     const struct = fields.at(-1)?.struct?.name.split('.')[1]
-    const target = struct ? `struct field ${struct}.${pathOf(fields)}` : 'value'
-    const goName = wanted.replace(/\w+\//g, '').replace('[]byte', '[]uint8')
+    const target = struct ? `struct field ${struct}.${getPath(fields)}` : 'value'
+    const goName = expected.replace(/\w+\//g, '').replace('[]byte', '[]uint8')
     return `json: cannot unmarshal ${found} into Go ${target} of type ${goName}`
   }
 
   #located(message: string): DecodeError {
-    return new DecodeError(message, pathOf(this.#steps))
+    return new DecodeError(message, getPath(this.#steps))
   }
 
   #unknown(key: string): void {
     if (this.unknownFields.length === MAX_UNKNOWN_FIELDS) return
-    this.unknownFields.push(pathOf([...this.#steps, { key }]))
+    this.unknownFields.push(getPath([...this.#steps, { key }]))
   }
 }
 
@@ -211,7 +211,7 @@ export function isEmpty({ isPointer }: GoField, value: JsonValue): boolean {
   return (Array.isArray(value) ? value : Object.keys(value)).length === 0
 }
 
-function pathOf(steps: readonly Step[]): string {
+function getPath(steps: readonly Step[]): string {
   return steps
     .map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${key}`))
     .join('')

@@ -155,7 +155,7 @@ const LEAVES: Readonly<Record<string, Leaf>> = {
   'apiextensions/v1.JSON': RAW,
 }
 
-export function leafOf(base: string): Leaf {
+export function getLeaf(base: string): Leaf {
   const leaf = LEAVES[base]
   if (leaf === undefined) throw new TypeError(`the type table has no type ${base}`)
   return leaf

@@ -1,5 +1,5 @@
 import type { TypeSchema } from '../../catalog.ts'
-import { leafOf } from './leaves.ts'
+import { getLeaf } from './leaves.ts'
 import type { GoField, GoType } from './types.ts'
 
 const TOPOLOGIES = ['atomic', 'granular', 'set', 'map'] as const
@@ -7,13 +7,13 @@ const TOPOLOGIES = ['atomic', 'granular', 'set', 'map'] as const
 const MEMBERS = new WeakMap<GoType, ReadonlyMap<string, TypeSchema>>()
 
 /** A list or map type as a part of a schema; empty if it is none. */
-export function topologyOf(text: unknown): Pick<TypeSchema, 'topology'> {
+export function getTopology(text: unknown): Pick<TypeSchema, 'topology'> {
   const topology = TOPOLOGIES.find((each) => each === text)
   return topology ? { topology } : {}
 }
 
 /** A basic type of Go or OpenAPI as a part of a schema; empty for any other. */
-export function scalarOf(name: string): Pick<TypeSchema, 'scalar'> {
+export function getScalar(name: string): Pick<TypeSchema, 'scalar'> {
   if (name === 'string') return { scalar: 'string' }
   if (name === 'bool' || name === 'boolean') return { scalar: 'boolean' }
   return /^((int|float)\d*|integer|number)$/.test(name) ? { scalar: 'numeric' } : {}
@@ -23,7 +23,7 @@ export function scalarOf(name: string): Pick<TypeSchema, 'scalar'> {
 export function schemaOfType(type: GoType, marks: Partial<TypeSchema> = {}): TypeSchema {
   if (type.form === 'union') return { type: 'any', ...marks }
   if (type.form === 'leaf') {
-    return { type: leafOf(type.base).isRaw ? 'any' : 'scalar', ...scalarOf(type.base), ...marks }
+    return { type: getLeaf(type.base).isRaw ? 'any' : 'scalar', ...getScalar(type.base), ...marks }
   }
   if (type.form !== 'struct') return { type: type.form, items: schemaOfType(type.items), ...marks }
   return {
@@ -42,7 +42,7 @@ function memberEntry(field: GoField): [string, TypeSchema] {
   const { as, keys, patch, by } = field.marks
   const value = field.default ?? impliedDefault(field)
   const schema = schemaOfType(field.type, {
-    ...topologyOf(as),
+    ...getTopology(as),
     ...(keys && { keys: keys.split(',') }),
     ...(patch && { patchStrategy: patch }),
     ...(by && { patchMergeKey: by }),
@@ -54,6 +54,6 @@ function memberEntry(field: GoField): [string, TypeSchema] {
 /** OpenAPI gives the zero value of a required scalar as its default, and list keys fall back on it. */
 function impliedDefault({ type, isPointer, mayBeAbsent }: GoField): TypeSchema['default'] {
   if (type.form !== 'leaf' || isPointer || mayBeAbsent) return undefined
-  const leaf = leafOf(type.base)
+  const leaf = getLeaf(type.base)
   return leaf.isStruct ? undefined : (leaf.zero ?? undefined)
 }

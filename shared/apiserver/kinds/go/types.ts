@@ -1,5 +1,5 @@
 import { type JsonValue, parseJson } from '../../../json.ts'
-import { leafOf } from './leaves.ts'
+import { getLeaf } from './leaves.ts'
 
 /**
  * A Go type of the API. `name` is `core/v1.Pod`, `[]core/v1.Volume` or `string`. A leaf is a basic
@@ -47,7 +47,7 @@ const UNIONS: Readonly<Record<string, string>> = {
  * `name struct field…`. A field is `name:type;mark=value…`, with `?` after the name for omitempty.
  * Types are written as in Go.
  */
-export function typesOf(table: string): TypeLookup {
+export function parseTypes(table: string): TypeLookup {
   const lines = new Map(table.split('\n').map((line) => [line.slice(0, line.indexOf(' ')), line]))
   const expanded = new Map<string, GoType>()
   return function lookup(name) {
@@ -90,12 +90,12 @@ function fieldEntry(word: string, index: number, lookup: TypeLookup): [string, G
   const marks: GoField['marks'] = Object.fromEntries(pairs.map((pair) => pair.split('=')))
   const type = lookup(written.replace('*', ''))
   const isPointer = written.startsWith('*')
-  const isStruct = type.form === 'leaf' ? leafOf(type.base).isStruct : type.form === 'struct'
+  const isStruct = type.form === 'leaf' ? getLeaf(type.base).isStruct : type.form === 'struct'
   const field: GoField = {
     name: label.replace('?', ''),
     index,
     type,
-    plainType: type.form === 'leaf' ? leafOf(type.base).plainType : undefined,
+    plainType: type.form === 'leaf' ? getLeaf(type.base).plainType : undefined,
     isPointer,
     mayBeAbsent: label.endsWith('?') && (isPointer || !isStruct),
     default: marks.default === undefined ? undefined : parseJson(marks.default),

@@ -20,30 +20,30 @@ export function amountsAt(holder: JsonValue | undefined, ...path: string[]): Amo
 }
 
 export function compareAmounts(a: string, b: string): number {
-  return compareQuantities(parsed(a), parsed(b))
+  return compareQuantities(parseManifest(a), parseManifest(b))
 }
 
 export function isPositive(amount: string): boolean {
-  return parsed(amount).value > 0n
+  return parseManifest(amount).value > 0n
 }
 
 /** Rounded up. */
 export function thousandths(amount: string): number {
-  const exact = parsed(amount)
+  const exact = parseManifest(amount)
   const { value, scale } = roundedUp(exact.value, exact.scale, -3)
   return Number(`${value}e${scale + 3}`)
 }
 
 /** A sum has the notation of its first term that is not zero: `1Gi` and `1Mi` make `1025Mi`. */
 export function plus(a: string, b: string): string {
-  const first = parsed(a)
+  const first = parseManifest(a)
   if (first.value === 0n) return b
-  const sum = add(first, parsed(b))
+  const sum = add(first, parseManifest(b))
   if (!(sum instanceof Quantity))
     throw internalError(`quantities ${a} and ${b} are too far apart to add`)
   const text = quantityText(sum, a)
   // Past the last suffix, only an exponent keeps the value.
-  return compareQuantities(parsed(text), sum) === 0 ? text : quantityText(sum, '1e0')
+  return compareQuantities(parseManifest(text), sum) === 0 ? text : quantityText(sum, '1e0')
 }
 
 export function minus(a: string, b: string): string {
@@ -66,7 +66,7 @@ function combined(lists: readonly Amounts[], combine: (a: string, b: string) => 
   return result
 }
 
-function parsed(amount: string): Quantity {
+function parseManifest(amount: string): Quantity {
   const quantity = parseQuantity(amount)
   if (quantity instanceof Quantity) return quantity
   throw internalError(quantity.message)

@@ -16,7 +16,7 @@ export const CERTIFICATE_SUBJECT_RESTRICTION: AdmissionPlugin = {
   validate(request) {
     const csr = written(request, 'certificatesigningrequests.certificates.k8s.io', 'CREATE')
     if (stringAt(csr, 'spec', 'signerName') !== CLIENT_SIGNER) return
-    const groups = subjectOf(request).filter(({ type }) => ATTRIBUTE_NAMES[type] === 'O')
+    const groups = getSubject(request).filter(({ type }) => ATTRIBUTE_NAMES[type] === 'O')
     if (groups.some(({ value }) => value === 'system:masters')) {
       throw forbiddenRequest(
         request,
@@ -26,7 +26,7 @@ export const CERTIFICATE_SUBJECT_RESTRICTION: AdmissionPlugin = {
   },
 }
 
-function subjectOf(request: RequestAttributes): NameAttribute[] {
+function getSubject(request: RequestAttributes): NameAttribute[] {
   const unreadable = (cause: string) => forbiddenRequest(request, `failed to parse CSR: ${cause}`)
   const pem = fromBase64(stringAt(request.object, 'spec', 'request'))
   const body = pem && PEM_BLOCK.exec(ascii(pem))?.[1]

@@ -1,9 +1,9 @@
 import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import type { AdmissionPlugin } from '../../context.ts'
-import { fieldAt, nameOf, stringAt } from '../../fields.ts'
+import { fieldAt, getName, stringAt } from '../../fields.ts'
 import type { GroupResource } from '../../status.ts'
-import { annotationOf, withSpec, written } from './requests.ts'
+import { getAnnotation, withSpec, written } from './requests.ts'
 import { STORAGE_CLASS_ANNOTATION, STORAGE_CLASSES } from './storage.ts'
 
 interface ClassRule {
@@ -46,13 +46,13 @@ function defaultClass(
     mutate(request, { cluster }) {
       const object = written(request, target, 'CREATE')
       if (object === undefined) return undefined
-      if ((fieldAt(object, 'spec', field) ?? annotationOf(object, annotation)) !== undefined)
+      if ((fieldAt(object, 'spec', field) ?? getAnnotation(object, annotation)) !== undefined)
         return object
       const [newest] = cluster
         .list(classes)
-        .filter((each) => markers.some((marker) => annotationOf(each, marker) === 'true'))
+        .filter((each) => markers.some((marker) => getAnnotation(each, marker) === 'true'))
         .sort((a, b) => compareTexts(created(b), created(a)))
-      return newest ? withSpec(object, { [field]: nameOf(newest) }) : object
+      return newest ? withSpec(object, { [field]: getName(newest) }) : object
     },
   }
 }

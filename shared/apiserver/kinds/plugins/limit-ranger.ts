@@ -8,7 +8,7 @@ import {
 import { objectAt, objectsAt, stringAt, withMetadata } from '../../fields.ts'
 import { aggregate } from '../../status.ts'
 import { type Amounts, amountsAt, compareAmounts, podAmounts, thousandths } from './amounts.ts'
-import { CONTAINER_NOUNS, containersOf, withSpec, written } from './requests.ts'
+import { CONTAINER_NOUNS, getContainers, withSpec, written } from './requests.ts'
 
 const LIMIT_RANGES = { group: '', resource: 'limitranges' }
 const LISTS = ['containers', 'initContainers'] as const
@@ -23,15 +23,15 @@ type Usage = Record<'request' | 'limit', Amounts>
 export const LIMIT_RANGER: AdmissionPlugin = {
   name: 'LimitRanger',
   mutate(request, context) {
-    const pod = podOf(request)
-    const ranges = pod ? rangesFor(request, context) : []
+    const pod = getPod(request)
+    const ranges = pod ? getRanges(request, context) : []
     return pod && ranges.length > 0 ? ranges.reduce(withDefaults, pod) : undefined
   },
   validate(request, context) {
-    const pod = podOf(request)
+    const pod = getPod(request)
     const object = pod ?? written(request, 'persistentvolumeclaims', 'CREATE', 'UPDATE')
     if (object === undefined) return
-    for (const range of rangesFor(request, context)) {
+    for (const range of getRanges(request, context)) {
       const errors = objectsAt(range, 'spec', 'limits').flatMap((item) =>
         (pod ? podUsages : claimUsages)(object, item).flatMap((usage) => violations(item, usage)),
       )
@@ -40,12 +40,12 @@ export const LIMIT_RANGER: AdmissionPlugin = {
   },
 }
 
-function podOf(request: RequestAttributes): JsonObject | undefined {
+function getPod(request: RequestAttributes): JsonObject | undefined {
   return written(request, 'pods', 'CREATE') ?? written(request, 'pods/resize', 'UPDATE')
 }
 
 /** An object that is being deleted must be able to lose its finalizers. */
-function rangesFor(
+function getRanges(
   { oldObject, namespace }: RequestAttributes,
   { cluster }: ChainContext,
 ): readonly JsonObject[] {
@@ -88,7 +88,7 @@ function podUsages(pod: JsonObject, { type }: JsonObject): Usage[] {
   if (type === 'Pod')
     return [{ request: podAmounts(pod, 'requests'), limit: podAmounts(pod, 'limits') }]
   if (type !== 'Container') return []
-  return containersOf(pod, [...LISTS]).map(({ resources }) => ({
+  return getContainers(pod, [...LISTS]).map(({ resources }) => ({
     request: amountsAt(resources, 'requests'),
     limit: amountsAt(resources, 'limits'),
   }))

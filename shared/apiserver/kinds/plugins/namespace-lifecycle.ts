@@ -2,7 +2,7 @@ import { type AdmissionPlugin, forbiddenRequest, type RequestAttributes } from '
 import { stringAt } from '../../fields.ts'
 import { NAMESPACES } from '../../match.ts'
 import { notFound, StatusError } from '../../status.ts'
-import { targetOf } from './requests.ts'
+import { getTarget } from './requests.ts'
 
 const IMMORTAL = ['default', 'kube-system', 'kube-public']
 
@@ -11,7 +11,7 @@ export const NAMESPACE_LIFECYCLE: AdmissionPlugin = {
   name: 'NamespaceLifecycle',
   mutate(request, context) {
     const { operation, namespace: name } = request
-    const target = targetOf(request)
+    const target = getTarget(request)
     if (operation === 'DELETE' && target === 'namespaces' && IMMORTAL.includes(request.name)) {
       throw forbiddenRequest(request, 'this namespace may not be deleted')
     }

@@ -5,7 +5,7 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { fieldAt, nameOf, objectAt, stringAt } from '../../fields.ts'
+import { fieldAt, getName, objectAt, stringAt } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 import { withSpec, written } from './requests.ts'
 
@@ -77,5 +77,5 @@ function classNamed(name: string, request: RequestAttributes, context: ChainCont
 /** Of several default classes, the lowest priority wins. */
 function defaultClassName({ cluster }: ChainContext): string {
   const defaults = cluster.list(PRIORITY_CLASSES).filter((each) => each.globalDefault)
-  return nameOf(defaults.sort((a, b) => Number(a.value) - Number(b.value))[0])
+  return getName(defaults.sort((a, b) => Number(a.value) - Number(b.value))[0])
 }

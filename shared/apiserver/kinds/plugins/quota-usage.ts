@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../../json.ts'
 import { objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { type Amounts, amountsAt, largestAmounts, podAmounts, totalAmounts } from './amounts.ts'
-import { storageClassOf } from './storage.ts'
+import { getStorageClass } from './storage.ts'
 
 type Charge = [name: string, amount: string]
 
@@ -84,7 +84,7 @@ function storageCharges(claim: JsonObject): Charge[] {
     amountsAt(claim, 'status', 'allocatedResources'),
   ]
   const size = largestAmounts(sizes).get('storage') ?? '0'
-  const ofClass = `${storageClassOf(claim)}.storageclass.storage.k8s.io`
+  const ofClass = `${getStorageClass(claim)}.storageclass.storage.k8s.io`
   return [
     ['requests.storage', size],
     [`${ofClass}/requests.storage`, size],

@@ -5,7 +5,7 @@ import { objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 
 /** `pods`, `pods/resize` or `ingresses.networking.k8s.io`. */
-export function targetOf({ resource: { gvr, subresource } }: RequestAttributes): string {
+export function getTarget({ resource: { gvr, subresource } }: RequestAttributes): string {
   return resourceText(gvr, subresource)
 }
 
@@ -15,7 +15,7 @@ export function written(
   target: string,
   ...operations: Operation[]
 ): JsonObject | undefined {
-  const isMatch = operations.includes(request.operation) && targetOf(request) === target
+  const isMatch = operations.includes(request.operation) && getTarget(request) === target
   return isMatch ? (request.object ?? undefined) : undefined
 }
 
@@ -23,7 +23,7 @@ export function withSpec(object: JsonObject, fields: JsonObject): JsonObject {
   return { ...object, spec: { ...objectAt(object, 'spec'), ...fields } }
 }
 
-export function annotationOf(object: JsonObject, key: string): string | undefined {
+export function getAnnotation(object: JsonObject, key: string): string | undefined {
   const annotations = objectAt(object, 'metadata', 'annotations')
   return Object.hasOwn(annotations, key) ? stringAt(annotations, key) : undefined
 }
@@ -35,7 +35,7 @@ export const CONTAINER_NOUNS = {
   ephemeralContainers: 'ephemeral container',
 } as const
 
-export function containersOf(
+export function getContainers(
   pod: JsonObject | null,
   lists = Object.keys(CONTAINER_NOUNS),
 ): JsonObject[] {

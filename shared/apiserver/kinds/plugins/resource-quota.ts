@@ -5,9 +5,9 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { fieldAt, listAt, nameOf, objectAt, objectsAt, stringAt, stringsAt } from '../../fields.ts'
+import { fieldAt, getName, listAt, objectAt, objectsAt, stringAt, stringsAt } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
-import { qosClassOf } from '../strategy/pod-spec.ts'
+import { getQosClass } from '../strategy/pod-spec.ts'
 import {
   type Amounts,
   amountsAt,
@@ -18,7 +18,7 @@ import {
   totalAmounts,
 } from './amounts.ts'
 import { isMetered, quotaUsage } from './quota-usage.ts'
-import { containersOf, targetOf } from './requests.ts'
+import { getContainers, getTarget } from './requests.ts'
 
 const QUOTAS = { group: '', resource: 'resourcequotas' }
 const NEVER_CHARGED = [
@@ -58,7 +58,7 @@ export const RESOURCE_QUOTA: AdmissionPlugin = {
 
 function isCharged(request: RequestAttributes): boolean {
   const { operation, resource, object, oldObject } = request
-  const target = targetOf(request)
+  const target = getTarget(request)
   if (!resource.isNamespaced) return false
   if (operation === 'CREATE') return resource.subresource === '' && !NEVER_CHARGED.includes(target)
   return target === 'pods'
@@ -71,22 +71,22 @@ function hasStatus(quota: JsonObject): boolean {
   return fieldAt(quota, 'status', 'hard') !== undefined
 }
 
-function limitsOf(quota: JsonObject): Amounts {
+function getLimits(quota: JsonObject): Amounts {
   return amountsAt(quota, hasStatus(quota) ? 'status' : 'spec', 'hard')
 }
 
 function whyUnspecified(quota: JsonObject, pod: JsonObject): string | undefined {
   if (['requests', 'limits'].some((side) => fieldAt(pod, 'spec', 'resources', side)))
     return undefined
-  const hard = limitsOf(quota)
+  const hard = getLimits(quota)
   const gaps = MANDATORY.filter(([name]) => hard.has(name)).flatMap(([name, ...path]) => {
-    const silent = containersOf(pod, ['containers', 'initContainers'])
+    const silent = getContainers(pod, ['containers', 'initContainers'])
       .filter((container) => fieldAt(container, 'resources', ...path) === undefined)
       .map((container) => stringAt(container, 'name'))
     return silent.length > 0 ? [`${name} for: ${silent.sort().join(',')}`] : []
   })
   return gaps.length > 0
-    ? `failed quota: ${nameOf(quota)}: must specify ${gaps.join('; ')}`
+    ? `failed quota: ${getName(quota)}: must specify ${gaps.join('; ')}`
     : undefined
 }
 
@@ -100,7 +100,7 @@ function whyExceeded(
     object && isInScope(quota, resource, object) ? quotaUsage(resource, object) : new Map()
   const at = (amounts: Amounts, name: string) => amounts.get(name) ?? '0'
   const [hard, before, after] = [
-    limitsOf(quota),
+    getLimits(quota),
     usageOf(request.oldObject),
     usageOf(request.object),
   ]
@@ -109,7 +109,7 @@ function whyExceeded(
   const growing = names.filter((name) => isPositive(at(requested, name)))
   const reported = amountsAt(quota, 'status', 'used')
   if (hasStatus(quota) && names.some((name) => !reported.has(name))) {
-    return `status unknown for quota: ${nameOf(quota)}, resources: ${names.join(',')}`
+    return `status unknown for quota: ${getName(quota)}, resources: ${names.join(',')}`
   }
   if (growing.length === 0) return undefined
   const used = hasStatus(quota)
@@ -121,7 +121,7 @@ function whyExceeded(
   if (exceeded.length === 0) return undefined
   const list = (amounts: Amounts) =>
     exceeded.map((name) => `${name}=${at(amounts, name)}`).join(',')
-  return `exceeded quota: ${nameOf(quota)}, requested: ${list(requested)}, used: ${list(used)}, limited: ${list(hard)}`
+  return `exceeded quota: ${getName(quota)}, requested: ${list(requested)}, used: ${list(used)}, limited: ${list(hard)}`
 }
 
 /** The other objects of the request's resource and namespace. */
@@ -132,10 +132,10 @@ function neighbours(
 ): JsonObject[] {
   if (!context.cluster.isComplete) {
     context.assume(
-      `only the objects given count against ResourceQuota ${namespace}/${nameOf(quota)}, which has no status`,
+      `only the objects given count against ResourceQuota ${namespace}/${getName(quota)}, which has no status`,
     )
   }
-  return context.cluster.list(resource.gvr, namespace).filter((object) => nameOf(object) !== name)
+  return context.cluster.list(resource.gvr, namespace).filter((object) => getName(object) !== name)
 }
 
 type Scope = (object: JsonObject, term: JsonObject) => boolean
@@ -171,7 +171,7 @@ function hasDeadline(pod: JsonObject | null): boolean {
 }
 
 function isBestEffort(pod: JsonObject): boolean {
-  return qosClassOf(objectAt(pod, 'spec')) === 'BestEffort'
+  return getQosClass(objectAt(pod, 'spec')) === 'BestEffort'
 }
 
 function selects(term: JsonObject, classes: string[]): boolean {

@@ -16,7 +16,7 @@ export const RUNTIME_CLASS: AdmissionPlugin = {
   name: 'RuntimeClass',
   mutate(request, context) {
     const pod = written(request, 'pods', 'CREATE')
-    const runtime = pod && classOf(request, context)
+    const runtime = pod && getClass(request, context)
     if (!pod || !runtime) return undefined
     if (runtime.overhead && fieldAt(pod, 'spec', 'overhead')) checkOverhead(request, runtime)
     return withSpec(pod, {
@@ -29,7 +29,7 @@ export const RUNTIME_CLASS: AdmissionPlugin = {
   },
   validate(request, context) {
     const pod = written(request, 'pods', 'CREATE')
-    const runtime = pod && classOf(request, context)
+    const runtime = pod && getClass(request, context)
     if (runtime?.overhead) checkOverhead(request, runtime)
     else if (fieldAt(pod, 'spec', 'overhead')) {
       throw forbiddenRequest(
@@ -40,7 +40,7 @@ export const RUNTIME_CLASS: AdmissionPlugin = {
   },
 }
 
-function classOf(request: RequestAttributes, context: ChainContext): JsonObject | undefined {
+function getClass(request: RequestAttributes, context: ChainContext): JsonObject | undefined {
   const { runtimeClassName: name, overhead } = objectAt(request.object, 'spec')
   if (typeof name !== 'string') return undefined
   const found = context.cluster.get(RUNTIME_CLASSES, '', name)
@@ -83,7 +83,7 @@ function withoutRedundant(tolerations: JsonObject[]): JsonObject[] {
   const distinct = [...new Map(tolerations.map((each) => [canonicalJson(each), each])).values()]
   const seconds = (each: JsonObject) => Number(each.tolerationSeconds ?? Number.MAX_VALUE)
   const longest = new Map(
-    distinct.toSorted((a, b) => seconds(a) - seconds(b)).map((each) => [reachOf(each), each]),
+    distinct.toSorted((a, b) => seconds(a) - seconds(b)).map((each) => [getReach(each), each]),
   )
   return distinct.filter((narrow) =>
     coveringReaches(narrow)
@@ -93,7 +93,7 @@ function withoutRedundant(tolerations: JsonObject[]): JsonObject[] {
 }
 
 /** Which taints a toleration is for. */
-function reachOf({ operator = '', key = '', value = '', effect = '' }: JsonObject): string {
+function getReach({ operator = '', key = '', value = '', effect = '' }: JsonObject): string {
   return canonicalJson([operator, key, value, effect])
 }
 
@@ -101,5 +101,5 @@ function reachOf({ operator = '', key = '', value = '', effect = '' }: JsonObjec
 function coveringReaches({ operator, key = '', value = '', effect = '' }: JsonObject): string[] {
   const wider: JsonObject[] = [{ operator: 'Exists' }, { operator: 'Exists', key }]
   if (operator === 'Equal') wider.push({ operator, key, value }, { key, value })
-  return wider.flatMap((each) => [reachOf(each), reachOf({ ...each, effect })])
+  return wider.flatMap((each) => [getReach(each), getReach({ ...each, effect })])
 }

@@ -5,10 +5,10 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { fieldAt, listAt, nameOf, objectsAt, stringAt } from '../../fields.ts'
+import { fieldAt, getName, listAt, objectsAt, stringAt } from '../../fields.ts'
 import { generatedName } from '../../generated.ts'
 import { plainError } from '../../status.ts'
-import { annotationOf, CONTAINER_NOUNS, containersOf, withSpec, written } from './requests.ts'
+import { CONTAINER_NOUNS, getAnnotation, getContainers, withSpec, written } from './requests.ts'
 
 const SERVICE_ACCOUNTS = { group: '', resource: 'serviceaccounts' }
 const VOLUME_PREFIX = 'kube-api-access-'
@@ -47,7 +47,7 @@ export const SERVICE_ACCOUNT: AdmissionPlugin = {
 }
 
 function isMirror(pod: JsonObject): boolean {
-  return annotationOf(pod, 'kubernetes.io/config.mirror') !== undefined
+  return getAnnotation(pod, 'kubernetes.io/config.mirror') !== undefined
 }
 
 function check(pod: JsonObject, request: RequestAttributes, context: ChainContext): void {
@@ -71,7 +71,7 @@ function accountNamed(name: string, request: RequestAttributes, context: ChainCo
   if (name === '')
     throw forbiddenRequest(
       request,
-      `no service account specified for pod ${namespace}/${nameOf(object)}`,
+      `no service account specified for pod ${namespace}/${getName(object)}`,
     )
   const account = context.cluster.get(SERVICE_ACCOUNTS, namespace, name)
   if (account || name === 'default') return account ?? {}
@@ -108,7 +108,7 @@ function withAccount(
 
 /** A second round finds the volume of the first by its prefix, and mounts it into new containers. */
 function tokenFields(pod: JsonObject, context: ChainContext): JsonObject {
-  if (containersOf(pod, ['initContainers', 'containers']).every(hasToken)) return {}
+  if (getContainers(pod, ['initContainers', 'containers']).every(hasToken)) return {}
   const volumes = objectsAt(pod, 'spec', 'volumes')
   const existing = volumes.find((volume) => stringAt(volume, 'name').startsWith(VOLUME_PREFIX))
   const name = existing?.name ?? generatedName(VOLUME_PREFIX, context)
@@ -135,9 +135,9 @@ const TRUE = ['1', 't', 'T', 'true', 'True', 'TRUE']
 
 /** A Pod's use of a Secret that its ServiceAccount does not list, if the account asks for that check. */
 function unlistedSecret(pod: JsonObject, account: JsonObject): string | undefined {
-  if (!TRUE.includes(annotationOf(account, 'kubernetes.io/enforce-mountable-secrets') ?? ''))
+  if (!TRUE.includes(getAnnotation(account, 'kubernetes.io/enforce-mountable-secrets') ?? ''))
     return undefined
-  const refusal = `is not allowed because service account ${nameOf(account)} does not reference that`
+  const refusal = `is not allowed because service account ${getName(account)} does not reference that`
   const listed = (field: string) => new Set(objectsAt(account, field).map(({ name }) => name))
   const [secrets, pullSecrets] = [listed('secrets'), listed('imagePullSecrets')]
   const use = secretUses(pod).find(({ secret }) => !secrets.has(secret))

@@ -2,7 +2,7 @@ import type { JsonObject } from '../../../json.ts'
 import { type AdmissionPlugin, type ChainContext, forbiddenRequest } from '../../context.ts'
 import { stringAt, stringsAt, withMetadata } from '../../fields.ts'
 import { compareAmounts } from './amounts.ts'
-import { annotationOf, targetOf, written } from './requests.ts'
+import { getAnnotation, getTarget, written } from './requests.ts'
 
 export const STORAGE_CLASSES = { group: 'storage.k8s.io', resource: 'storageclasses' }
 export const STORAGE_CLASS_ANNOTATION = 'volume.beta.kubernetes.io/storage-class'
@@ -18,7 +18,7 @@ export const STORAGE_OBJECT_IN_USE_PROTECTION: AdmissionPlugin = {
   name: 'StorageObjectInUseProtection',
   mutate(request) {
     const { operation, object } = request
-    const finalizer = FINALIZERS.get(targetOf(request))
+    const finalizer = FINALIZERS.get(getTarget(request))
     if (operation !== 'CREATE' || object === null || finalizer === undefined) return undefined
     const own = stringsAt(object, 'metadata', 'finalizers')
     return own.includes(finalizer)
@@ -38,8 +38,8 @@ export const PERSISTENT_VOLUME_CLAIM_RESIZE: AdmissionPlugin = {
     if (stringAt(old, 'status', 'phase') !== 'Bound') {
       throw forbiddenRequest(request, 'Only bound persistent volume claims can be expanded')
     }
-    const name = storageClassOf(claim)
-    if (name !== '' && name === storageClassOf(old) && allowsExpansion(name, context)) return
+    const name = getStorageClass(claim)
+    if (name !== '' && name === getStorageClass(old) && allowsExpansion(name, context)) return
     throw forbiddenRequest(
       request,
       'only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize',
@@ -48,9 +48,9 @@ export const PERSISTENT_VOLUME_CLAIM_RESIZE: AdmissionPlugin = {
 }
 
 /** The annotation takes precedence over the field. */
-export function storageClassOf(claim: JsonObject): string {
+export function getStorageClass(claim: JsonObject): string {
   return (
-    annotationOf(claim, STORAGE_CLASS_ANNOTATION) ?? stringAt(claim, 'spec', 'storageClassName')
+    getAnnotation(claim, STORAGE_CLASS_ANNOTATION) ?? stringAt(claim, 'spec', 'storageClassName')
   )
 }
 

@@ -2,7 +2,7 @@ import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import {
   fieldAt,
-  nameOf,
+  getName,
   objectAt,
   objectsAt,
   stringAt,
@@ -10,8 +10,8 @@ import {
   withFields,
   withMetadata,
 } from '../../fields.ts'
-import { timestampOf } from '../../generated.ts'
-import { copiedFrom, editedAt, type Preparation, withValue } from './edit.ts'
+import { toTimestamp } from '../../generated.ts'
+import { copyFields, editAt, type Preparation, withValue } from './edit.ts'
 import { createPod } from './pod.ts'
 import { prepareService } from './service.ts'
 import { createJob, prepareDaemonSet } from './workloads.ts'
@@ -22,7 +22,7 @@ const createNamespace: Preparation = (namespace) => {
   // Defaulting could not set the label while there was only a `generateName`.
   const labels = {
     ...objectAt(namespace, 'metadata', 'labels'),
-    [NAMESPACE_NAME_LABEL]: nameOf(namespace),
+    [NAMESPACE_NAME_LABEL]: getName(namespace),
   }
   return {
     ...withMetadata(namespace, { labels }),
@@ -33,14 +33,14 @@ const createNamespace: Preparation = (namespace) => {
 
 const createVolume: Preparation = (volume, _, context) => ({
   ...volume,
-  status: { phase: 'Pending', lastPhaseTransitionTime: timestampOf(context.now()) },
+  status: { phase: 'Pending', lastPhaseTransitionTime: toTimestamp(context.now()) },
 })
 
 /** The API server sets the requester from the authenticated user, whatever the object says. */
 const createSigningRequest: Preparation = (object, { user }) => {
   const spec: JsonObject = { ...user }
   const known = Object.entries(spec).filter(([, value]) => Object.keys(value ?? {}).length > 0)
-  return copiedFrom(
+  return copyFields(
     { spec: Object.fromEntries(known) },
     object,
     'spec.username',
@@ -55,7 +55,7 @@ const createApiService: Preparation = (object, _, context) => {
   const available = {
     type: 'Available',
     status: 'True',
-    lastTransitionTime: timestampOf(context.now()),
+    lastTransitionTime: toTimestamp(context.now()),
     reason: 'Local',
     message: 'Local APIServices are always available',
   }
@@ -89,13 +89,13 @@ const mirrorDataSource: Preparation = (claim, { oldObject }) => {
 }
 
 const keepSecretNames: Preparation = (account) =>
-  editedAt(account, ['secrets'], (secret) => copiedFrom(secret, {}, 'name'))
+  editAt(account, ['secrets'], (secret) => copyFields(secret, {}, 'name'))
 
 const dropTopology: Preparation = (slice) =>
-  editedAt(slice, ['endpoints'], (endpoint) => withValue(endpoint, 'deprecatedTopology', undefined))
+  editAt(slice, ['endpoints'], (endpoint) => withValue(endpoint, 'deprecatedTopology', undefined))
 
 function keeping(path: string): Preparation {
-  return (object, { oldObject }) => copiedFrom(oldObject, object, path)
+  return (object, { oldObject }) => copyFields(oldObject, object, path)
 }
 
 function always(prepare: Preparation) {

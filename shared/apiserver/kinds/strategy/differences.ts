@@ -1,5 +1,5 @@
 import { type JsonValue, stringifyJson } from '../../../json.ts'
-import { changesBetween } from '../../changes.ts'
+import { findChanges } from '../../changes.ts'
 import type { ObjectChange } from '../../trace.ts'
 import { compareAmounts } from './pod-spec.ts'
 
@@ -10,12 +10,12 @@ const QUANTITY_PATH =
  * The fields that differ, a line for each side; empty if none does. Quantities compare by value. It
  * stands in for the diff of internal Go types that the API server appends to some messages.
  */
-export function differences(old: JsonValue, now: JsonValue): string {
+export function describeDifferences(old: JsonValue, now: JsonValue): string {
   const lines = ({ path, before, after }: ObjectChange) => [
     ...(before === undefined ? [] : [`- ${path}: ${stringifyJson(before)}`]),
     ...(after === undefined ? [] : [`+ ${path}: ${stringifyJson(after)}`]),
   ]
-  return changesBetween(old, now)
+  return findChanges(old, now)
     .filter((change) => !isRespelled(change))
     .flatMap(lines)
     .join('\n')

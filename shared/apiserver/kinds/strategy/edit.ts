@@ -26,7 +26,7 @@ export function valueAt(object: JsonObject | null, path: string): JsonValue | un
 }
 
 /** A copy that has at these paths what `source` has, or lacks what it lacks. */
-export function copiedFrom(
+export function copyFields(
   source: JsonObject | null,
   object: JsonObject,
   ...paths: string[]
@@ -41,7 +41,7 @@ export type EditStep = string | readonly string[]
  * Edits every object that the path leads to, through any lists on the way. What the edit leaves
  * alone keeps its identity.
  */
-export function editedAt(
+export function editAt(
   object: JsonObject,
   path: readonly EditStep[],
   edit: (found: JsonObject) => JsonObject,

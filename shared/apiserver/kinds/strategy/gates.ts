@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../../json.ts'
 import { objectAt, objectsAt, stringAt, withFields } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
-import { type EditStep, editedAt, type Preparation, withValue } from './edit.ts'
+import { type EditStep, editAt, type Preparation, withValue } from './edit.ts'
 import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'
 
 type Drop = (object: JsonObject) => JsonObject
@@ -17,7 +17,7 @@ const NOT_YET = Number.POSITIVE_INFINITY
 function without(name: string, ...path: EditStep[]): Drop {
   const drop: Drop = (holder) =>
     name in holder ? withFields(holder, { [name]: undefined }) : holder
-  return (object) => editedAt(object, path, drop)
+  return (object) => editAt(object, path, drop)
 }
 
 const POD_SPEC_GATES: readonly Gate[] = [
@@ -39,7 +39,7 @@ const POD_SPEC_GATES: readonly Gate[] = [
     NOT_YET,
     without('clusterTrustBundle', 'volumes', 'projected', 'sources'),
   ],
-  ['ContainerStopSignals', NOT_YET, (spec) => editedAt(spec, [CONTAINER_LISTS], withoutStopSignal)],
+  ['ContainerStopSignals', NOT_YET, (spec) => editAt(spec, [CONTAINER_LISTS], withoutStopSignal)],
   ['PodCertificateRequest', NOT_YET, without('podCertificate', 'volumes', 'projected', 'sources')],
 ]
 
@@ -80,12 +80,12 @@ export const dropDisabledFields: Preparation = (object, { resource, oldObject },
   if (template === undefined) return result
   const path = [...template, 'spec']
   const oldSpec = oldObject && objectAt(oldObject, ...path)
-  return editedAt(result, path, (spec) => dropAll(POD_SPEC_GATES, spec, oldSpec))
+  return editAt(result, path, (spec) => dropAll(POD_SPEC_GATES, spec, oldSpec))
 }
 
 function withoutRestartPolicies(spec: JsonObject): JsonObject {
   const result = without('restartPolicy', ['containers', 'ephemeralContainers'])(spec)
-  return editedAt(result, ['initContainers'], (container) =>
+  return editAt(result, ['initContainers'], (container) =>
     container.restartPolicy === 'Always' ? container : without('restartPolicy')(container),
   )
 }
@@ -97,7 +97,7 @@ function withoutForeignSource(claim: JsonObject): JsonObject {
 }
 
 function withDefaultProcMounts(spec: JsonObject): JsonObject {
-  return editedAt(spec, [CONTAINER_LISTS, 'securityContext'], (security) =>
+  return editAt(spec, [CONTAINER_LISTS, 'securityContext'], (security) =>
     withValue(security, 'procMount', security.procMount && 'Default'),
   )
 }
@@ -119,7 +119,7 @@ function withoutImageVolumes(spec: JsonObject): JsonObject {
     const kept = objectsAt(holder, list).filter(({ name }) => !names.has(name))
     return withFields(holder, { [list]: kept.length > 0 ? kept : undefined })
   }
-  return editedAt(filtered(spec, 'volumes'), [CONTAINER_LISTS], (each) =>
+  return editAt(filtered(spec, 'volumes'), [CONTAINER_LISTS], (each) =>
     filtered(each, 'volumeMounts'),
   )
 }

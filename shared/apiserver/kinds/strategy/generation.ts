@@ -1,7 +1,7 @@
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { fieldAt, withMetadata } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
-import { differences } from './differences.ts'
+import { describeDifferences } from './differences.ts'
 import { type Preparation, valueAt } from './edit.ts'
 
 const SPEC = ['spec']
@@ -48,7 +48,7 @@ export const withGeneration: Preparation = (object, { resource, oldObject }, { c
   const counted = (each: JsonObject) =>
     paths?.map((path) => valueAt(each, path) ?? null) ?? { ...each, metadata: null }
   const [now, before] = [counted(object), counted(oldObject)]
-  if (paths ? !differences(before, now) : isJsonEqual(before, now)) return object
+  if (paths ? !describeDifferences(before, now) : isJsonEqual(before, now)) return object
   return withMetadata(object, {
     generation: Number(fieldAt(oldObject, 'metadata', 'generation') ?? 0) + 1,
   })

@@ -20,22 +20,22 @@ export const TEMPLATE_PATHS: Readonly<Record<string, readonly string[]>> = {
 const ZERO = new Quantity(0n, 0, true)
 
 /** A decoded quantity; a missing one is zero. */
-export function amountOf(value: JsonValue | undefined): Quantity {
+export function parseAmount(value: JsonValue | undefined): Quantity {
   const amount = typeof value === 'string' ? parseQuantity(value) : undefined
   return amount instanceof Quantity ? amount : ZERO
 }
 
 export function compareAmounts(a: JsonValue | undefined, b: JsonValue | undefined): number {
-  return a === b ? 0 : compareQuantities(amountOf(a), amountOf(b))
+  return a === b ? 0 : compareQuantities(parseAmount(a), parseAmount(b))
 }
 
 /** Pod-level resources take precedence over those of the containers. */
-export function qosClassOf(spec: JsonObject): string {
+export function getQosClass(spec: JsonObject): string {
   const containers = [...objectsAt(spec, 'containers'), ...objectsAt(spec, 'initContainers')]
   const pairs = (spec.resources ? [spec] : containers).flatMap(({ resources }) =>
     ['cpu', 'memory'].map((name) => ({
-      request: amountOf(fieldAt(resources, 'requests', name)),
-      limit: amountOf(fieldAt(resources, 'limits', name)),
+      request: parseAmount(fieldAt(resources, 'requests', name)),
+      limit: parseAmount(fieldAt(resources, 'limits', name)),
     })),
   )
   if (pairs.every(({ request, limit }) => request.value <= 0n && limit.value <= 0n))

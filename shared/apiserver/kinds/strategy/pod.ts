@@ -1,8 +1,8 @@
 import { getOwn, isJsonEqual, type JsonObject } from '../../../json.ts'
 import { fieldAt, listAt, objectAt, objectsAt, stringAt, stringsAt } from '../../fields.ts'
-import { timestampOf } from '../../generated.ts'
-import { copiedFrom, editedAt, type Preparation, withValue } from './edit.ts'
-import { CONTAINER_LISTS, qosClassOf } from './pod-spec.ts'
+import { toTimestamp } from '../../generated.ts'
+import { copyFields, editAt, type Preparation, withValue } from './edit.ts'
+import { CONTAINER_LISTS, getQosClass } from './pod-spec.ts'
 
 export const APP_ARMOR_PREFIX = 'container.apparmor.security.beta.kubernetes.io/'
 
@@ -20,11 +20,11 @@ const KEYED_TERMS = [
 
 export const createPod: Preparation = (pod, _, context) => {
   const spec = objectAt(pod, 'spec')
-  const status: JsonObject = { phase: 'Pending', qosClass: qosClassOf(spec) }
+  const status: JsonObject = { phase: 'Pending', qosClass: getQosClass(spec) }
   if (spec.schedulingGates) status.conditions = [gatedCondition(context.now())]
   const labels = objectAt(pod, 'metadata', 'labels')
   const merged = KEYED_TERMS.filter(({ since }) => since <= context.cluster.minor).reduce(
-    (result, { path }) => editedAt(result, path, (term) => withLabelKeys(term, labels)),
+    (result, { path }) => editAt(result, path, (term) => withLabelKeys(term, labels)),
     pod,
   )
   return { ...withAppArmorFields(merged), status }
@@ -35,7 +35,7 @@ function gatedCondition(now: number): JsonObject {
     type: 'PodScheduled',
     status: 'False',
     lastProbeTime: null,
-    lastTransitionTime: timestampOf(now),
+    lastTransitionTime: toTimestamp(now),
     reason: 'SchedulingGated',
     message: 'Scheduling is blocked due to non-empty scheduling gates',
   }
@@ -57,7 +57,7 @@ function withLabelKeys(term: JsonObject, labels: JsonObject): JsonObject {
 }
 
 /** The `appArmorProfile` that a value of the deprecated annotation stands for. */
-export function appArmorProfileOf(annotation: string): JsonObject | undefined {
+export function toAppArmorProfile(annotation: string): JsonObject | undefined {
   if (annotation === 'unconfined') return { type: 'Unconfined' }
   if (annotation === 'runtime/default') return { type: 'RuntimeDefault' }
   const name = /^localhost\/(.+)$/s.exec(annotation)?.[1]
@@ -68,9 +68,9 @@ function withAppArmorFields(pod: JsonObject): JsonObject {
   const annotations = fieldAt(pod, 'metadata', 'annotations')
   if (!annotations || stringAt(pod, 'spec', 'os', 'name') === 'windows') return pod
   const inherited = objectAt(pod, 'spec', 'securityContext', 'appArmorProfile')
-  return editedAt(pod, ['spec', CONTAINER_LISTS], (container) => {
+  return editAt(pod, ['spec', CONTAINER_LISTS], (container) => {
     if (fieldAt(container, 'securityContext', 'appArmorProfile')) return container
-    const profile = appArmorProfileOf(
+    const profile = toAppArmorProfile(
       stringAt(annotations, APP_ARMOR_PREFIX + stringAt(container, 'name')),
     )
     if (profile === undefined || isJsonEqual(profile, inherited)) return container
@@ -87,7 +87,7 @@ export function resizedSpec(spec: JsonObject, old: JsonObject): JsonObject {
     const resized = now.map((container, index) => {
       const stored = before[index] ?? {}
       return stored.name === container.name
-        ? copiedFrom(container, stored, 'resources', 'resizePolicy')
+        ? copyFields(container, stored, 'resources', 'resizePolicy')
         : container
     })
     if (resized.length > 0) result = { ...result, [list]: resized }

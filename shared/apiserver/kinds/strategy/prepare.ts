@@ -3,7 +3,7 @@ import type { ServedKind } from '../../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../../context.ts'
 import { resourceText } from '../../status.ts'
 import { PREPARATIONS } from './by-kind.ts'
-import { copiedFrom, type Preparation } from './edit.ts'
+import { copyFields, type Preparation } from './edit.ts'
 import { dropDisabledFields } from './gates.ts'
 import { withGeneration } from './generation.ts'
 import { withDistinctOwners } from './owners.ts'
@@ -30,12 +30,12 @@ const resetStatus: Preparation = (object, { resource, oldObject }, { cluster }) 
   if (!cluster.catalog.resource(resource.gvr, 'status')) return object
   // A kubelet registers its Node with a status.
   if (oldObject === null && resourceText(resource.gvr) === 'nodes') return object
-  return copiedFrom(oldObject ?? zeroValueOf(resource.kind), object, 'status')
+  return copyFields(oldObject ?? getZeroValue(resource.kind), object, 'status')
 }
 
 const zeroValues = new WeakMap<ServedKind, JsonObject>()
 
-function zeroValueOf(kind: ServedKind): JsonObject {
+function getZeroValue(kind: ServedKind): JsonObject {
   const zero = zeroValues.get(kind) ?? (kind.custom ? {} : kind.decode({}).object)
   zeroValues.set(kind, zero)
   return zero

@@ -2,12 +2,12 @@ import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import type { ServedResource } from '../../catalog.ts'
 import { objectAt, objectsAt, stringAt, stringsAt, withFields } from '../../fields.ts'
-import { copiedFrom, valueAt } from './edit.ts'
+import { copyFields, valueAt } from './edit.ts'
 
 const IDENTITY = ['name', 'namespace', 'uid', 'resourceVersion', 'creationTimestamp']
 
 /** The `scale` subresource of a workload or a custom resource. `resource` is that of the parent. */
-export function scaleOf(parent: JsonObject, resource: ServedResource): JsonObject {
+export function toScale(parent: JsonObject, resource: ServedResource): JsonObject {
   const { custom } = resource.kind
   const paths = objectAt(custom?.version, 'subresources', 'scale')
   const read = (name: string, builtIn = '') =>
@@ -20,7 +20,7 @@ export function scaleOf(parent: JsonObject, resource: ServedResource): JsonObjec
   return {
     kind: 'Scale',
     apiVersion: 'autoscaling/v1',
-    metadata: copiedFrom(objectAt(parent, 'metadata'), {}, ...IDENTITY),
+    metadata: copyFields(objectAt(parent, 'metadata'), {}, ...IDENTITY),
     spec: withFields({}, { replicas: read('specReplicasPath', 'spec.replicas') || undefined }),
     status: withFields(
       {},

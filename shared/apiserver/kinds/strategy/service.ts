@@ -1,7 +1,7 @@
 import { isJsonEqual, type JsonObject, type JsonValue } from '../../../json.ts'
 import type { ChainContext } from '../../context.ts'
 import { objectAt, objectsAt, stringAt, stringsAt, withFields } from '../../fields.ts'
-import { editedAt, type Preparation, withValue } from './edit.ts'
+import { editAt, type Preparation, withValue } from './edit.ts'
 
 /** Stand-ins for what the API server draws at random, from its default ranges. */
 const CLUSTER_IPS = { IPv4: '10.0.0.10', IPv6: 'fd00::a' }
@@ -48,7 +48,7 @@ export const prepareService: Preparation = (service, { oldObject, dryRun }, cont
       spec,
       new Set([
         ...nodePortsOfOthers(service, context),
-        ...nodePortsOf(old),
+        ...getNodePorts(old),
         old.healthCheckNodePort,
       ]),
       dryRun ? NODE_PORTS.first : FIRST_DRAWN_PORT,
@@ -67,10 +67,10 @@ function withAllocated(written: JsonObject, old: JsonObject): JsonObject {
     spec = withValue(spec, 'clusterIPs', undefined)
   }
   if (!getsNodePorts(spec) || !getsNodePorts(old)) return spec
-  const taken = nodePortsOf(spec)
+  const taken = getNodePorts(spec)
   const free = objectsAt(old, 'ports').filter(({ nodePort }) => !taken.has(nodePort))
   const byName = new Map(free.map(({ name, nodePort }) => [name, nodePort]))
-  return editedAt(spec, ['ports'], (port) =>
+  return editAt(spec, ['ports'], (port) =>
     withValue(port, 'nodePort', port.nodePort ?? byName.get(port.name)),
   )
 }
@@ -81,16 +81,16 @@ function withoutLeftovers(spec: JsonObject, old: JsonObject): JsonObject {
     if (isNeeded(old) && !isNeeded(spec) && isSame(name, spec, old))
       result = withValue(result, name, undefined)
   }
-  const before = nodePortsOf(old)
-  if (hasNodePorts(spec) || [...nodePortsOf(spec)].some((port) => !before.has(port))) return result
-  return editedAt(result, ['ports'], (port) => withValue(port, 'nodePort', undefined))
+  const before = getNodePorts(old)
+  if (hasNodePorts(spec) || [...getNodePorts(spec)].some((port) => !before.has(port))) return result
+  return editAt(result, ['ports'], (port) => withValue(port, 'nodePort', undefined))
 }
 
 function isSame(name: string, spec: JsonObject, old: JsonObject): boolean {
   return isJsonEqual(spec[name] ?? null, old[name] ?? null)
 }
 
-function nodePortsOf(spec: JsonObject): Set<JsonValue | undefined> {
+function getNodePorts(spec: JsonObject): Set<JsonValue | undefined> {
   return new Set(
     objectsAt(spec, 'ports')
       .map(({ nodePort }) => nodePort)
@@ -144,12 +144,12 @@ export function nodePortsOfOthers(
     .filter(isOther)
     .map((each) => objectAt(each, 'spec'))
   return new Set(
-    specs.filter(hasNodePorts).flatMap((spec) => [...nodePortsOf(spec), spec.healthCheckNodePort]),
+    specs.filter(hasNodePorts).flatMap((spec) => [...getNodePorts(spec), spec.healthCheckNodePort]),
   )
 }
 
 function withNodePorts(spec: JsonObject, held: ReadonlySet<unknown>, first: number): JsonObject {
-  const taken = nodePortsOf(spec).add(spec.healthCheckNodePort)
+  const taken = getNodePorts(spec).add(spec.healthCheckNodePort)
   let next = first
   const draw = () => {
     while (taken.has(next) || held.has(next)) next++
@@ -158,7 +158,7 @@ function withNodePorts(spec: JsonObject, held: ReadonlySet<unknown>, first: numb
   // One port number has one node port for all its protocols.
   const named = objectsAt(spec, 'ports').filter(({ nodePort }) => nodePort)
   const byNumber = new Map(named.map(({ port, nodePort }) => [port, nodePort]))
-  const result = editedAt(spec, ['ports'], (port) => {
+  const result = editAt(spec, ['ports'], (port) => {
     if (port.nodePort || !getsNodePorts(spec)) return port
     const nodePort = byNumber.get(port.port) ?? draw()
     byNumber.set(port.port, nodePort)

@@ -1,9 +1,9 @@
 import type { JsonObject } from '../../../json.ts'
 import type { ChainContext } from '../../context.ts'
 import { objectAt, objectsAt, stringAt, withFields } from '../../fields.ts'
-import { timestampOf } from '../../generated.ts'
+import { toTimestamp } from '../../generated.ts'
 import { resourceText } from '../../status.ts'
-import { copiedFrom, editedAt, type Preparation, withValue } from './edit.ts'
+import { copyFields, editAt, type Preparation, withValue } from './edit.ts'
 import { dropDisabledFields } from './gates.ts'
 import { withGeneration } from './generation.ts'
 import { resizedSpec } from './pod.ts'
@@ -26,20 +26,20 @@ const PROTECTED: Readonly<Record<string, readonly string[]>> = {
 
 const status: Preparation = (object, { resource, oldObject }, context) => {
   if (resource.kind.custom)
-    return copiedFrom(object, oldObject ?? {}, 'status', 'metadata.managedFields')
+    return copyFields(object, oldObject ?? {}, 'status', 'metadata.managedFields')
   const key = resourceText(resource.gvr)
   const kept = PROTECTED[key] ?? PROTECTED[resource.gvr.group] ?? []
-  const result = copiedFrom(oldObject, object, 'spec', ...kept)
+  const result = copyFields(oldObject, object, 'spec', ...kept)
   if (key === 'pods' && !stringAt(result, 'status', 'qosClass'))
-    return copiedFrom(oldObject, result, 'status.qosClass')
+    return copyFields(oldObject, result, 'status.qosClass')
   return resource.gvr.group === 'certificates.k8s.io'
     ? withConditionTimes(result, oldObject, context)
     : result
 }
 
 const approval: Preparation = (object, { oldObject }, context) => {
-  const stored = copiedFrom(oldObject, object, 'spec', 'status')
-  return withConditionTimes(copiedFrom(object, stored, 'status.conditions'), oldObject, context)
+  const stored = copyFields(oldObject, object, 'spec', 'status')
+  return withConditionTimes(copyFields(object, stored, 'status.conditions'), oldObject, context)
 }
 
 function withConditionTimes(
@@ -47,12 +47,12 @@ function withConditionTimes(
   old: JsonObject | null,
   context: ChainContext,
 ): JsonObject {
-  const now = timestampOf(context.now())
+  const now = toTimestamp(context.now())
   const stateOf = (condition: JsonObject) => `${condition.type}=${condition.status}`
   const since = new Map(
     objectsAt(old, 'status', 'conditions').map((each) => [stateOf(each), each.lastTransitionTime]),
   )
-  return editedAt(object, ['status', 'conditions'], (condition) =>
+  return editAt(object, ['status', 'conditions'], (condition) =>
     withFields(condition, {
       lastUpdateTime: condition.lastUpdateTime ?? now,
       lastTransitionTime: condition.lastTransitionTime ?? since.get(stateOf(condition)) ?? now,
@@ -65,7 +65,7 @@ function partOfPod(merge: (spec: JsonObject, old: JsonObject) => JsonObject): Pr
   return (pod, request, context) => {
     const spec = merge(objectAt(pod, 'spec'), objectAt(request.oldObject, 'spec'))
     const result = withValue(
-      copiedFrom(request.oldObject, pod, 'status', ...WRITTEN_METADATA),
+      copyFields(request.oldObject, pod, 'status', ...WRITTEN_METADATA),
       'spec',
       spec,
     )
@@ -76,10 +76,10 @@ function partOfPod(merge: (spec: JsonObject, old: JsonObject) => JsonObject): Pr
 /** What an update of each subresource takes from the request. */
 export const SUBRESOURCE_PREPARATIONS: Readonly<Record<string, Preparation>> = {
   approval,
-  ephemeralcontainers: partOfPod((spec, old) => copiedFrom(spec, old, 'ephemeralContainers')),
-  finalize: (object, { oldObject }) => copiedFrom(oldObject, object, 'status'),
+  ephemeralcontainers: partOfPod((spec, old) => copyFields(spec, old, 'ephemeralContainers')),
+  finalize: (object, { oldObject }) => copyFields(oldObject, object, 'status'),
   resize: partOfPod(resizedSpec),
   // The Scale is written to its parent and read from there again.
-  scale: (object, { oldObject }) => copiedFrom(object, oldObject ?? {}, 'spec'),
+  scale: (object, { oldObject }) => copyFields(object, oldObject ?? {}, 'spec'),
   status,
 }

@@ -1,5 +1,5 @@
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
-import { fieldAt, nameOf, objectAt, stringAt, withMetadata } from '../../fields.ts'
+import { fieldAt, getName, objectAt, stringAt, withMetadata } from '../../fields.ts'
 import { type Preparation, withValue } from './edit.ts'
 
 const JOB_UID_LABEL = 'batch.kubernetes.io/controller-uid'
@@ -20,7 +20,7 @@ export const createJob: Preparation = (job) => {
   if (fieldAt(job, 'spec', 'manualSelector')) return job
   const uid = stringAt(job, 'metadata', 'uid')
   const written = objectAt(job, 'spec', 'template', 'metadata', 'labels')
-  const labels = { ...jobLabels(nameOf(job), uid), ...written }
+  const labels = { ...jobLabels(getName(job), uid), ...written }
   const selected = { [JOB_UID_LABEL]: uid, ...objectAt(job, 'spec', 'selector', 'matchLabels') }
   const result = withValue(
     withValue(job, 'spec.template.metadata.labels', labels),

@@ -1,5 +1,5 @@
 import { objectAt } from '../../fields.ts'
-import { amountOf } from '../strategy/pod-spec.ts'
+import { parseAmount } from '../strategy/pod-spec.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { pathSegmentErrors } from './metadata.ts'
 import { dnsLabelErrors } from './names.ts'
@@ -120,7 +120,7 @@ function checkTarget(target: ObjectField): void {
   if (!['Utilization', 'Value', 'AverageValue'].includes(type.text))
     type.invalid('must be either Utilization, Value, or AverageValue')
   for (const amount of [target.at('value'), target.at('averageValue')])
-    if (amountOf(amount.value).value <= 0n) amount.ifSet?.invalid('must be positive')
+    if (parseAmount(amount.value).value <= 0n) amount.ifSet?.invalid('must be positive')
   if (share.number < 1) share.ifSet?.invalid('must be greater than 0')
 }
 

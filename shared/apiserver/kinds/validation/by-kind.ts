@@ -19,7 +19,7 @@ import { checkTemplate } from './pod/spec.ts'
 import { checkQuota } from './quota.ts'
 import { checkRole, checkRoleBinding } from './rbac.ts'
 import { checkService } from './service.ts'
-import { warningsAbout } from './warnings.ts'
+import { findWarnings } from './warnings.ts'
 import {
   checkDaemonSet,
   checkDeployment,
@@ -97,7 +97,7 @@ export function validateObject(request: RequestAttributes, context: ChainContext
   checkMetadata(object.at('metadata'), old.at('metadata'), resource)
   checkOf(resource)?.(object, old, context, request.dryRun)
   if (object.errors.length === 0 && resource.subresource === '') {
-    for (const warning of warningsAbout(object, old, resource)) context.warn(warning)
+    for (const warning of findWarnings(object, old, resource)) context.warn(warning)
   }
   return object.errors
 }

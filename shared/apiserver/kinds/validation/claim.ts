@@ -1,7 +1,7 @@
 import { objectAt } from '../../fields.ts'
-import { differences } from '../strategy/differences.ts'
-import { copiedFrom } from '../strategy/edit.ts'
-import { amountOf } from '../strategy/pod-spec.ts'
+import { describeDifferences } from '../strategy/differences.ts'
+import { copyFields } from '../strategy/edit.ts'
+import { parseAmount } from '../strategy/pod-spec.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsSubdomainErrors } from './names.ts'
 import { checkSelector } from './selector.ts'
@@ -24,7 +24,8 @@ export function checkClaimSpec(spec: ObjectField): void {
     .at('requests')
     .movedTo(`${spec.path}.resources`)
     .key('storage')
-  if (amountOf(storage.value).value <= 0n) storage.require()?.invalid('must be greater than zero')
+  if (parseAmount(storage.value).value <= 0n)
+    storage.require()?.invalid('must be greater than zero')
   spec.at('storageClassName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('volumeMode').ifSet?.oneOf('Block', 'Filesystem')
 }
@@ -38,9 +39,9 @@ export const checkClaim: KindCheck = (claim, old) => {
     ...['volumeName', 'storageClassName'].filter((name) => !before.has(name)),
     ...(isBound ? ['resources.requests.storage', 'volumeAttributesClassName'] : []),
   ]
-  const changes = differences(
+  const changes = describeDifferences(
     before.value,
-    copiedFrom(objectAt(before.value), objectAt(spec.value), ...mutable),
+    copyFields(objectAt(before.value), objectAt(spec.value), ...mutable),
   )
   if (changes) {
     spec.forbidden(

@@ -2,7 +2,7 @@ import { utf8Length } from '../../../cel/code-points.ts'
 import type { JsonValue } from '../../../json.ts'
 import { matchesLabels } from '../../../policy/selector.ts'
 import { objectAt } from '../../fields.ts'
-import { differences } from '../strategy/differences.ts'
+import { describeDifferences } from '../strategy/differences.ts'
 import { jobLabels } from '../strategy/workloads.ts'
 import type { KindCheck, ObjectField, TextRule } from './field.ts'
 import { checkFailurePolicy, checkSuccessPolicy, shownPolicy } from './job-policies.ts'
@@ -142,7 +142,7 @@ function checkJobUpdate(spec: ObjectField, old: ObjectField): void {
   spec.at('selector').immutable(before.at('selector'), shownSelector(spec.at('selector')))
   const isWaiting = before.at('suspend').isFilled && !old.at('status').has('startTime')
   const fixed = ({ value }: ObjectField) => (isWaiting ? withoutScheduling(value) : value)
-  if (differences(fixed(before.at('template')), fixed(spec.at('template'))))
+  if (describeDifferences(fixed(before.at('template')), fixed(spec.at('template'))))
     spec.at('template').invalid('field is immutable')
   for (const name of IMMUTABLE) {
     const field = spec.at(name)

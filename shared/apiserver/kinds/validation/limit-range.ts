@@ -58,12 +58,12 @@ function checkNames(limit: ObjectField, type: string): void {
 }
 
 function checkOrder(amount: (bound: string) => ObjectField): void {
-  for (const [lesser, greater, blamed, lesserName, greaterName] of ORDER) {
+  for (const [lesser, greater, reported, lesserName, greaterName] of ORDER) {
     const [low, high] = [amount(lesser), amount(greater)]
     if (!low.isSet || !high.isSet || compareAmounts(low.value, high.value) <= 0) continue
     // A default is reported with the bound that it breaks.
-    const shown = blamed === 'default' ? (lesser === blamed ? high : low) : amount(blamed)
-    amount(blamed).invalid(
+    const shown = reported === 'default' ? (lesser === reported ? high : low) : amount(reported)
+    amount(reported).invalid(
       `${lesserName} value ${low.text} is greater than ${greaterName} value ${high.text}`,
       shown.value,
     )

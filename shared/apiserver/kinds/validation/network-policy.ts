@@ -55,7 +55,7 @@ function checkBlock(block: ObjectField): void {
 }
 
 function isStrictSubnet(inner: string, outer: string): boolean {
-  const [small, large] = [networkOf(inner), networkOf(outer)]
+  const [small, large] = [getNetwork(inner), getNetwork(outer)]
   if (small.bits <= large.bits) return false
   // Of IPv4-mapped addresses, which the parser does not take, only the sizes are compared.
   if (!(small.ip instanceof Ip && large.ip instanceof Ip)) return true
@@ -65,7 +65,7 @@ function isStrictSubnet(inner: string, outer: string): boolean {
   )
 }
 
-function networkOf(cidr: string) {
+function getNetwork(cidr: string) {
   const [address = '', bits] = cidr.split('/')
   return { ip: parseIp(withoutLeadingZeros(address)), bits: Number(bits) }
 }

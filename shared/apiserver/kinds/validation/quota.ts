@@ -38,14 +38,14 @@ export const checkQuota: KindCheck = (quota, old) => {
     scopes.invalid('field is immutable')
 }
 
-function checkApplies(scope: string, limited: readonly string[], blamed: ObjectField): void {
+function checkApplies(scope: string, limited: readonly string[], reported: ObjectField): void {
   if (limited.some((name) => SCOPES.get(scope)?.test(name) === false))
-    blamed.invalid('unsupported scope applied to resource')
+    reported.invalid('unsupported scope applied to resource')
 }
 
-function checkOpposites(scopes: ReadonlySet<string>, blamed: ObjectField): void {
+function checkOpposites(scopes: ReadonlySet<string>, reported: ObjectField): void {
   if (['BestEffort', 'Terminating'].some((scope) => scopes.has(scope) && scopes.has(`Not${scope}`)))
-    blamed.invalid('conflicting scopes')
+    reported.invalid('conflicting scopes')
 }
 
 function checkScopeSelector(spec: ObjectField, limited: readonly string[]): void {

@@ -36,21 +36,21 @@ const checkAllocation: KindCheck = (service, old, context, isDryRun) => {
     return `provided port is not in the valid range. The range of valid ports is ${first}-${last}`
   }
   held.add(stored.at('healthCheckNodePort').value)
-  const own = new Set(portsOf(stored).map(({ number }) => number))
-  for (const port of portsOf(spec)) {
+  const own = new Set(getPorts(stored).map(({ number }) => number))
+  for (const port of getPorts(spec)) {
     const cause = own.has(port.number) ? undefined : whyRefused(port.number)
     if (cause !== undefined) return port.invalid(cause)
   }
   if (!hasHealthCheck(objectAt(spec.value)) || hasHealthCheck(objectAt(stored.value))) return
   // A port that this update gives up is released only afterwards.
-  for (const { number } of [...portsOf(stored), ...portsOf(spec)]) held.add(number)
+  for (const { number } of [...getPorts(stored), ...getPorts(spec)]) held.add(number)
   const { number } = spec.at('healthCheckNodePort')
   const cause = whyRefused(number)
   if (cause !== undefined)
     throw internalError(`failed to allocate requested HealthCheck NodePort ${number}: ${cause}`)
 }
 
-function portsOf(spec: ObjectField): ObjectField[] {
+function getPorts(spec: ObjectField): ObjectField[] {
   return spec.at('ports').items.flatMap((port) => port.at('nodePort').ifSet ?? [])
 }
 

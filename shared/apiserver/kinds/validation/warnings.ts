@@ -29,7 +29,7 @@ const BY_KIND: Readonly<Record<string, (object: ObjectField) => string[]>> = {
 }
 
 /** Yields the API server's warnings about a valid object. */
-export function* warningsAbout(
+export function* findWarnings(
   object: ObjectField,
   old: ObjectField,
   resource: ServedResource,

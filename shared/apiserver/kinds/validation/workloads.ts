@@ -1,6 +1,6 @@
-import { nameOf, objectAt, objectsAt, stringAt } from '../../fields.ts'
-import { differences } from '../strategy/differences.ts'
-import { copiedFrom } from '../strategy/edit.ts'
+import { getName, objectAt, objectsAt, stringAt } from '../../fields.ts'
+import { describeDifferences } from '../strategy/differences.ts'
+import { copyFields } from '../strategy/edit.ts'
 import { checkClaimSpec } from './claim.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsLabelErrors } from './names.ts'
@@ -99,9 +99,9 @@ export const checkStatefulSet: KindCheck = (object, old, { cluster }) => {
 function checkSetUpdate(spec: ObjectField, old: ObjectField): void {
   const before = objectAt(old.value, 'spec')
   if (
-    !differences(
+    !describeDifferences(
       before,
-      copiedFrom(before, objectAt(spec.value), ...MUTABLE_IN_SET, 'minReadySeconds'),
+      copyFields(before, objectAt(spec.value), ...MUTABLE_IN_SET, 'minReadySeconds'),
     )
   )
     return
@@ -114,7 +114,7 @@ function checkSetUpdate(spec: ObjectField, old: ObjectField): void {
 /** The template as the controller completes it: with a volume for each claim, and its own host names. */
 function withClaimVolumes(spec: ObjectField): ObjectField {
   const template = spec.at('template')
-  const names = new Set(objectsAt(spec.value, 'volumeClaimTemplates').map(nameOf))
+  const names = new Set(objectsAt(spec.value, 'volumeClaimTemplates').map(getName))
   const volumes = [
     ...[...names].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
     ...objectsAt(template.value, 'spec', 'volumes').filter(

@@ -62,7 +62,7 @@ describe('sign', () => {
     ],
     [
       'a signature that cannot be read',
-      () => registry.errors.add({ kind: 'wrong-bytes' }, { on: /GET .*blobs/ }),
+      () => registry.failures.add({ kind: 'wrong-bytes' }, { on: /GET .*blobs/ }),
       'sign',
     ],
   ])('%s does not count as signed already', async (_, spoil, before) => {
@@ -93,7 +93,7 @@ describe('sign', () => {
     const images = [await newImage(), await newImage(), await newImage()]
     const [, repository] = /\/(.*)@/.exec(images[1]!)!
     const body = '{"errors":[{"code":"MANIFEST_INVALID"}]}'
-    registry.errors.add(
+    registry.failures.add(
       { kind: 'status', status: 400, body },
       { on: RegExp(`PUT /v2/${repository}/man`) },
     )

@@ -108,7 +108,7 @@ describe('logins', () => {
     const image = await newImage()
     const elsewhere = await ownRegistry({})
     const headers = { location: `${elsewhere.url}/upload` }
-    registry.errors.add({ kind: 'status', status: 202, headers }, { on: /^POST/ })
+    registry.failures.add({ kind: 'status', status: 202, headers }, { on: /^POST/ })
     expect((await run(`sign ${image} ${KEY}`)).code).toBe(2)
     expect(elsewhere.requests).toEqual([])
   })
@@ -131,7 +131,7 @@ describe('a tag that signers share', () => {
     ['is no manifest', { kind: 'status', status: 200, body: '<html>' }, 'the tag sha256-'],
   ] as const)('is not written over if reading it %s', async (_, error, message) => {
     const image = await newImage()
-    registry.errors.add(error, { on: /^GET .*\.sig$/ })
+    registry.failures.add(error, { on: /^GET .*\.sig$/ })
     const { code, err } = await run(`sign ${image} ${KEY} --layout tag`)
     expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining(message) })
     expect(manifestsPut()).toEqual([])
@@ -149,7 +149,7 @@ describe('a tag that signers share', () => {
   test('is written where the referrers API leads out of the registry', async () => {
     const image = await newImage()
     const website = await ownRegistry({})
-    registry.errors.add({ kind: 'redirect', to: `${website.url}/v2/` }, { on: /referrers/ })
+    registry.failures.add({ kind: 'redirect', to: `${website.url}/v2/` }, { on: /referrers/ })
     expect((await run(`sign ${image} ${KEY} --force`)).code).toBe(0)
     expect(manifestsPut().at(-1)?.url).toMatch(/manifests\/sha256-\w{64}$/)
     expect(website.requests).toEqual([])
@@ -158,7 +158,7 @@ describe('a tag that signers share', () => {
 
 test('a push that fails once is tried again', async () => {
   const image = await newImage()
-  registry.errors.add({ kind: 'status', status: 503 }, { on: /^PUT .*manifests/, times: 1 })
+  registry.failures.add({ kind: 'status', status: 503 }, { on: /^PUT .*manifests/, times: 1 })
   expect((await run(`sign ${image} ${KEY}`)).code).toBe(0)
   expect(await verdictOf(image)).toBe('verified')
 })

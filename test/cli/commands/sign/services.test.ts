@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { signatureClaim } from '#cli/commands/sign/claim.ts'
-import { agreesToPublish, serviceUrl } from '#cli/commands/sign/sigstore/instance.ts'
-import { servicesOf } from '#cli/commands/sign/sigstore/signing-config.ts'
+import { createSignatureClaim } from '#cli/commands/sign/claim.ts'
+import { confirmPublishing, serviceUrl } from '#cli/commands/sign/sigstore/instance.ts'
+import { selectServices } from '#cli/commands/sign/sigstore/signing-config.ts'
 import { recorder } from '#test/cli/harness.ts'
 import { signingConfigOf } from '#test/fakes/signing-services.ts'
 
@@ -31,7 +31,7 @@ describe('a signing config', () => {
   ]
   const logsOf = (rekorTlogConfig: object, versions = [2, 1]) => {
     const text = JSON.stringify({ ...signingConfigOf({}), rekorTlogUrls, rekorTlogConfig })
-    return servicesOf({ file: 'config', text }, versions).logs.map(({ url }) => url)
+    return selectServices({ file: 'config', text }, versions).logs.map(({ url }) => url)
   }
 
   test.each([
@@ -67,5 +67,5 @@ test.each([
   const { io } = recorder({ ask: async () => answer })
   const options = { layout: 'bundle', output: 'text' } as const
   const services = { logs: [{ url, version: 1 }], timestampAuthorities: [] }
-  expect(await agreesToPublish(io, services, signatureClaim(options), options)).toBe(agrees)
+  expect(await confirmPublishing(io, services, createSignatureClaim(options), options)).toBe(agrees)
 })

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Io } from '#cli/common/io.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
-import { pairOf } from '#cli/emulators/sigstore/keys.ts'
+import { generatePair } from '#cli/emulators/sigstore/keys.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { type Endpoint, refusal } from '#test/fakes/endpoints.ts'
 import { EMAIL, type OidcIssuer, RUNNER_TOKEN, startIssuer } from '#test/fakes/oidc.ts'
@@ -48,7 +48,7 @@ beforeAll(async () => {
   write('services.json', config)
   write('root.json', sigstore.trustedRoot())
   write('other-root.json', new LocalSigstore(sigstore.signedAt).trustedRoot())
-  writeKey('edwards', pairOf('Ed25519'))
+  writeKey('edwards', generatePair('Ed25519'))
   identity = `--certificate-identity ${EMAIL} --certificate-oidc-issuer ${issuer.url} --trusted-root ~/root.json`
 })
 afterEach(() => {
@@ -117,7 +117,7 @@ describe('which services see a signature', () => {
 
   test('none without the right to push', async () => {
     const image = await newImage()
-    registry.errors.add({ kind: 'status', status: 403 }, { on: /^POST/ })
+    registry.failures.add({ kind: 'status', status: 403 }, { on: /^POST/ })
     expect(await run(`sign ${image} ${CONFIG}`, withToken())).toEqual(refused('push permission'))
     expect(services.calls).toEqual([])
   })

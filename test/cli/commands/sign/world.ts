@@ -9,7 +9,7 @@ import {
   type LocalRegistryOptions,
   startRegistry,
 } from '#cli/emulators/registry/server.ts'
-import { type Pair, pairOf } from '#cli/emulators/sigstore/keys.ts'
+import { generatePair, type Pair } from '#cli/emulators/sigstore/keys.ts'
 import { countersign } from '#test/cli/harness.ts'
 
 export let folder: string
@@ -25,7 +25,7 @@ export function useWorld(): void {
     writeKey('release')
   })
   afterEach(() => {
-    registry.errors.clear()
+    registry.failures.clear()
     registry.requests.length = 0
   })
   afterAll(async () => {
@@ -48,7 +48,7 @@ export function write(name: string, content: string | object, mode = 0o600): str
   return file
 }
 
-export function writeKey(name: string, pair: Pair = pairOf('P-256')): Pair {
+export function writeKey(name: string, pair: Pair = generatePair('P-256')): Pair {
   write(`${name}.key`, `${pair.privateKey.export({ type: 'pkcs8', format: 'pem' })}`)
   write(`${name}.pub`, `${pair.publicKey.export({ type: 'spki', format: 'pem' })}`)
   return pair

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { onTestFinished } from 'vitest'
 import { renderPolicy } from '#cli/commands/init/policy.ts'
-import { hashOf } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/token.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
@@ -55,12 +55,12 @@ export async function signedProject() {
     clusters: [
       {
         name: 'prod',
-        tokens: [await hashOf(TOKEN)],
-        bearer: [await hashOf('bearer')],
+        tokens: [await hashToken(TOKEN)],
+        bearer: [await hashToken('bearer')],
         cidrs: ['192.0.2.0/24'],
         policies: ['signed-images'],
       },
-      { name: 'trial', tokens: [await hashOf('other')], mode: 'audit' },
+      { name: 'trial', tokens: [await hashToken('other')], mode: 'audit' },
     ],
   }
   const files = {

@@ -158,7 +158,7 @@ test.each([
 ])('a manifest that gets %s %i times is sent %i times: %s', async (code, times, sent, said) => {
   const { registry, target } = await registryWith()
   const body = JSON.stringify({ errors: [{ code }] })
-  registry.errors.add({ kind: 'status', status: 400, body }, { times })
+  registry.failures.add({ kind: 'status', status: 400, body }, { times })
   const index = { schemaVersion: 2, mediaType: OCI_INDEX, manifests: [] }
   const outcome = await pushManifest(target, index).then(
     () => 'pushed',

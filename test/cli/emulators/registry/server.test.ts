@@ -241,23 +241,23 @@ describe('a fault', () => {
   test('strikes where and as often as it is told to, and ends when it is removed', async () => {
     const registry = await start()
     const status = async (path: string) => (await call(registry, 'GET', path)).status
-    registry.errors.add({ kind: 'status', status: 500 }, { on: /GET \/v2\/a\//, times: 2 })
+    registry.failures.add({ kind: 'status', status: 500 }, { on: /GET \/v2\/a\//, times: 2 })
     expect(await status('/v2/b/manifests/v1')).toBe(404)
     expect(await status('/v2/a/manifests/v1')).toBe(500)
     expect(await status('/v2/a/manifests/v1')).toBe(500)
     expect(await status('/v2/a/manifests/v1')).toBe(404)
-    const remove = registry.errors.add({ kind: 'status', status: 418 })
+    const remove = registry.failures.add({ kind: 'status', status: 418 })
     expect(await status('/v2/')).toBe(418)
     remove()
     expect(await status('/v2/')).toBe(200)
-    registry.errors.add({ kind: 'status', status: 418 })
-    registry.errors.clear()
+    registry.failures.add({ kind: 'status', status: 418 })
+    registry.failures.clear()
     expect(await status('/v2/')).toBe(200)
   })
 
   test('down cuts the connection', async () => {
     const registry = await start()
-    registry.errors.add({ kind: 'down' })
+    registry.failures.add({ kind: 'down' })
     await expect(call(registry, 'GET', '/v2/')).rejects.toThrow('fetch failed')
   })
 
@@ -265,7 +265,7 @@ describe('a fault', () => {
     '%s leaves the caller without a whole answer until it gives up',
     async (kind) => {
       const registry = await start()
-      registry.errors.add({ kind, everyMs: 1000, bytes: 1000 })
+      registry.failures.add({ kind, everyMs: 1000, bytes: 1000 })
       const giveUp = new AbortController()
       const whole = call(registry, 'GET', '/v2/', { signal: giveUp.signal }).then(
         async (response) => {
@@ -286,8 +286,8 @@ describe('a fault', () => {
 
   test('redirects go where they are told, or nowhere', async () => {
     const registry = await start()
-    registry.errors.add({ kind: 'redirect', to: 'https://a.example/x' }, { times: 1 })
-    registry.errors.add({ kind: 'redirect-loop' })
+    registry.failures.add({ kind: 'redirect', to: 'https://a.example/x' }, { times: 1 })
+    registry.failures.add({ kind: 'redirect-loop' })
     const at = async () => (await call(registry, 'GET', '/v2/?a=b')).headers.get('location')
     expect(await at()).toBe('https://a.example/x')
     expect(await at()).toBe('/v2/?a=b')
@@ -296,7 +296,7 @@ describe('a fault', () => {
   test('wrong-bytes keeps length, type and claimed digest', async () => {
     const registry = await start()
     const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
-    registry.errors.add({ kind: 'wrong-bytes' })
+    registry.failures.add({ kind: 'wrong-bytes' })
     const response = await call(registry, 'GET', '/v2/app/manifests/v1')
     const text = await response.text()
     expect(response.headers.get('docker-content-digest')).toBe(image.digest)
@@ -309,7 +309,7 @@ describe('a fault', () => {
   test('media-type changes the content type only', async () => {
     const registry = await start()
     const image = await pushImage(target(registry), { text: 'one', tag: 'v1' })
-    registry.errors.add({ kind: 'media-type', mediaType: 'text/html' })
+    registry.failures.add({ kind: 'media-type', mediaType: 'text/html' })
     const response = await call(registry, 'GET', '/v2/app/manifests/v1')
     expect(response.headers.get('content-type')).toBe('text/html')
     expect(digestOf(await response.text())).toBe(image.digest)
@@ -320,7 +320,7 @@ describe('a fault', () => {
     const one = await pushImage(target(registry), { text: 'one', tag: 'v1' })
     const two = await pushImage(target(registry), { text: 'two' })
     const three = await pushImage(target(registry), { text: 'three' })
-    registry.errors.add({ kind: 'moving-tag', digests: [two.digest, three.digest, one.digest] })
+    registry.failures.add({ kind: 'moving-tag', digests: [two.digest, three.digest, one.digest] })
     const seen: string[] = []
     for (let asked = 0; asked < 4; asked++) {
       seen.push(digestOf(await (await call(registry, 'GET', '/v2/app/manifests/v1')).text()))

@@ -226,7 +226,7 @@ describe('a login of a provider', () => {
   test('that was refused is not asked for again at once, and then it is', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.errors.add({ kind: 'status', status: 403 })
+    const stop = internet.clouds.failures.add({ kind: 'status', status: 403 })
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNAUTHORIZED/)
     stop()
     internet.clock.now += LOGIN_REFUSAL_TTL_MS - 1
@@ -239,7 +239,7 @@ describe('a login of a provider', () => {
   test('that could not be asked for is asked for again', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.errors.add({ kind: 'down' })
+    const stop = internet.clouds.failures.add({ kind: 'down' })
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNREACHABLE/)
     stop()
     expect(await pull(client, 'gcr.io')).toBe('ok')
@@ -248,7 +248,7 @@ describe('a login of a provider', () => {
   test('ends with its request, and that of another goes on', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.errors.add({ kind: 'stall' })
+    const stop = internet.clouds.failures.add({ kind: 'stall' })
     const first = new AbortController()
     const waiting = pull(client, 'gcr.io', { signal: first.signal })
     first.abort()
@@ -317,7 +317,7 @@ describe('a provider that gives no login', () => {
       if (!only.includes(host)) continue
       const internet = await startInternet()
       const registry = await internet.registry(host, auth(internet.clouds.logins))
-      internet.clouds.errors.add({ kind: 'status', ...error } as never)
+      internet.clouds.failures.add({ kind: 'status', ...error } as never)
       const told = await pull(internet.client({ credentials: [entry] }), host)
       expect(`${host} ${told}`).toContain(` ${code}: `)
       expect(registry.requests).toEqual([])
@@ -469,7 +469,7 @@ describe('ECR Public', () => {
     const internet = await startInternet()
     hideAwsCredentials()
     await internet.registry(host, { kind: 'bearer', username: 'AWS', anonymousPull: true })
-    if (error) internet.clouds.errors.add({ kind: 'status', ...error })
+    if (error) internet.clouds.failures.add({ kind: 'status', ...error })
     const lines: object[] = []
     const platform = { log: (line: object) => lines.push(line) }
     const client = internet.client({ credentials: [AMAZON] }, { env: env ?? ENV, platform })
@@ -484,7 +484,7 @@ describe('ECR Public', () => {
     const internet = await startInternet()
     const password = internet.clouds.logins.ecr
     await internet.registry(host, { kind: 'bearer', username: 'AWS', password })
-    internet.clouds.errors.add({ kind: 'status', ...denied }, { times: 1 })
+    internet.clouds.failures.add({ kind: 'status', ...denied }, { times: 1 })
     const client = internet.client({ credentials: [AMAZON] })
     expect(await pull(client, host)).toMatch(/^REGISTRY_UNAUTHORIZED: token service/)
     internet.clock.now += LOGIN_REFUSAL_TTL_MS
@@ -726,9 +726,9 @@ describe('a secret', () => {
       `https://evil.example/?${host}`,
       'https://169.254.169.254/token',
     ]) {
-      registry.errors.clear()
+      registry.failures.clear()
       const headers = { 'www-authenticate': `Bearer realm="${realm}",service="s"` }
-      registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+      registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
       const told = await pull(internet.client({ credentials: ALL }), host)
       expect(`${realm} ${told}`).toMatch(/ REGISTRY_(UNAUTHORIZED|FORBIDDEN_ADDRESS): /)
     }
@@ -745,11 +745,11 @@ describe('a secret', () => {
     const to = 'https://evil.example/v2/app/manifests/v1'
     const client = internet.client({ credentials: ALL })
     expect(await pull(client, host)).toBe('ok')
-    registry.errors.add({ kind: 'redirect', to }, { on: /\/v2\// })
+    registry.failures.add({ kind: 'redirect', to }, { on: /\/v2\// })
     expect(await pull(client, host)).toBe('ok')
-    registry.errors.clear()
+    registry.failures.clear()
     registry.revokeTokens()
-    registry.errors.add({ kind: 'redirect', to }, { on: /\/token/ })
+    registry.failures.add({ kind: 'redirect', to }, { on: /\/token/ })
     await pull(client, host)
     const secrets = [...secretsOf(internet), 'Bearer', 'Basic']
     for (const { headers, url, body } of evil.requests) {
@@ -763,10 +763,10 @@ describe('a secret', () => {
     const internet = await startInternet()
     const registry = await internet.registry('shop.azurecr.io')
     for (const challenge of ['Basic realm="x"', 'Digest realm="x"', 'Negotiate', '']) {
-      registry.errors.clear()
+      registry.failures.clear()
       registry.requests.length = 0
       const headers = { 'www-authenticate': challenge }
-      registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+      registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
       const told = await pull(internet.client({ credentials: ALL }), 'shop.azurecr.io')
       expect(told).toMatch(/^REGISTRY_UNAUTHORIZED: /)
       expect(registry.requests.map(({ headers: sent }) => sent.authorization)).toEqual([undefined])
@@ -778,7 +778,7 @@ describe('a secret', () => {
     const registry = await internet.registry('gcr.io')
     const challenge = 'Basic realm="x", Bearer realm="https://evil.example/token"'
     const headers = { 'www-authenticate': challenge }
-    registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+    registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
     const told = await pull(internet.client({ credentials: ALL }), 'gcr.io')
     expect(told).toMatch(
       /its token service is at evil.example, where its credential does not belong;/,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { nameOf } from '#shared/apiserver/fields.ts'
+import { getName } from '#shared/apiserver/fields.ts'
 import { readObjects } from '#shared/apiserver/input/objects.ts'
 import { JsonDouble } from '#shared/json.ts'
 import { MAX_INPUT_BYTES } from '#shared/limits/inputs.ts'
@@ -26,7 +26,7 @@ describe('reading objects', () => {
     const { objects, errors } = readObjects('f', text)
     expect(errors).toEqual([])
     expect(
-      objects.map(({ object, locate }) => `${nameOf(object)}:${locate?.('metadata.name').line}`),
+      objects.map(({ object, locate }) => `${getName(object)}:${locate?.('metadata.name').line}`),
     ).toEqual(expected)
   })
 

@@ -1,8 +1,8 @@
-import { apiVersionOf } from '#shared/apiserver/api-version.ts'
+import { formatApiVersion } from '#shared/apiserver/api-version.ts'
 import type { ServedResource } from '#shared/apiserver/catalog.ts'
-import { activationOf, type ExpressionInput } from '#shared/apiserver/expressions/activation.ts'
+import { createActivation, type ExpressionInput } from '#shared/apiserver/expressions/activation.ts'
 import { builtInResources } from '#shared/apiserver/kinds/built-in.ts'
-import { type PolicyPrograms, programsOf } from '#shared/apiserver/policies/compile.ts'
+import { getPrograms, type PolicyPrograms } from '#shared/apiserver/policies/compile.ts'
 import { Variables } from '#shared/cel/run/variables.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { formatField } from '#shared/scan/names.ts'
@@ -33,7 +33,7 @@ export function creationOf(
   const resource =
     RESOURCES.find(
       ({ kind: { gvk } }) =>
-        gvk.kind === manifest.kind && apiVersionOf(gvk) === manifest.apiVersion,
+        gvk.kind === manifest.kind && formatApiVersion(gvk) === manifest.apiVersion,
     ) ?? SCHEMALESS
   const object = resource.kind.withDefaults(resource.kind.decode(manifest).object)
   const request = {
@@ -52,14 +52,14 @@ export function creationOf(
 
 /** The programs of a policy with params and one validation. */
 export function programsFor(expression: string, variables: JsonObject[] = []): PolicyPrograms {
-  return programsOf({ spec: { paramKind: {}, variables, validations: [{ expression }] } }, MINOR)
+  return getPrograms({ spec: { paramKind: {}, variables, validations: [{ expression }] } }, MINOR)
 }
 
 /** True if a validation is neither false nor an error. */
 export function holds(programs: PolicyPrograms, index: number, input: ExpressionInput): boolean {
   const { program } = programs.validations[index]!
   if ('error' in program) return false
-  const activation = activationOf(input, false)
+  const activation = createActivation(input, false)
   const named = [...programs.variables].map(([name, each]) => ({ name, program: each.program }))
   const result = program.evaluate({ ...activation, variables: new Variables(named, activation) })
   return result.kind === 'value' && result.value === true

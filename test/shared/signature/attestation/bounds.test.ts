@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { attestationLayer } from '#cli/emulators/publish/formats.ts'
+import { createAttestationLayer } from '#cli/emulators/publish/formats.ts'
 import { OCI_INDEX, OCI_MANIFEST, pushManifest } from '#cli/emulators/publish/push.ts'
 import { pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
 import { MAX_REFERRERS } from '#shared/limits/signature.ts'
@@ -63,7 +63,7 @@ test.each(['bundle', 'tag'])(
     if (layout === 'bundle') await pushScans(stage, image, [scan])
     else
       await pushAttestationTag(stage.target, image.descriptor.digest, [
-        await attestationLayer(image, ours, attested(scan)),
+        await createAttestationLayer(image, ours, attested(scan)),
       ])
     const verifier = newVerifier()
     const expected = { status: 'inconclusive', error: beyond('REGISTRY_TOO_LARGE', '0.5 MiB') }

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { witnessed } from '#cli/emulators/publish/evidence.ts'
-import { attestationLayer, toBytes } from '#cli/emulators/publish/formats.ts'
+import { createAttestationLayer, toBytes } from '#cli/emulators/publish/formats.ts'
 import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.ts'
 import { pushAttestationTag } from '#cli/emulators/publish/sign.ts'
 import { utf8 } from '#shared/bytes.ts'
@@ -120,7 +120,7 @@ describe('of several attestations the newest gives the payload', () => {
     const image = await stage.image()
     await pushScans(stage, image, bundles)
     const made = await Promise.all(
-      layers.map((scan) => attestationLayer(image, ours, attested(scan))),
+      layers.map((scan) => createAttestationLayer(image, ours, attested(scan))),
     )
     if (made.length > 0) await pushAttestationTag(stage.target, image.descriptor.digest, made)
     expect(nameIn(await verifyScans(stage, image))).toBe('newest')
@@ -166,7 +166,7 @@ describe('of several attestations the newest gives the payload', () => {
   test('and nothing does while the newest cannot be read', async () => {
     const image = await stage.image()
     await pushScans(stage, image, nightly(2))
-    const heal = stage.registry.errors.add(
+    const heal = stage.registry.failures.add(
       { kind: 'status', status: 403 },
       { on: /blobs/, times: 1 },
     )
@@ -185,7 +185,7 @@ describe.each(['bundles', 'layers'] as const)('of two %s, one has lost its blob'
     const image = await stage.image()
     if (layout === 'bundles') await pushScans(stage, image, scans)
     else {
-      const layers = scans.map((scan) => attestationLayer(image, ours, attested(scan)))
+      const layers = scans.map((scan) => createAttestationLayer(image, ours, attested(scan)))
       await pushAttestationTag(stage.target, image.descriptor.digest, await Promise.all(layers))
     }
     const { blobs } = stage.registry.repositories.get(stage.target.repository)!

@@ -1,9 +1,9 @@
 import { localSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import {
-  attestationOf,
-  bundleReferrer,
+  createAttestation,
   envelopeBundle,
   type SignedImage,
+  toBundleReferrer,
   toBytes,
 } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
@@ -44,9 +44,9 @@ export function attested({ name, scanned, type = VULN, padding = 0 }: Scan) {
 /** Pushes each as a Sigstore bundle, in this order. */
 export async function pushScans(stage: Stage, image: SignedImage, scans: readonly Scan[]) {
   for (const scan of scans) {
-    const statement = toBytes(attestationOf(image, attested(scan)))
+    const statement = toBytes(createAttestation(image, attested(scan)))
     const bundle = await envelopeBundle(statement, scan.by ?? ours)
-    const referrer = bundleReferrer(bundle, 'dsse', scan.label ?? scan.type ?? VULN)
+    const referrer = toBundleReferrer(bundle, 'dsse', scan.label ?? scan.type ?? VULN)
     const created = scan.created === undefined ? {} : { [CREATED_ANNOTATION]: day(scan.created) }
     const annotations = { ...referrer.annotations, ...created }
     await pushReferrer(stage.target, image.descriptor, { ...referrer, annotations })

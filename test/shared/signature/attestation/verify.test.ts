@@ -2,10 +2,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { keylessSigner, localSigner } from '#cli/emulators/publish/evidence.ts'
 import {
   type Attested,
-  attestationLayer,
-  bundleReferrer,
+  createAttestationLayer,
   envelopeBundle,
   type SignedImage,
+  toBundleReferrer,
 } from '#cli/emulators/publish/formats.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, pushAttestationTag, signImage } from '#cli/emulators/publish/sign.ts'
@@ -87,7 +87,7 @@ describe.each([
 
   test('gives the whole statement, as it was signed', async () => {
     const image = await stage.image()
-    const layer = await attestationLayer(image, ours, PROVENANCE)
+    const layer = await createAttestationLayer(image, ours, PROVENANCE)
     await pushAttestationTag(stage.target, image.descriptor.digest, [layer])
     const found = await verify(image)
     expect(textOf(found)).toEqual({
@@ -115,7 +115,7 @@ describe.each([
     const image = await stage.image()
     const hex = image.descriptor.digest.slice(7)
     const statement = { subject: [{ name: 'x', digest: { sha256: hex }, annotations }] }
-    const layer = await attestationLayer(image, ours, { ...PROVENANCE, statement })
+    const layer = await createAttestationLayer(image, ours, { ...PROVENANCE, statement })
     // Anyone with push access can change unsigned metadata.
     const layerAnnotations = { ...layer.annotations, stage: 'ci' }
     await pushAttestationTag(stage.target, image.descriptor.digest, [
@@ -134,7 +134,7 @@ describe.each([
     const source = { repository, tagPrefix: 'prod-' }
     const by = await createCosignKeyAttestor({ name: 'a', data, source })
     expect((await verify(image, by)).status).toBe('rejected')
-    const layer = await attestationLayer(image, ours, PROVENANCE)
+    const layer = await createAttestationLayer(image, ours, PROVENANCE)
     await pushAttestationTag(store, image.descriptor.digest, [layer], 'prod-')
     const verifier = verifierOf()
     const found = await verify(image, by, verifier)
@@ -184,7 +184,7 @@ describe.each([
     const image = await stage.image()
     const statement = { _type: 'https://in-toto.io/Statement/v1', predicateType: SLSA }
     const bundle = await envelopeBundle(utf8(JSON.stringify(statement)), ours)
-    const referrer = bundleReferrer(bundle, 'dsse', 'https://example.com/other')
+    const referrer = toBundleReferrer(bundle, 'dsse', 'https://example.com/other')
     await pushReferrer(stage.target, image.descriptor, referrer)
     expect(await verify(image)).toMatchObject({
       status: 'rejected',
@@ -248,7 +248,7 @@ describe.each([
       const verifier = verifierOf({ now: () => now })
       const reference = { ...stage.resolved(image).reference, digest: image.descriptor.digest }
       const recall = () => verifier.recallAttestation(reference, WANTED, attestor, 'prod')?.status
-      const heal = stage.registry.errors.add({ kind: 'down' })
+      const heal = stage.registry.failures.add({ kind: 'down' })
       expect((await verify(image, attestor, verifier)).status).toBe('inconclusive')
       expect(recall()).toBeUndefined()
       heal()
@@ -262,7 +262,7 @@ describe.each([
       const image = await stage.image()
       await attest(stage.target, image, ours, PROVENANCE)
       const verifier = verifierOf()
-      const heal = stage.registry.errors.add(
+      const heal = stage.registry.failures.add(
         { kind: 'status', status: 500 },
         { on: /referrers|manifests\/sha256-[0-9a-f]+$/ },
       )
@@ -305,8 +305,11 @@ describe.each([
   test('one that is not by us beside others of other types is told with its place', async () => {
     const image = await stage.image()
     const layers = [
-      await attestationLayer(image, theirs, PROVENANCE),
-      await attestationLayer(image, ours, { ...PROVENANCE, predicateType: 'https://a.test/b' }),
+      await createAttestationLayer(image, theirs, PROVENANCE),
+      await createAttestationLayer(image, ours, {
+        ...PROVENANCE,
+        predicateType: 'https://a.test/b',
+      }),
     ]
     const { digest } = await pushAttestationTag(stage.target, image.descriptor.digest, layers)
     expect(await verify(image)).toMatchObject({

@@ -2,7 +2,6 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import {
-  bundleReferrer,
   dsseBundle,
   envelopeBundle,
   messageBundle,
@@ -10,6 +9,7 @@ import {
   type SignedImage,
   signStatement,
   tagLayer,
+  toBundleReferrer,
 } from '#cli/emulators/publish/formats.ts'
 import {
   OCI_INDEX,
@@ -68,7 +68,7 @@ async function push(
   bundle: object,
   changes: Partial<PushedReferrer> = {},
 ) {
-  const artifact = { ...bundleReferrer(bundle, 'dsse'), annotations: {}, ...changes }
+  const artifact = { ...toBundleReferrer(bundle, 'dsse'), annotations: {}, ...changes }
   return pushReferrer(where.target, image.descriptor, artifact)
 }
 
@@ -358,7 +358,7 @@ describe('a Sigstore bundle does not count when', () => {
       const image = await stage.image()
       const [pushed] = await signImage(stage.target, image, [ours], 'dsse')
       const place = on === 'blobs' ? /blobs/ : new RegExp(pushed?.digest ?? '')
-      const heal = stage.registry.errors.add({ kind: 'wrong-bytes' }, { on: place })
+      const heal = stage.registry.failures.add({ kind: 'wrong-bytes' }, { on: place })
       const verification = await stage.verify(image, attestor)
       heal()
       expect(verification.status).toBe('inconclusive')
@@ -513,7 +513,7 @@ describe('a Sigstore bundle counts', () => {
     { said: 'an empty string', told: '' },
   ])('when the fallback listing says $said about its type', async ({ told }) => {
     const image = await fallback.image()
-    const artifact = bundleReferrer(await dsseBundle(image, ours), 'dsse')
+    const artifact = toBundleReferrer(await dsseBundle(image, ours), 'dsse')
     await pushReferrer(fallback.target, image.descriptor, {
       ...artifact,
       fallbackArtifactType: told,

@@ -275,7 +275,7 @@ describe('a signature under the .sig tag does not count when', () => {
   test('the registry gives other bytes for its payload', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
-    const remove = stage.registry.errors.add({ kind: 'wrong-bytes' }, { on: /blobs/ })
+    const remove = stage.registry.failures.add({ kind: 'wrong-bytes' }, { on: /blobs/ })
     const verification = await stage.verify(image, attestor)
     remove()
     expect(verification.status).toBe('inconclusive')

@@ -3,16 +3,16 @@ import {
   certified,
   keylessSigner,
   localSigner,
-  pemOf,
   type Signer,
+  toPemChain,
   witnessed,
 } from '#cli/emulators/publish/evidence.ts'
 import {
-  bundleReferrer,
   dsseBundle,
   messageBundle,
   oci11Referrer,
   tagLayer,
+  toBundleReferrer,
 } from '#cli/emulators/publish/formats.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
@@ -81,8 +81,8 @@ const certificateAttestor = (fields: Partial<CosignCertificateAttestor>) =>
   createCertificateAttestor({ name: 'a', ...fields })
 
 const IGNORE = { ignoreTlog: true, ignoreSct: true }
-const CERT = pemOf([leaf.der])
-const CHAIN = pemOf([middle.der, ca.der])
+const CERT = toPemChain([leaf.der])
+const CHAIN = toPemChain([middle.der, ca.der])
 
 interface Material {
   attestor: () => Promise<Attestor>
@@ -180,7 +180,7 @@ describe.each(LAYOUTS)('in the layout %s', (layout) => {
     } else {
       const bundle =
         layout === 'dsse' ? await dsseBundle(other, ours) : await messageBundle(other, ours)
-      await pushReferrer(stage.target, pretended.descriptor, bundleReferrer(bundle, layout))
+      await pushReferrer(stage.target, pretended.descriptor, toBundleReferrer(bundle, layout))
     }
     expect((await stage.verify(image, await keyAttestor())).status).toBe('rejected')
   })
@@ -209,13 +209,13 @@ describe('bundles of every version', () => {
       const byChain = certified(byLeaf, [leaf.der, middle.der])
       for (const signer of [ours, keylessSigner(world), byChain]) {
         const bundle = await dsseBundle(image, signer, version)
-        await pushReferrer(stage.target, image.descriptor, bundleReferrer(bundle, 'dsse'))
+        await pushReferrer(stage.target, image.descriptor, toBundleReferrer(bundle, 'dsse'))
       }
       const attestors = [
         await keyAttestor(),
         await identityAttestor(),
         await certificateAttestor({
-          chain: version === '0.3' ? CHAIN : pemOf([ca.der]),
+          chain: version === '0.3' ? CHAIN : toPemChain([ca.der]),
           trust: IGNORE,
         }),
       ]

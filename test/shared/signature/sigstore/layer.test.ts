@@ -2,12 +2,12 @@ import { constants, sign } from 'node:crypto'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
-  digestOf,
+  computeDigest,
+  exportSpki,
+  generatePair,
   newPair,
   type Pair,
-  pairOf,
   signWith,
-  spkiOf,
 } from '#cli/emulators/sigstore/keys.ts'
 import { type Bytes, concat, fromBase64, toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import type { LayerEvidence, SignedContent } from '#shared/signature/content.ts'
@@ -69,7 +69,7 @@ const byIdentity = async (): Promise<SigstoreSigner> => ({
   identity: await createIdentityMatcher([IDENTITY]),
 })
 const byKey = async (pair: Pair): Promise<SigstoreSigner> => {
-  const spki = spkiOf(pair) as Bytes
+  const spki = exportSpki(pair) as Bytes
   return { key: await importVerifyingKey(spki), spki }
 }
 
@@ -146,7 +146,7 @@ const GITHUB: SigstoreTrust = {
   root: JSON.stringify({ ...world.trustedRoot(), tlogs: [], ctlogs: [] }),
 }
 const IGNORING: SigstoreTrust = { ...ROOT, ignoreTlog: true }
-const RSA = pairOf('RSA')
+const RSA = generatePair('RSA')
 
 describe('a layer holds', () => {
   test.each<{ name: string } & Setup>([
@@ -206,16 +206,16 @@ describe('a layer holds', () => {
     { name: 'a P-384 signature over SHA-384', signer: newPair('P-384'), hash: 'sha384' },
     { name: 'a P-521 signature over SHA-512', signer: newPair('P-521'), hash: 'sha512' },
     { name: 'an RSA signature', signer: RSA },
-    { name: 'an Ed25519 signature', signer: pairOf('Ed25519') },
-    { name: 'an Ed25519 attestation', att: true, signer: pairOf('Ed25519') },
+    { name: 'an Ed25519 signature', signer: generatePair('Ed25519') },
+    { name: 'an Ed25519 attestation', att: true, signer: generatePair('Ed25519') },
     {
       name: 'an RSA signature with PSS by a key for that',
       plainKey: true,
       pss: true,
       signer: RSA,
       by: async (pair) => ({
-        key: await importVerifyingKey(spkiOf(pair) as Bytes, 'RSASSA_PSS'),
-        spki: spkiOf(pair) as Bytes,
+        key: await importVerifyingKey(exportSpki(pair) as Bytes, 'RSASSA_PSS'),
+        spki: exportSpki(pair) as Bytes,
       }),
     },
     {
@@ -244,7 +244,7 @@ describe('a layer holds', () => {
 })
 
 describe('a layer does not hold', () => {
-  const bare = `-----BEGIN PUBLIC KEY-----\n${toBase64(spkiOf(P256))}\n-----END PUBLIC KEY-----\n`
+  const bare = `-----BEGIN PUBLIC KEY-----\n${toBase64(exportSpki(P256))}\n-----END PUBLIC KEY-----\n`
   test.each<{ name: string; reason: string } & Setup>([
     {
       name: 'a certificate',
@@ -394,7 +394,7 @@ describe('a layer does not hold', () => {
     {
       name: 'an entry about its payload',
       changeBody: (body: Json) => {
-        body.spec.data.hash.value = toHex(digestOf(utf8('x')))
+        body.spec.data.hash.value = toHex(computeDigest(utf8('x')))
       },
       reason: 'log entry is about other content',
     },
@@ -419,7 +419,7 @@ describe('a layer does not hold', () => {
       name: 'an attestation in an entry about its payload',
       att: true,
       changeBody: (body: Json) => {
-        body.spec.payloadHash.value = toHex(digestOf(PAYLOAD))
+        body.spec.payloadHash.value = toHex(computeDigest(PAYLOAD))
       },
       reason: 'log entry is about other content',
     },

@@ -2,7 +2,7 @@ import { bundleFromJSON } from '@sigstore/bundle'
 import { TrustedRoot } from '@sigstore/protobuf-specs'
 import { toSignedEntity, toTrustMaterial, Verifier } from '@sigstore/verify'
 import { expect, test } from 'vitest'
-import { newPair, pairOf } from '#cli/emulators/sigstore/keys.ts'
+import { generatePair, newPair } from '#cli/emulators/sigstore/keys.ts'
 import { mintSigner, SignerWorld } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
 import {
@@ -62,7 +62,7 @@ test.each<{
     changeRoot: (root) => Object.assign(root, { tlogs: [], ctlogs: [] }),
     expected: 'verified',
   },
-  { name: 'RSA', bundle: { signer: pairOf('RSA') }, expected: 'verified' },
+  { name: 'RSA', bundle: { signer: generatePair('RSA') }, expected: 'verified' },
   {
     name: 'a P-384 key over SHA-384',
     bundle: { signer: newPair('P-384'), hash: 'sha384' },

@@ -1,7 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
-import { digestOf, newPair, type Pair, pairOf, spkiOf } from '#cli/emulators/sigstore/keys.ts'
+import {
+  computeDigest,
+  exportSpki,
+  generatePair,
+  newPair,
+  type Pair,
+} from '#cli/emulators/sigstore/keys.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import { mintSigner, type SctOptions, SignerWorld } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
@@ -11,15 +17,15 @@ import { AT, judgeBundle, refused } from './setup.ts'
 const anchor = mintRoot()
 const issuer = mintIntermediate(anchor)
 const log = newPair()
-const second = pairOf('RSA')
+const second = generatePair('RSA')
 const P384 = newPair('P-384')
 const stranger = newPair()
 const sct = (options: Partial<SctOptions> = {}): SctOptions => ({ log, time: AT, ...options })
 
 const logOf = (key: Pair, validFor: Json = { start: '2025-01-01T00:00:00Z' }) => ({
   baseUrl: 'https://ct.example.com',
-  publicKey: { rawBytes: toBase64(spkiOf(key)), validFor },
-  logId: { keyId: toBase64(digestOf(spkiOf(key))) },
+  publicKey: { rawBytes: toBase64(exportSpki(key)), validFor },
+  logId: { keyId: toBase64(computeDigest(exportSpki(key))) },
 })
 
 interface Setup {
@@ -108,7 +114,7 @@ describe('a certificate that too few logs have seen', () => {
     },
     {
       name: 'one whose name another key uses',
-      scts: [sct({ log: stranger, logId: digestOf(spkiOf(log)) })],
+      scts: [sct({ log: stranger, logId: computeDigest(exportSpki(log)) })],
       verdict: few(0, 1, INVALID),
     },
     {

@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { digestOf, newPair, pairOf, signWith, spkiOf } from '#cli/emulators/sigstore/keys.ts'
+import {
+  computeDigest,
+  exportSpki,
+  generatePair,
+  newPair,
+  signWith,
+} from '#cli/emulators/sigstore/keys.ts'
 import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
@@ -226,10 +232,10 @@ describe('trust does not hold', () => {
 })
 
 describe('a key in a root that names no log', () => {
-  const signer = pairOf('P-256')
+  const signer = generatePair('P-256')
   const root = changedRoot({ tlogs: [], ctlogs: [] })
   const judgeKey = async (timestamps: number[], trust: SigstoreTrust) => {
-    const spki = spkiOf(signer) as Bytes
+    const spki = exportSpki(signer) as Bytes
     const bundle = world.bundle({ rekor: 'none', plainKey: true, signer, timestamps })
     return verifyBundle(utf8(JSON.stringify(bundle)), {
       artifact: { bytes: ARTIFACT as Bytes },
@@ -348,7 +354,7 @@ describe('material that is wrong', () => {
     const unknown = {
       baseUrl: 'https://old.example.com',
       publicKey: {
-        rawBytes: toBase64(spkiOf(newPair('secp256k1'))),
+        rawBytes: toBase64(exportSpki(newPair('secp256k1'))),
         validFor: { start: '2020-01-01T00:00:00Z' },
       },
       logId: { keyId: toBase64(new Uint8Array(32)) },
@@ -365,7 +371,7 @@ describe('material that is wrong', () => {
   test('with a checkpoint key of its own, as short as a key hint', async () => {
     const document = world.trustedRoot()
     document.tlogs[0].checkpointKeyId = {
-      keyId: toBase64(digestOf(spkiOf(world.rekor)).subarray(0, 4)),
+      keyId: toBase64(computeDigest(exportSpki(world.rekor)).subarray(0, 4)),
     }
     expect(await judge({ trust: { root: JSON.stringify(document) } })).toMatchObject({
       status: 'verified',
@@ -617,8 +623,8 @@ function pems(chain: readonly Minted[]): string {
 /** As Rekor v2 calls itself: a hash of its origin and its Ed25519 key, of which four bytes stand before a checkpoint's signature. */
 function nameByOrigin(bundle: Json): void {
   const [entry] = bundle.verificationMaterial.tlogEntries
-  const id = digestOf(
-    concat(utf8('log2.example.com\n'), Uint8Array.of(1), spkiOf(world.rekor2).subarray(-32)),
+  const id = computeDigest(
+    concat(utf8('log2.example.com\n'), Uint8Array.of(1), exportSpki(world.rekor2).subarray(-32)),
   )
   entry.logId.keyId = toBase64(id)
   const { checkpoint } = entry.inclusionProof

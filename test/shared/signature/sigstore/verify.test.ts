@@ -16,9 +16,9 @@ import type { Identity } from '#shared/signature/types.ts'
 import {
   ARTIFACT,
   type BundleOptions,
+  generatePair,
   ISSUER,
   type Json,
-  pairOf,
   SIGNED_AT,
   SigstoreWorld,
   SUBJECT,
@@ -63,10 +63,10 @@ async function judge(setup: Setup): Promise<BundleVerdict> {
   })
 }
 
-const spkiOf = (pair: ReturnType<typeof pairOf>) =>
+const spkiOf = (pair: ReturnType<typeof generatePair>) =>
   new Uint8Array(pair.publicKey.export({ type: 'spki', format: 'der' }))
 const ARTIFACT_SHA256 = toHex(await sha256(ARTIFACT))
-const P256 = pairOf('P-256')
+const P256 = generatePair('P-256')
 const entryOf = (bundle: Json) => bundle.verificationMaterial.tlogEntries[0]
 const DSSE = { content: 'dsse' } as const
 const GITHUB = { tlogs: [], ctlogs: [] }
@@ -122,18 +122,18 @@ describe('bundles that hold', () => {
     { name: 'a certificate to the second it ends', bundle: { leaf: { until: SIGNED_AT } } },
     {
       name: 'P-384 with SHA-384',
-      bundle: { signer: pairOf('P-384'), hash: 'sha384' },
+      bundle: { signer: generatePair('P-384'), hash: 'sha384' },
     },
     {
       name: 'P-384 with SHA-384 in a DSSE envelope in Rekor v2',
-      bundle: { ...DSSE, rekor: 'v2', signer: pairOf('P-384'), hash: 'sha384' },
+      bundle: { ...DSSE, rekor: 'v2', signer: generatePair('P-384'), hash: 'sha384' },
     },
-    { name: 'P-521 with SHA-512', bundle: { signer: pairOf('P-521'), hash: 'sha512' } },
-    { name: 'P-384 with SHA-256', bundle: { signer: pairOf('P-384') } },
-    { name: 'RSA with SHA-256', bundle: { signer: pairOf('RSA') } },
-    { name: 'RSA with SHA-512', bundle: { signer: pairOf('RSA'), hash: 'sha512' } },
-    { name: 'an Ed25519 message signature', bundle: { signer: pairOf('Ed25519') } },
-    { name: 'an Ed25519 envelope', bundle: { ...DSSE, signer: pairOf('Ed25519') } },
+    { name: 'P-521 with SHA-512', bundle: { signer: generatePair('P-521'), hash: 'sha512' } },
+    { name: 'P-384 with SHA-256', bundle: { signer: generatePair('P-384') } },
+    { name: 'RSA with SHA-256', bundle: { signer: generatePair('RSA') } },
+    { name: 'RSA with SHA-512', bundle: { signer: generatePair('RSA'), hash: 'sha512' } },
+    { name: 'an Ed25519 message signature', bundle: { signer: generatePair('Ed25519') } },
+    { name: 'an Ed25519 envelope', bundle: { ...DSSE, signer: generatePair('Ed25519') } },
     {
       name: 'a plain key',
       bundle: { plainKey: true, signer: P256 },
@@ -452,7 +452,7 @@ describe('bundles that do not', () => {
         rekor: 'v2',
         changeBody: (body) => {
           body.spec.hashedRekordV002.signature.verifier = {
-            x509Certificate: { rawBytes: toBase64(world.leaf(pairOf('P-256'))) },
+            x509Certificate: { rawBytes: toBase64(world.leaf(generatePair('P-256'))) },
           }
         },
       },
@@ -779,7 +779,7 @@ describe('what cannot be told', () => {
   test('a digest of another algorithm than the signed one', async () => {
     const value = (await sha256(ARTIFACT)) as Bytes
     const verdict = await judge({
-      bundle: { signer: pairOf('P-384'), hash: 'sha384' },
+      bundle: { signer: generatePair('P-384'), hash: 'sha384' },
       artifact: { digest: { algorithm: 'sha256', value }, verifyDigest: () => true },
     })
     expect(verdict).toMatchObject({ status: 'inconclusive', error: { code: 'INTERNAL' } })

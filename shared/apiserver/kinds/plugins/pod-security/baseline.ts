@@ -1,7 +1,6 @@
 import type { JsonObject } from '../../../../json.ts'
 import { fieldAt, listAt, objectAt, objectsAt, stringAt } from '../../../fields.ts'
 import {
-  blame,
   type CheckedPod,
   named,
   offending,
@@ -10,6 +9,7 @@ import {
   quoted,
   setters,
   setting,
+  toViolation,
   unlisted,
   uses,
 } from './check.ts'
@@ -63,7 +63,7 @@ export const BASELINE = {
     const noted = profileAnnotations(annotations, keys, ['', 'runtime/default'])
     const who = [setters(holders, spec), noted.length > 0 && plural('annotation', noted)]
     const all = [...values, ...noted]
-    return blame(
+    return toViolation(
       plural('forbidden AppArmor profile', all),
       who.filter(Boolean).join(' and '),
       `must not set AppArmor profile type to ${quoted(all)}`,
@@ -86,7 +86,7 @@ export const BASELINE = {
     const { holders, values } = offending(containers, ({ ports }) =>
       objectsAt(ports).flatMap(({ hostPort }) => hostPort || []),
     )
-    return blame(
+    return toViolation(
       'hostPort',
       named(holders),
       `${uses(holders)} ${plural('hostPort', values)} ${values.join(', ')}`,
@@ -97,7 +97,7 @@ export const BASELINE = {
     const { holders, values } = offending(containers, handlerHosts)
     const reason = 'probe or lifecycle host'
     const names = holders.map((each) => stringAt(each, 'name')).sort()
-    return blame(
+    return toViolation(
       reason,
       named(names.map((name) => ({ name }))),
       `${uses(holders)} ${plural(reason, values)} ${quoted(values)}`,
@@ -105,13 +105,13 @@ export const BASELINE = {
   },
   privileged({ containers }) {
     const who = named(containers.filter((each) => setting(each, 'privileged')))
-    return blame('privileged', who, 'must not set securityContext.privileged=true')
+    return toViolation('privileged', who, 'must not set securityContext.privileged=true')
   },
   procMount({ containers }) {
     const { holders, values } = offending(containers, (each) =>
       unlisted([setting(each, 'procMount')], ['Default']),
     )
-    return blame(
+    return toViolation(
       'procMount',
       named(holders),
       `must not set securityContext.procMount to ${quoted(values)}`,
@@ -131,7 +131,7 @@ export const BASELINE = {
         .values.reverse()
         .map((field) => `${field} may not be set`),
     ]
-    return blame(
+    return toViolation(
       'seLinuxOptions',
       setters(holders, spec),
       `set forbidden securityContext.seLinuxOptions: ${details.join('; ')}`,
@@ -140,7 +140,7 @@ export const BASELINE = {
   seccomp(pod) {
     if (pod.minor < 19) return seccompAnnotations(pod)
     const { holders, values } = unconfined([pod.spec, ...pod.containers], 'seccompProfile')
-    return blame(
+    return toViolation(
       'seccompProfile',
       setters(holders, pod.spec),
       `must not set securityContext.seccompProfile.type to ${quoted(values)}`,
@@ -155,7 +155,7 @@ export const BASELINE = {
     const holders = [spec, ...containers].filter((each) =>
       setting(each, 'windowsOptions', 'hostProcess'),
     )
-    return blame(
+    return toViolation(
       'hostProcess',
       setters(holders, spec),
       'must not set securityContext.windowsOptions.hostProcess=true',

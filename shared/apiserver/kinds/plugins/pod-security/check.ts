@@ -61,6 +61,6 @@ export function setters(holders: JsonObject[], spec: JsonObject): string {
 }
 
 /** Returns a violation, unless `who` is empty. */
-export function blame(reason: string, who: string, what: string): PodViolation | undefined {
+export function toViolation(reason: string, who: string, what: string): PodViolation | undefined {
   return who === '' ? undefined : [reason, `${who} ${what}`]
 }

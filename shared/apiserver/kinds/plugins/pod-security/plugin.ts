@@ -5,19 +5,19 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../../context.ts'
-import { nameOf, objectAt, stringAt } from '../../../fields.ts'
+import { getName, objectAt, stringAt } from '../../../fields.ts'
 import { NAMESPACES } from '../../../match.ts'
 import { fieldErrorText, invalid } from '../../../status.ts'
 import { TEMPLATE_PATHS } from '../../strategy/pod-spec.ts'
-import { containersOf, targetOf } from '../requests.ts'
+import { getContainers, getTarget } from '../requests.ts'
 import { plural } from './check.ts'
 import {
+  findViolations,
   mayBeStricter,
   POD_SECURITY_PREFIX,
   type PodStandard,
-  standardsOf,
+  readStandards,
   standardText,
-  violationsOf,
 } from './standard.ts'
 
 const PODS = { group: '', resource: 'pods' }
@@ -28,14 +28,14 @@ export const POD_SECURITY: AdmissionPlugin = {
   validate(request, context) {
     const { object } = request
     if (object === null) return
-    const target = targetOf(request)
+    const target = getTarget(request)
     const path = TEMPLATE_PATHS[target]
     if (target === 'namespaces') checkNamespace(object, request, context)
     else if (target === 'pods' || target === 'pods/ephemeralcontainers')
       checkPod(object, request, context)
     else if (path) {
       const namespace = context.cluster.get(NAMESPACES, '', request.namespace)
-      if (namespace) advise(objectAt(object, ...path), standardsOf(namespace), context)
+      if (namespace) advise(objectAt(object, ...path), readStandards(namespace), context)
     }
   },
 }
@@ -43,14 +43,14 @@ export const POD_SECURITY: AdmissionPlugin = {
 /** An update that brings no new image is not checked, so that old Pods can still be managed. */
 function checkPod(pod: JsonObject, request: RequestAttributes, context: ChainContext): void {
   const images = (each: JsonObject) =>
-    containersOf(each).map((container) => stringAt(container, 'image'))
+    getContainers(each).map((container) => stringAt(container, 'image'))
   if (request.oldObject && isJsonEqual(images(pod), images(request.oldObject))) return
-  const standards = standardsOf(context.namespace(request.namespace) ?? {})
+  const standards = readStandards(context.namespace(request.namespace) ?? {})
   const { enforce, audit, warn } = standards
   // The API server annotates these too, but the annotation has no useful information.
   if ([enforce, audit, warn].every(({ level }) => level === 'privileged')) return
   context.annotate(`${POD_SECURITY_PREFIX}enforce-policy`, standardText(enforce))
-  const refusal = shortfall(pod, enforce, context)
+  const refusal = describeViolations(pod, enforce, context)
   advise(pod, refusal ? { audit } : standards, context)
   if (refusal) throw forbiddenRequest(request, `violates ${refusal}`)
 }
@@ -60,19 +60,19 @@ function advise(
   { audit, warn }: { audit: PodStandard; warn?: PodStandard },
   context: ChainContext,
 ): void {
-  const audited = shortfall(pod, audit, context)
+  const audited = describeViolations(pod, audit, context)
   if (audited)
     context.annotate(`${POD_SECURITY_PREFIX}audit-violations`, `would violate ${audited}`)
-  const warned = warn && shortfall(pod, warn, context)
+  const warned = warn && describeViolations(pod, warn, context)
   if (warned) context.warn(`would violate ${warned}`)
 }
 
-function shortfall(
+function describeViolations(
   pod: JsonObject,
   standard: PodStandard,
   { cluster }: ChainContext,
 ): string | undefined {
-  const texts = violationsOf(pod, standard, cluster.minor).map(
+  const texts = findViolations(pod, standard, cluster.minor).map(
     ([reason, detail]) => `${reason} (${detail})`,
   )
   return texts.length > 0
@@ -85,8 +85,8 @@ function checkNamespace(
   { oldObject, resource, name }: RequestAttributes,
   context: ChainContext,
 ): void {
-  const { enforce, errors } = standardsOf(namespace)
-  const before = standardsOf(oldObject ?? {})
+  const { enforce, errors } = readStandards(namespace)
+  const before = readStandards(oldObject ?? {})
   if (
     errors.length > 0 &&
     !isJsonEqual(errors.map(fieldErrorText), before.errors.map(fieldErrorText))
@@ -110,11 +110,11 @@ function existingViolations(
 ): string[] {
   const groups = new Map<string, string[]>()
   for (const pod of cluster.list(PODS, namespace)) {
-    const reasons = violationsOf(pod, standard, cluster.minor)
+    const reasons = findViolations(pod, standard, cluster.minor)
       .map(([reason]) => reason)
       .join(', ')
     const names = groups.get(reasons) ?? []
-    names.push(nameOf(pod))
+    names.push(getName(pod))
     if (reasons !== '') groups.set(reasons, names)
   }
   const lines = [...groups].map(([reasons, [first, ...others]]) => {

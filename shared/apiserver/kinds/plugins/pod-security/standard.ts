@@ -2,10 +2,9 @@ import type { JsonObject } from '../../../../json.ts'
 import { labelsIn } from '../../../../policy/selector.ts'
 import { listAt, objectAt, objectsAt, stringAt } from '../../../fields.ts'
 import type { FieldError } from '../../../status.ts'
-import { containersOf } from '../requests.ts'
+import { getContainers } from '../requests.ts'
 import { addedCapabilities, BASELINE } from './baseline.ts'
 import {
-  blame,
   type CheckedPod,
   named,
   offending,
@@ -15,6 +14,7 @@ import {
   quoted,
   setters,
   setting,
+  toViolation,
   unlisted,
   uses,
 } from './check.ts'
@@ -60,7 +60,7 @@ function privilegeEscalation({ containers }: CheckedPod): Result {
   const who = named(
     containers.filter((each) => setting(each, 'allowPrivilegeEscalation') !== false),
   )
-  return blame(
+  return toViolation(
     'allowPrivilegeEscalation != false',
     who,
     'must set securityContext.allowPrivilegeEscalation=false',
@@ -82,7 +82,7 @@ function volumes({ spec }: CheckedPod): Result {
   const { holders, values } = offending(objectsAt(spec, 'volumes'), (volume) =>
     unlisted(Object.keys(volume), ['name', ...SAFE_VOLUMES]),
   )
-  return blame(
+  return toViolation(
     'restricted volume types',
     named(holders, 'volume'),
     `${uses(holders)} ${plural('restricted volume type', values)} ${quoted(values)}`,
@@ -92,21 +92,24 @@ function volumes({ spec }: CheckedPod): Result {
 function runAsNonRoot(pod: CheckedPod): Result {
   const reason = 'runAsNonRoot != true'
   return (
-    blame(
+    toViolation(
       reason,
       whoSets(pod, 'runAsNonRoot', false),
       'must not set securityContext.runAsNonRoot=false',
-    ) ?? blame(reason, whoOmits(pod, 'runAsNonRoot'), 'must set securityContext.runAsNonRoot=true')
+    ) ??
+    toViolation(reason, whoOmits(pod, 'runAsNonRoot'), 'must set securityContext.runAsNonRoot=true')
   )
 }
 
 function runAsUser(pod: CheckedPod): Result {
-  return blame('runAsUser=0', whoSets(pod, 'runAsUser', 0), 'must not set runAsUser=0')
+  return toViolation('runAsUser=0', whoSets(pod, 'runAsUser', 0), 'must not set runAsUser=0')
 }
 
 function seccomp(pod: CheckedPod): Result {
   const demand = 'must set securityContext.seccompProfile.type to "RuntimeDefault" or "Localhost"'
-  return BASELINE.seccomp(pod) ?? blame('seccompProfile', whoOmits(pod, 'seccompProfile'), demand)
+  return (
+    BASELINE.seccomp(pod) ?? toViolation('seccompProfile', whoOmits(pod, 'seccompProfile'), demand)
+  )
 }
 
 function whoSets({ spec, containers }: CheckedPod, field: string, value: boolean | number): string {
@@ -137,7 +140,7 @@ export interface PodStandard {
 type Mode = 'enforce' | 'audit' | 'warn'
 
 /** What a Namespace asks for in each mode. A misspelt level is enforced as the strictest. */
-export function standardsOf(
+export function readStandards(
   namespace: JsonObject,
 ): Record<Mode, PodStandard> & { errors: FieldError[] } {
   const labels = labelsIn(namespace)
@@ -184,7 +187,7 @@ export function mayBeStricter(after: PodStandard, before: PodStandard): boolean 
 }
 
 /** Lists the violations of a Pod or template. A version newer than the server's is capped to it. */
-export function violationsOf(
+export function findViolations(
   pod: JsonObject,
   { level, version }: PodStandard,
   serverMinor: number,
@@ -200,7 +203,7 @@ export function violationsOf(
   const checked = {
     spec: objectAt(pod, 'spec'),
     annotations: objectAt(pod, 'metadata', 'annotations'),
-    containers: containersOf(pod),
+    containers: getContainers(pod),
     minor,
   }
   return checks.map((check) => check(checked)).filter((violation) => violation !== undefined)

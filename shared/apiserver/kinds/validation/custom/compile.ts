@@ -30,7 +30,7 @@ const regex = { compile: compileRegex }
 /** Bounded by the supported versions. */
 const releases = new Map<number, Release>()
 
-function releaseOf(minor: number): Release {
+function getRelease(minor: number): Release {
   const release = releases.get(minor) ?? {
     environment: createEnvironment({ profile: 'kubernetes', minor, variables: {}, regex }),
     plan: createReleasePlanner(minor, { implementations: kubernetesLibrary, regex }),
@@ -41,9 +41,9 @@ function releaseOf(minor: number): Release {
 }
 
 /** The rules of one schema node, compiled when they are first needed. */
-export function rulesOf(schema: JsonObject, isRoot: boolean, minor: number): SchemaRule[] {
+export function getRules(schema: JsonObject, isRoot: boolean, minor: number): SchemaRule[] {
   if (!schema[RULES]) return []
-  const release = releaseOf(minor)
+  const release = getRelease(minor)
   const rules =
     release.rules.get(schema) ??
     compileRules(isRoot ? { ...schema, [EMBEDDED]: true } : schema, release)

@@ -4,9 +4,9 @@ import { objectAt } from '../../../fields.ts'
 import type { KindCheck, ObjectField } from '../field.ts'
 import { dnsSubdomainErrors } from '../names.ts'
 import { internal } from '../printed.ts'
-import { rulesOf } from './compile.ts'
+import { getRules } from './compile.ts'
 import { INT_OR_STRING, LIST_TYPE, MAP_KEYS, RULES } from './node.ts'
-import { patternOf } from './strings.ts'
+import { getPattern } from './strings.ts'
 
 const APPROVAL = 'api-approved.kubernetes.io'
 
@@ -23,7 +23,7 @@ export const checkDefinition: KindCheck = (definition, old, { cluster }) => {
   checkVersions(spec.at('versions'))
   checkNames(names)
   if (old.isSet) checkUpdate(definition, old)
-  for (const schema of schemasOf(spec)) checkDefinedSchema(schema, cluster.minor)
+  for (const schema of getSchemas(spec)) checkDefinedSchema(schema, cluster.minor)
   const stored = definition.at('status').at('storedVersions')
   if (!stored.isFilled) stored.invalid('must have at least one stored version')
   if (!old.isSet && /(^|\.)(k8s|kubernetes)\.io$/.test(group.text)) {
@@ -69,7 +69,7 @@ export function kindErrors(kind: string): string[] {
 }
 
 /** A schema that all versions share is reported at `spec.validation`, where v1beta1 had it. */
-function schemasOf(spec: ObjectField): ObjectField[] {
+function getSchemas(spec: ObjectField): ObjectField[] {
   const schemas = spec
     .at('versions')
     .items.map((version) => version.at('schema').at('openAPIV3Schema'))
@@ -133,7 +133,7 @@ function visit(
 function checkStructural(schema: ObjectField, where: string): void {
   const type = schema.at('type')
   if (type.text === 'array' && !schema.has('items')) schema.at('items').missing('must be specified')
-  const pattern = schema.has('pattern') && patternOf(objectAt(schema.value))
+  const pattern = schema.has('pattern') && getPattern(objectAt(schema.value))
   if (typeof pattern === 'string')
     schema.at('pattern').invalid(`must be a valid regular expression, but isn't: ${pattern}`)
   if (!schema.has(INT_OR_STRING) && !schema.has('x-kubernetes-preserve-unknown-fields'))
@@ -159,7 +159,7 @@ function checkKeywords(schema: ObjectField): void {
 }
 
 function checkRules(schema: ObjectField, isRoot: boolean, minor: number): void {
-  const compiled = rulesOf(objectAt(schema.value), isRoot, minor)
+  const compiled = getRules(objectAt(schema.value), isRoot, minor)
   for (const [index, rule] of schema.at(RULES).items.entries()) {
     const { program, message } = compiled[index] ?? {}
     if (typeof program === 'string') rule.at('rule').invalid(program, internal(rule.value, RULE))

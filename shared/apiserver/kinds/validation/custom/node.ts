@@ -34,14 +34,14 @@ export function memberSchema(schema: JsonObject, name: string): JsonObject | und
 }
 
 /** What tells an item of a set or a map list from the others. */
-export function identityOf(item: JsonValue, list: JsonObject): JsonValue {
+export function getIdentity(item: JsonValue, list: JsonObject): JsonValue {
   if (list[LIST_TYPE] !== 'map' || !isJsonObject(item)) return item
   const keys = stringsAt(list, MAP_KEYS).filter((key) => Object.hasOwn(item, key))
   return Object.fromEntries(keys.sort().map((key) => [key, getOwn(item, key) ?? null]))
 }
 
 export function itemKey(item: JsonValue, list: JsonObject): string {
-  return canonicalJson(identityOf(item, list))
+  return canonicalJson(getIdentity(item, list))
 }
 
 /** The items or members that have a schema. OpenAPI validation writes `map.key`, the rest `map[key]`. */

@@ -12,7 +12,7 @@ import type { FieldError } from '../../../status.ts'
 import { ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'
 import { childNodes, INT_OR_STRING, isUnchanged, type SchemaNode } from './node.ts'
-import { formatOf, patternOf } from './strings.ts'
+import { getFormat, getPattern } from './strings.ts'
 
 export function checkOpenApi(node: SchemaNode): void {
   if (isUnchanged(node)) return
@@ -20,7 +20,7 @@ export function checkOpenApi(node: SchemaNode): void {
   checkType(node)
   if (field.isSet) checkCombinations(node)
   if (typeof field.value === 'string') checkString(node)
-  if (!Number.isNaN(numberOf(field.value))) checkNumber(node)
+  if (!Number.isNaN(getNumber(field.value))) checkNumber(node)
   const choices = listAt(schema, 'enum')
   if (choices.length > 0 && !choices.some((choice) => equals(choice, field.value))) {
     field.unsupported(
@@ -38,12 +38,12 @@ export function checkOpenApi(node: SchemaNode): void {
 }
 
 /** NaN for anything but a number, so that every comparison with a missing bound is false. */
-function numberOf(value: JsonValue | undefined): number {
+function getNumber(value: JsonValue | undefined): number {
   if (value instanceof JsonDouble) return value.value
   return typeof value === 'number' || typeof value === 'bigint' ? Number(value) : Number.NaN
 }
 
-function typeOf(value: JsonValue): string {
+function getType(value: JsonValue): string {
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'array'
   if (typeof value === 'bigint' || Number.isInteger(value)) return 'integer'
@@ -62,24 +62,24 @@ function wrongType(field: ObjectField, expected: string, found: string): void {
 
 function checkType({ field, schema }: SchemaNode): void {
   const expected = schema[INT_OR_STRING] ? 'integer,string' : stringAt(schema, 'type')
-  const found = typeOf(field.value)
+  const found = getType(field.value)
   if (expected === '' || expected.includes(found) || (found === 'null' && schema.nullable)) return
   if (found === 'integer' && expected === 'number') return
-  if (expected.includes('integer') && Number.isSafeInteger(numberOf(field.value))) return
+  if (expected.includes('integer') && Number.isSafeInteger(getNumber(field.value))) return
   wrongType(field, expected, found)
 }
 
 function checkString({ field, schema }: SchemaNode): void {
   const length = runeCount(field.text)
-  if (length > numberOf(schema.maxLength)) field.tooLong(numberOf(schema.maxLength))
-  else if (length < numberOf(schema.minLength))
+  if (length > getNumber(schema.maxLength)) field.tooLong(getNumber(schema.maxLength))
+  else if (length < getNumber(schema.minLength))
     should(field, `be at least ${schema.minLength} chars long`)
   else if (schema.pattern) {
-    const pattern = patternOf(schema)
+    const pattern = getPattern(schema)
     if (typeof pattern === 'string' || !pattern.test(field.text))
       should(field, `match '${schema.pattern}'`)
   }
-  if (formatOf(schema)?.(field.text) === false)
+  if (getFormat(schema)?.(field.text) === false)
     wrongType(field, stringAt(schema, 'format'), field.text)
 }
 
@@ -87,11 +87,11 @@ function checkString({ field, schema }: SchemaNode): void {
 const EPSILON = 1e-9
 
 function checkNumber({ field, schema }: SchemaNode): void {
-  const value = numberOf(field.value)
+  const value = getNumber(field.value)
   // The API server cuts the fraction off a bound before it compares an integer with it.
-  const isCut = typeOf(field.value) === 'integer'
+  const isCut = getType(field.value) === 'integer'
   const bound = (name: string) =>
-    isCut ? Math.trunc(numberOf(schema[name])) : numberOf(schema[name])
+    isCut ? Math.trunc(getNumber(schema[name])) : getNumber(schema[name])
   const [factor, least, most] = [bound('multipleOf'), bound('minimum'), bound('maximum')]
   const times = Math.abs(value / factor)
   const tolerance = Number.isInteger(value) && Number.isInteger(factor) ? 0 : EPSILON * times
@@ -110,8 +110,8 @@ function checkNumber({ field, schema }: SchemaNode): void {
 
 function checkSize(field: ObjectField, noun: string, least?: JsonValue, most?: JsonValue): void {
   const { size } = field
-  if (size < numberOf(least)) should(field, `have at least ${least} ${noun}`, size)
-  if (size > numberOf(most))
+  if (size < getNumber(least)) should(field, `have at least ${least} ${noun}`, size)
+  if (size > getNumber(most))
     field.report('Too many', `must have at most ${most} ${most === 1 ? 'item' : 'items'}`, size)
 }
 

@@ -1,5 +1,5 @@
 import { isJsonObject, type JsonObject } from '../../../../json.ts'
-import { typeMetaOf } from '../../../api-version.ts'
+import { getTypeMeta } from '../../../api-version.ts'
 import type { ServedResource } from '../../../catalog.ts'
 import { objectAt, stringAt } from '../../../fields.ts'
 import type { FieldError } from '../../../status.ts'
@@ -10,7 +10,7 @@ import { kindErrors } from './definition.ts'
 import {
   childNodes,
   EMBEDDED,
-  identityOf,
+  getIdentity,
   itemKey,
   LIST_TYPE,
   RULES,
@@ -26,7 +26,7 @@ const UNCHECKED =
 export function customCheck({ kind, subresource }: ServedResource): KindCheck {
   const schema = objectAt(kind.custom?.version, 'schema', 'openAPIV3Schema')
   return (object, old, context) => {
-    const wrong = Object.entries(typeMetaOf(kind.gvk)).filter(
+    const wrong = Object.entries(getTypeMeta(kind.gvk)).filter(
       ([key, text]) => object.at(key).text !== text,
     )
     for (const [key, text] of wrong) object.at(key).invalid(`must be ${text}`, object.at(key).text)
@@ -105,7 +105,7 @@ function checkDistinct({ field, schema }: SchemaNode): void {
   for (const item of field.items) {
     const key = itemKey(item.value, schema)
     const earlier = counts.get(key) ?? 0
-    if (earlier === 1) item.duplicate(identityOf(item.value, schema))
+    if (earlier === 1) item.duplicate(getIdentity(item.value, schema))
     counts.set(key, earlier + 1)
   }
 }

@@ -6,7 +6,7 @@ import type { ChainContext } from '../../../context.ts'
 import { stringAt } from '../../../fields.ts'
 import { fieldErrorText } from '../../../status.ts'
 import { ObjectField } from '../field.ts'
-import { rulesOf, type SchemaRule } from './compile.ts'
+import { getRules, type SchemaRule } from './compile.ts'
 import { childNodes, isUnchanged, memberSchema, type SchemaNode } from './node.ts'
 import { selfValue } from './self.ts'
 
@@ -27,7 +27,7 @@ export class RuleRun {
     const { field, schema, old = null } = node
     if (!field.isSet || this.#isStopped) return
     const isRatcheted = isInherited || isUnchanged(node)
-    const rules = rulesOf(schema, field.path === '', this.#context.cluster.minor)
+    const rules = getRules(schema, field.path === '', this.#context.cluster.minor)
     if (rules.length > 0) {
       const self = selfValue(field.value, schema)
       const stored = old === null ? undefined : selfValue(old, schema, field.value)

@@ -5,7 +5,7 @@ import { CelError, type CelResult, type CelValue, double } from '../../../../cel
 import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../../../../json.ts'
 import { fieldAt, listAt, objectAt, stringAt } from '../../../fields.ts'
 import { EMBEDDED, INT_OR_STRING, itemKey, LIST_TYPE, memberSchema } from './node.ts'
-import { durationOf } from './strings.ts'
+import { parseDurationText } from './strings.ts'
 
 // The type and the value that `self` has in a validation rule.
 
@@ -31,13 +31,13 @@ const FORMATS = new Map<string, { type: TypeName; parse(text: string): CelResult
     { type: 'google.protobuf.Timestamp', parse: (text) => parseTimestamp(`${text}T00:00:00Z`) },
   ],
   ['date-time', { type: 'google.protobuf.Timestamp', parse: parseTimestamp }],
-  ['duration', { type: 'google.protobuf.Duration', parse: durationOf }],
+  ['duration', { type: 'google.protobuf.Duration', parse: parseDurationText }],
 ])
 
 const TEXT = { type: 'string' }
 
 /** A reserved word can be selected with and without its escape. */
-function identifiersOf(name: string): string[] {
+function getIdentifiers(name: string): string[] {
   return RESERVED.test(name)
     ? [`__${name}__`, name]
     : [name.replace(/__|[./-]/g, (found) => `__${ESCAPES[found]}__`)]
@@ -50,26 +50,26 @@ export function selfType(
 ): TypeName {
   const type = schema[INT_OR_STRING] ? '' : stringAt(schema, 'type')
   if (type === 'array') return `list(${selfType(objectAt(schema, 'items'), objects)})`
-  if (type !== 'object') return formatOf(schema)?.type ?? SCALARS.get(type) ?? 'dyn'
+  if (type !== 'object') return getFormat(schema)?.type ?? SCALARS.get(type) ?? 'dyn'
   if (isJsonObject(schema.additionalProperties))
     return `map(string, ${selfType(schema.additionalProperties, objects)})`
-  const fields = Object.entries(propertiesOf(schema)).flatMap(([name, member]) => {
+  const fields = Object.entries(getProperties(schema)).flatMap(([name, member]) => {
     const memberType = selfType(objectAt(member), objects)
-    return identifiersOf(name).map((identifier) => [identifier, memberType])
+    return getIdentifiers(name).map((identifier) => [identifier, memberType])
   })
   const name = `selfType${objects.size}`
   objects.set(name, Object.fromEntries(fields))
   return name
 }
 
-function propertiesOf(schema: JsonObject): JsonObject {
+function getProperties(schema: JsonObject): JsonObject {
   const own = objectAt(schema, 'properties')
   if (!schema[EMBEDDED]) return own
   const properties = { ...objectAt(own, 'metadata', 'properties'), name: TEXT, generateName: TEXT }
   return { ...own, apiVersion: TEXT, kind: TEXT, metadata: { type: 'object', properties } }
 }
 
-function formatOf(schema: JsonObject) {
+function getFormat(schema: JsonObject) {
   return schema.type === 'string' ? FORMATS.get(stringAt(schema, 'format')) : undefined
 }
 
@@ -80,7 +80,7 @@ function formatOf(schema: JsonObject) {
 export function selfValue(value: JsonValue, schema: JsonObject, like?: JsonValue): CelValue {
   if (Array.isArray(value)) {
     const others = listAt(like)
-    return inOrderOf(others, value, schema).map((item, at) =>
+    return getInOrder(others, value, schema).map((item, at) =>
       selfValue(item, objectAt(schema, 'items'), others[at]),
     )
   }
@@ -88,12 +88,12 @@ export function selfValue(value: JsonValue, schema: JsonObject, like?: JsonValue
   const members = Object.entries(value).flatMap(([name, member]) => {
     const converted = selfValue(member, memberSchema(schema, name) ?? {}, fieldAt(like, name))
     if (!schema.properties) return [[name, converted]]
-    return member === null ? [] : identifiersOf(name).map((identifier) => [identifier, converted])
+    return member === null ? [] : getIdentifiers(name).map((identifier) => [identifier, converted])
   })
   return Object.fromEntries(members)
 }
 
-function inOrderOf(others: JsonValue[], items: JsonValue[], schema: JsonObject): JsonValue[] {
+function getInOrder(others: JsonValue[], items: JsonValue[], schema: JsonObject): JsonValue[] {
   if (others.length !== items.length || (schema[LIST_TYPE] ?? 'atomic') === 'atomic') return items
   const byKey = new Map(items.map((item) => [itemKey(item, schema), item]))
   const ordered = others.map((other) => byKey.get(itemKey(other, schema)))
@@ -104,6 +104,6 @@ function scalarValue(value: JsonValue, schema: JsonObject): CelValue {
   if (schema.type === 'integer' && value instanceof JsonDouble) return value.value
   if (schema.type === 'number' && (typeof value === 'number' || typeof value === 'bigint'))
     return double(Number(value))
-  const parsed = typeof value === 'string' ? formatOf(schema)?.parse(value) : undefined
+  const parsed = typeof value === 'string' ? getFormat(schema)?.parse(value) : undefined
   return parsed === undefined || parsed instanceof CelError ? value : parsed
 }

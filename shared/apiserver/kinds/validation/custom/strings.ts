@@ -19,7 +19,7 @@ const named = (name: string): [string, Format] => [
 const FORMATS = new Map<string, Format>([
   ...['byte', 'date', 'datetime', 'uri', 'uuid'].map(named),
   ['cidr', isCidr],
-  ['duration', (text) => durationOf(text) !== undefined],
+  ['duration', (text) => parseDurationText(text) !== undefined],
   ['email', (text) => /.@./.test(text)],
   ['hostname', (text) => /^[^\s_/:@!]+$/.test(text)],
   ['ipv4', (text) => isIp(text) && text.includes('.')],
@@ -27,7 +27,7 @@ const FORMATS = new Map<string, Format>([
 ])
 
 /** Undefined for a format that is not checked. */
-export function formatOf(schema: JsonObject): Format | undefined {
+export function getFormat(schema: JsonObject): Format | undefined {
   return FORMATS.get(stringAt(schema, 'format').replaceAll('-', ''))
 }
 
@@ -43,7 +43,7 @@ const UNITS: readonly [RegExp, bigint][] = [
 ]
 
 /** A duration as Go writes it, or in words such as `2 days`. */
-export function durationOf(text: string): Duration | undefined {
+export function parseDurationText(text: string): Duration | undefined {
   const parsed = parseDuration(text)
   if (parsed instanceof Duration) return parsed
   const parts = [...text.toLowerCase().matchAll(/(\d{1,18})\s*([a-zµ]+)/g)].flatMap(
@@ -56,7 +56,7 @@ export function durationOf(text: string): Duration | undefined {
 const patterns = new WeakMap<JsonObject, Regex | string>()
 
 /** The `pattern` of a schema, or why it is not RE2. */
-export function patternOf(schema: JsonObject): Regex | string {
+export function getPattern(schema: JsonObject): Regex | string {
   const pattern = patterns.get(schema) ?? compiled(stringAt(schema, 'pattern'))
   patterns.set(schema, pattern)
   return pattern

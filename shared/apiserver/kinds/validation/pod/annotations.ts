@@ -1,8 +1,8 @@
-import { APP_ARMOR_PREFIX, appArmorProfileOf } from '../../strategy/pod.ts'
+import { APP_ARMOR_PREFIX, toAppArmorProfile } from '../../strategy/pod.ts'
 import type { ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'
 import { MAX_INT32 } from '../values.ts'
-import { containersOf } from './containers.ts'
+import { getContainers } from './containers.ts'
 
 const MIRROR = 'kubernetes.io/config.mirror'
 const DELETION_COST = 'controller.kubernetes.io/pod-deletion-cost'
@@ -17,7 +17,7 @@ export function checkPodAnnotations(annotations: ObjectField, spec: ObjectField)
     Number(cost.text) <= MAX_INT32 &&
     Number(cost.text) >= -MAX_INT32 - 1
   if (!isInt32) cost.ifSet?.invalid('must be a 32bit integer')
-  const names = new Set(containersOf(spec).map((container) => container.at('name').text))
+  const names = new Set(getContainers(spec).map((container) => container.at('name').text))
   for (const [key, profile] of annotations.entries) {
     if (!key.startsWith(APP_ARMOR_PREFIX)) continue
     const name = key.slice(APP_ARMOR_PREFIX.length)
@@ -31,11 +31,11 @@ export function checkPodAnnotations(annotations: ObjectField, spec: ObjectField)
 export function checkProfileAnnotations(pod: ObjectField): void {
   const annotations = pod.at('metadata').at('annotations')
   if (!annotations.isSet) return
-  for (const container of containersOf(pod.at('spec'))) {
+  for (const container of getContainers(pod.at('spec'))) {
     const annotation = annotations.key(APP_ARMOR_PREFIX + container.at('name').text)
     const profile = container.at('securityContext').at('appArmorProfile')
     if (!annotation.isSet || !profile.isSet) continue
-    const annotated = annotation.holding(appArmorProfileOf(annotation.text))
+    const annotated = annotation.holding(toAppArmorProfile(annotation.text))
     if (!profile.at('type').equals(annotated.at('type')))
       profile.at('type').forbidden('apparmor type in annotation and field must match')
     else if (!profile.equals(annotated))

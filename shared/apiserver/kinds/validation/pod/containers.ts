@@ -33,7 +33,7 @@ const NOT_EPHEMERAL = [
   'lifecycle',
 ]
 
-export function containersOf(spec: ObjectField): ObjectField[] {
+export function getContainers(spec: ObjectField): ObjectField[] {
   return CONTAINER_LISTS.flatMap((list) => spec.at(list).items)
 }
 

@@ -1,5 +1,5 @@
 import { asPrefix } from '../../../../cel/library/named-formats.ts'
-import { amountOf } from '../../strategy/pod-spec.ts'
+import { parseAmount } from '../../strategy/pod-spec.ts'
 import type { ObjectField, TextRule } from '../field.ts'
 import { dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
 import {
@@ -124,7 +124,7 @@ export function checkResourceRef(ref: ObjectField): void {
   const name = /^(?:limits|requests)\.(hugepages(?=-)|.*)/.exec(resource.text)?.[1] ?? ''
   const noun = DIVIDED.get(name)
   const units = name === 'cpu' ? ['1m', '1'] : BYTE_UNITS
-  if (noun === undefined || amountOf(divisor.value).value === 0n || units.includes(divisor.text))
+  if (noun === undefined || parseAmount(divisor.value).value === 0n || units.includes(divisor.text))
     return
   const supported = units.join(name === 'cpu' ? ' and ' : ', ')
   divisor.invalid(

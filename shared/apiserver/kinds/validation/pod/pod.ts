@@ -1,8 +1,8 @@
 import type { JsonObject } from '../../../../json.ts'
 import { objectAt } from '../../../fields.ts'
-import { differences } from '../../strategy/differences.ts'
-import { editedAt } from '../../strategy/edit.ts'
-import { CONTAINER_LISTS, qosClassOf } from '../../strategy/pod-spec.ts'
+import { describeDifferences } from '../../strategy/differences.ts'
+import { editAt } from '../../strategy/edit.ts'
+import { CONTAINER_LISTS, getQosClass } from '../../strategy/pod-spec.ts'
 import type { KindCheck, ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'
 import {
@@ -59,7 +59,7 @@ export const checkEphemeralUpdate: KindCheck = (pod, old, { cluster }) => {
     const name = before.at('name').text
     const now = byName.get(name)
     const subject = `existing ephemeral containers ${quoted(name)}`
-    const changes = now && differences(before.value, now.value)
+    const changes = now && describeDifferences(before.value, now.value)
     if (now === undefined) list.forbidden(`${subject} may not be removed\n`)
     else if (changes) list.forbidden(`${subject} may not be changed\n${changes}`)
   }
@@ -69,7 +69,7 @@ export const checkResize: KindCheck = (pod, old, { cluster }) => {
   checkWhole(pod, cluster.minor)
   const spec = pod.at('spec')
   const [now, before] = [objectAt(spec.value), objectAt(old.value, 'spec')]
-  if (qosClassOf(now) !== qosClassOf(before)) {
+  if (getQosClass(now) !== getQosClass(before)) {
     spec.invalid(
       'Pod QOS Class may not change as a result of resizing',
       pod.at('status').at('qosClass').text,
@@ -90,12 +90,13 @@ export const checkResize: KindCheck = (pod, old, { cluster }) => {
   }
   if (
     pairs.some(
-      ({ container, stored, isFixed }) => isFixed && differences(stored.value, container.value),
+      ({ container, stored, isFixed }) =>
+        isFixed && describeDifferences(stored.value, container.value),
     )
   ) {
     spec.forbidden('resources for non-sidecar init containers are immutable')
   }
-  if (differences(withoutResizable(before), withoutResizable(now)))
+  if (describeDifferences(withoutResizable(before), withoutResizable(now)))
     spec.forbidden('only cpu and memory resources are mutable')
 }
 
@@ -108,7 +109,7 @@ function checkNothingRemoved(resources: ObjectField, old: ObjectField): void {
 }
 
 function withoutResizable(spec: JsonObject): JsonObject {
-  return editedAt(spec, [CONTAINER_LISTS], (container) => {
+  return editAt(spec, [CONTAINER_LISTS], (container) => {
     const others = (name: string) => ({
       ...objectAt(container, 'resources', name),
       cpu: null,

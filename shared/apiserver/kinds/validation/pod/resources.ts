@@ -1,7 +1,7 @@
 import { parseQuantity, Quantity, roundedUp } from '../../../../cel/library/quantity.ts'
 import { isHugePages } from '../../defaults/pod.ts'
 import { thousandths } from '../../plugins/amounts.ts'
-import { amountOf, compareAmounts } from '../../strategy/pod-spec.ts'
+import { compareAmounts, parseAmount } from '../../strategy/pod-spec.ts'
 import type { ObjectField } from '../field.ts'
 import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
 import { internal } from '../printed.ts'
@@ -21,7 +21,7 @@ const isExtended = (name: string) => name.includes('/') && !name.includes('kuber
 export const isExactResource = (name: string) => isExtended(name) || isHugePages(name)
 
 export function isFractional(quantity: ObjectField): boolean {
-  const amount = amountOf(quantity.value)
+  const amount = parseAmount(quantity.value)
   return amount.scale < 0 && !roundedUp(amount.value, amount.scale, 0).equals(amount)
 }
 
@@ -56,7 +56,7 @@ function checkAmount(name: string, amount: ObjectField): void {
 }
 
 export function checkQuantity(name: string, amount: ObjectField): void {
-  if (amountOf(amount.value).value < 0n) amount.invalid('must be greater than or equal to 0')
+  if (parseAmount(amount.value).value < 0n) amount.invalid('must be greater than or equal to 0')
   const isCounted = OBJECT_COUNT.test(name) || (isExtended(name) && !name.startsWith('requests.'))
   if (isCounted && isFractional(amount)) amount.invalid('must be an integer')
 }

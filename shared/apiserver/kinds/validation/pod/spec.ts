@@ -4,7 +4,7 @@ import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../name
 import { checkLabels } from '../selector.ts'
 import { ipErrors, MAX_INT32 } from '../values.ts'
 import { checkPodAnnotations, checkProfileAnnotations } from './annotations.ts'
-import { checkContainers, containersOf } from './containers.ts'
+import { checkContainers, getContainers } from './containers.ts'
 import { checkPodClaims, checkResources } from './resources.ts'
 import { checkAffinity, checkSpread, checkToleration } from './scheduling.ts'
 import { checkHostProcess, checkOs, checkPodSecurity } from './security.ts'
@@ -46,7 +46,7 @@ export function checkPodSpec(spec: ObjectField, minor: number): void {
   checkDns(spec.at('dnsConfig'), spec.at('dnsPolicy').text)
   checkGates(spec)
   checkSpread(spec.at('topologySpreadConstraints'))
-  checkHostProcess(spec, containersOf(spec))
+  checkHostProcess(spec, getContainers(spec))
   if (spec.at('hostUsers').value === false) checkUserNamespace(spec)
   spec.at('serviceAccountName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('nodeName').ifFilled?.satisfies(dnsSubdomainErrors)
@@ -58,7 +58,7 @@ export function checkPodSpec(spec: ObjectField, minor: number): void {
   spec.at('priorityClassName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('runtimeClassName').ifSet?.satisfies(dnsSubdomainErrors)
   spec.at('preemptionPolicy').ifSet?.require()?.oneOf('PreemptLowerPriority', 'Never')
-  if (spec.has('os')) checkOs(spec, containersOf(spec))
+  if (spec.has('os')) checkOs(spec, getContainers(spec))
 }
 
 function checkHostNetwork(spec: ObjectField): void {

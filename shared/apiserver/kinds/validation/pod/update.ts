@@ -1,7 +1,7 @@
 import { canonicalJson, type JsonObject } from '../../../../json.ts'
 import { objectAt } from '../../../fields.ts'
-import { differences } from '../../strategy/differences.ts'
-import { editedAt } from '../../strategy/edit.ts'
+import { describeDifferences } from '../../strategy/differences.ts'
+import { editAt } from '../../strategy/edit.ts'
 import type { ObjectField } from '../field.ts'
 import { internal, sortedMap } from '../printed.ts'
 import { MAX_INT32 } from '../values.ts'
@@ -37,7 +37,7 @@ export function checkSpecUpdate(spec: ObjectField, old: ObjectField): void {
   checkNoNewGates(spec.at('schedulingGates'), old.at('schedulingGates'))
   const isGated = old.has('schedulingGates')
   if (isGated) checkNarrowed(spec, old)
-  const changes = differences(fixedPart(old, isGated), fixedPart(spec, isGated))
+  const changes = describeDifferences(fixedPart(old, isGated), fixedPart(spec, isGated))
   if (changes)
     spec.forbidden(`pod updates may not change fields other than ${UPDATABLE}\n${changes}`)
 }
@@ -73,7 +73,7 @@ function checkNarrowed(spec: ObjectField, old: ObjectField): void {
 
 function fixedPart({ value }: ObjectField, isGated: boolean): JsonObject {
   return {
-    ...editedAt(objectAt(value), [LISTS], (container) => ({ ...container, image: null })),
+    ...editAt(objectAt(value), [LISTS], (container) => ({ ...container, image: null })),
     activeDeadlineSeconds: null,
     schedulingGates: null,
     tolerations: null,

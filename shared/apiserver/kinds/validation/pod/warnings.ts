@@ -1,7 +1,7 @@
-import { APP_ARMOR_PREFIX, appArmorProfileOf } from '../../strategy/pod.ts'
+import { APP_ARMOR_PREFIX, toAppArmorProfile } from '../../strategy/pod.ts'
 import type { ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'
-import { containersOf } from './containers.ts'
+import { getContainers } from './containers.ts'
 import { isFractional } from './resources.ts'
 
 const NODE_LABELS = new Map([
@@ -40,7 +40,7 @@ export function* podWarnings(pod: ObjectField): Iterable<string> {
   const annotations = pod.at('metadata').at('annotations')
   // A Pod gets these earlier than a template: while its annotations are copied into fields.
   const isPod = pod.has('kind')
-  if (isPod) for (const container of containersOf(spec)) yield* appArmorWarnings(container, pod)
+  if (isPod) for (const container of getContainers(spec)) yield* appArmorWarnings(container, pod)
   for (const [key, { path }] of spec.at('nodeSelector').entries) {
     if (NODE_LABELS.has(key)) yield `${path}: ${NODE_LABELS.get(key)}`
   }
@@ -60,13 +60,13 @@ export function* podWarnings(pod: ObjectField): Iterable<string> {
   for (const secret of secrets.items)
     if (!secret.has('name')) yield `${secret.path}.name: invalid empty name ""`
   yield* seccompWarnings(annotations.key('seccomp.security.alpha.kubernetes.io/pod'), spec)
-  for (const container of containersOf(spec)) {
+  for (const container of getContainers(spec)) {
     const seccomp = `container.seccomp.security.alpha.kubernetes.io/${container.at('name').text}`
     yield* seccompWarnings(annotations.key(seccomp), container)
     if (!isPod) yield* appArmorWarnings(container, pod)
     yield* containerWarnings(container)
   }
-  yield* portWarnings(containersOf(spec).flatMap((container) => container.at('ports').items))
+  yield* portWarnings(getContainers(spec).flatMap((container) => container.at('ports').items))
 }
 
 function* portWarnings(ports: readonly ObjectField[]): Iterable<string> {
@@ -111,7 +111,7 @@ function* appArmorWarnings(container: ObjectField, pod: ObjectField): Iterable<s
   const annotation = annotations.key(APP_ARMOR_PREFIX + name)
   const inherited = pod.at('spec').at('securityContext').at('appArmorProfile')
   const isInherited =
-    inherited.isSet && inherited.equals(annotation.holding(appArmorProfileOf(annotation.text)))
+    inherited.isSet && inherited.equals(annotation.holding(toAppArmorProfile(annotation.text)))
   if (annotation.isSet && !isInherited)
     yield `${annotation.path}: deprecated since v1.30; use the "appArmorProfile" field instead`
 }
