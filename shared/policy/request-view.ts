@@ -1,5 +1,5 @@
 import type { AdmissionRequest } from '../admission/types.ts'
-import { KYVERNO_CONTEXT_VALUES } from '../cel/library/kyverno.ts'
+import { KYVERNO_CONTEXT_VALUES } from '../cel/library/kyverno-context.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import { CelError } from '../cel/values.ts'
 import { AdmissionError } from '../errors.ts'

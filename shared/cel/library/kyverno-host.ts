@@ -14,7 +14,7 @@ import {
 } from '../run/implementation.ts'
 import { toJson } from '../run/to-json.ts'
 import { CelError, type CelResult, type CelValue, isMap } from '../values.ts'
-import { createContextGuard, GvrValue, KYVERNO, LibraryContext } from './kyverno.ts'
+import { createContextGuard, GvrValue, KYVERNO, LibraryContext } from './kyverno-context.ts'
 import { parseTimestamp } from './time.ts'
 
 const isHttp = createContextGuard(KYVERNO.http)

@@ -12,7 +12,7 @@ import {
   NAMESPACED_RESOURCE_FUNCTIONS,
 } from '../../cel/compile/declare/kyverno.ts'
 import { createEnvironment, type Environment } from '../../cel/compile/environment.ts'
-import { KYVERNO } from '../../cel/library/kyverno.ts'
+import { KYVERNO } from '../../cel/library/kyverno-context.ts'
 import type { TypeName } from '../../cel/types.ts'
 
 /**

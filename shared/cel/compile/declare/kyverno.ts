@@ -1,4 +1,4 @@
-import { KYVERNO } from '../../library/kyverno.ts'
+import { KYVERNO } from '../../library/kyverno-context.ts'
 import type { TypeName } from '../../types.ts'
 import type { ObjectTypes } from './admission.ts'
 import { type FunctionDeclaration, fn, member, overload, portFn } from './declaration.ts'
