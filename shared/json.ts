@@ -10,6 +10,7 @@ export {
   JsonDouble,
   type JsonObject,
   type JsonValue,
+  mapStrings,
   setOwn,
 } from './json/value.ts'
 export { canonicalJson, goJson, goJsonInOrder, goJsonString, stringifyJson } from './json/write.ts'

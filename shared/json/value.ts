@@ -101,3 +101,19 @@ export function copyJson(value: JsonValue): JsonValue {
   for (const [key, member] of Object.entries(value)) setOwn(out, key, copyJson(member))
   return out
 }
+
+/** Copies an object with each string replaced. `path` has the keys and indices that lead to it. */
+export function mapStrings(
+  object: JsonObject,
+  replace: (text: string, path: readonly (string | number)[]) => string,
+  path: readonly (string | number)[] = [],
+): JsonObject {
+  const visit = (value: JsonValue, at: typeof path): JsonValue => {
+    if (typeof value === 'string') return replace(value, at)
+    if (Array.isArray(value)) return value.map((item, index) => visit(item, [...at, index]))
+    return isJsonObject(value) ? mapStrings(value, replace, at) : value
+  }
+  return Object.fromEntries(
+    Object.entries(object).map(([key, value]) => [key, visit(value, [...path, key])]),
+  )
+}

@@ -2,7 +2,7 @@ import { escapePointer } from '../admission/pointer.ts'
 import { findOldText } from '../image/change.ts'
 import { isPinned } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
-import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
+import { mapStrings } from '../json.ts'
 import { MAX_IMAGES } from '../limits/review.ts'
 import { imagesOf } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
@@ -51,8 +51,10 @@ function locateExtracted(
   const tags = new Set(extracted.filter((image) => !isPinned(image)))
   if (tags.size === 0 || request.object === null) return []
   const candidates = new Map<string, ImagePlace>()
-  const object = replaceTexts(request.object, '', (image, pointer) => {
+  const object = mapStrings(request.object, (image, path) => {
     if (!tags.has(image) || candidates.size === MAX_IMAGES) return image
+    if (path.some((step) => LABELS.has(step))) return image
+    const pointer = path.map((step) => `/${escapePointer(String(step))}`).join('')
     const marked = `${image}@sha256:${String(candidates.size).padStart(64, '0')}`
     candidates.set(marked, { image, pointer })
     return marked
@@ -68,23 +70,4 @@ function locateExtracted(
 }
 
 /** The API server refuses a digest in the value of a label. */
-const LABELS: ReadonlySet<string> = new Set(['labels', 'matchLabels'])
-
-/** Copies the object with each string outside of labels replaced. */
-function replaceTexts(
-  object: JsonObject,
-  pointer: string,
-  replace: (text: string, pointer: string) => string,
-): JsonObject {
-  const visit = (value: JsonValue, at: string): JsonValue => {
-    if (typeof value === 'string') return replace(value, at)
-    if (Array.isArray(value)) return value.map((item, index) => visit(item, `${at}/${index}`))
-    return isJsonObject(value) ? replaceTexts(value, at, replace) : value
-  }
-  return Object.fromEntries(
-    Object.entries(object).map(([key, value]) => [
-      key,
-      LABELS.has(key) ? value : visit(value, `${pointer}/${escapePointer(key)}`),
-    ]),
-  )
-}
+const LABELS: ReadonlySet<string | number> = new Set(['labels', 'matchLabels'])

@@ -13,7 +13,7 @@ export function printable(text: string, maxChars = MAX_REPORTED_CHARS): string {
 }
 
 /** Cuts out the middle: a message that quotes a long value says what is wrong at its end. */
-function shorten(text: string, maxChars: number): string {
+export function shorten(text: string, maxChars: number): string {
   if (text.length <= maxChars) return text
   const half = Math.floor((maxChars - 1) / 2)
   const start = text.slice(0, half).replace(/\p{Cs}$/u, '')

@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { cut, wrap } from '#cli/common/wrap.ts'
+import { cut, wrap } from '#shared/reports/terminal/layout.ts'
 import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { listImages } from './pod.ts'

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { packageRoot, packageVersion } from '#cli/common/package.ts'
-import { renderHead } from '#shared/reports/html/page.ts'
+import { renderFrame } from '#shared/reports/html/page.ts'
 import type { Markup } from '#shared/reports/html/template.ts'
 
 interface PageParts {
@@ -24,14 +24,7 @@ export async function renderDocument({
   const contents = await Promise.all(
     [...TRACE_STYLES, ...styles].map((file) => readFile(browserFile(file), 'utf8')),
   )
-  const head = renderHead({ title, version: packageVersion(), style: contents.join('\n'), script })
-  return `${head}
-<body>
-${body.html}
-${script === undefined ? '' : `<script>${script}</script>`}
-</body>
-</html>
-`
+  return renderFrame({ title, version: packageVersion(), style: contents.join('\n'), script }, body)
 }
 
 /** The path of a style sheet in `cli/pages`, which the package ships as it is. */

@@ -1,6 +1,6 @@
 import { findWorst, formatHeadline, renderReport } from '#cli/pages/trace/report.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
-import { renderMasthead } from '#shared/reports/html/masthead.ts'
+import { renderMasthead } from '#shared/reports/html/page.ts'
 import { html } from '#shared/reports/html/template.ts'
 import { renderDocument } from './document.ts'
 

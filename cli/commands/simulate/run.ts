@@ -13,6 +13,7 @@ import { simulate } from '#shared/apiserver/input/simulate.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { printable } from '#shared/reports/escape.ts'
 import { minorOf, versionNotes } from '../webhooks/version.ts'
 import { formatYaml, jsonText } from './data.ts'
 import { readGiven } from './files.ts'
@@ -28,7 +29,6 @@ import { readRequestSettings } from './request.ts'
 import { readScripts } from './scripts.ts'
 import { SecretMasker } from './secret-masker.ts'
 import { formatSimulation } from './text/report.ts'
-import { printable } from './text/sheet.ts'
 
 const EXIT_CODES = { admitted: 0, refused: 1, undecided: 2 } as const
 
@@ -145,7 +145,13 @@ async function report(
   ])
   const printed =
     output === 'text'
-      ? formatSimulation(shown, notes, { ...io, verbose, unsubmitted, isComplete })
+      ? formatSimulation(shown, notes, {
+          hasColor: io.colors.isColorSupported,
+          columns: io.columns,
+          isVerbose: verbose,
+          unsubmitted,
+          isComplete,
+        })
       : (output === 'json' ? jsonText : formatYaml)(toSimulationData(shown, notes))
   io.out(escapeOutput(io, printed))
 }

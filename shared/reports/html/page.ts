@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { toBase64, utf8 } from '../../bytes.ts'
-import { escapeHtml } from './template.ts'
+import { escapeHtml, html, type Markup } from './template.ts'
 import { THEME } from './theme.ts'
 
 interface HeadParts {
@@ -9,10 +9,29 @@ interface HeadParts {
   /** CSS beyond the theme. */
   style: string
   /** The one script that the body may have. */
-  script: string | undefined
+  script?: string | undefined
 }
 
-/** Everything before the body of a page that needs no other file. */
+/** Renders a page that needs no other file. */
+export function renderFrame(head: HeadParts, body: Markup): string {
+  const script = head.script === undefined ? '' : `<script>${head.script}</script>`
+  return `${renderHead(head)}\n<body>\n${body.html}\n${script}\n</body>\n</html>\n`
+}
+
+/** Renders the bar at the top of a page. */
+export function renderMasthead(command: string, controls?: Markup): Markup {
+  return html`<header class="masthead">
+    <h1>
+      <svg viewBox="0 0 24 24" aria-hidden="true">
+        <rect width="24" height="24" rx="6"/><path d="M6 7.5h5M9 12h6M13 16.5h5"/>
+      </svg>
+      countersign <span class="muted">${command}</span>
+    </h1>
+    ${controls}
+  </header>`
+}
+
+/** Renders everything before the body, for a page that streams its body. */
 export function renderHead({ title, version, style, script }: HeadParts): string {
   return `<!doctype html>
 <html lang="en">

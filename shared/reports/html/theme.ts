@@ -144,6 +144,13 @@ summary {
     stroke-linecap: round;
   }
 }
+.card,
+.request {
+  overflow: clip;
+  border: 1px solid var(--line);
+  border-radius: 10px;
+  background: var(--surface);
+}
 .report {
   container-type: inline-size;
   max-width: 1160px;

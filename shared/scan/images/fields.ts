@@ -1,6 +1,6 @@
 import { unescapePointer } from '../../admission/pointer.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
-import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
+import { type JsonObject, mapStrings } from '../../json.ts'
 import { viewOf } from '../../policy/request-view.ts'
 import type { FailingField, FieldSteps } from '../report.ts'
 
@@ -18,7 +18,7 @@ export function findImageFields(
     ...containers
       .filter(({ image }) => images.includes(image))
       .map(({ pointer }) => getSteps(pointer)),
-    ...(others.size === 0 ? [] : pathsTo(others, request.object ?? request.oldObject, [])),
+    ...(others.size === 0 ? [] : findPaths(others, request.object ?? request.oldObject)),
   ].map((path) => ({ path }))
 }
 
@@ -27,12 +27,13 @@ function getSteps(pointer: string): FieldSteps {
   return steps.map((step) => (/^\d+$/.test(step) ? Number(step) : unescapePointer(step)))
 }
 
-function pathsTo(texts: ReadonlySet<string>, value: JsonValue, path: FieldSteps): FieldSteps[] {
-  if (typeof value === 'string') return texts.has(value) ? [path] : []
-  if (Array.isArray(value))
-    return value.flatMap((item, index) => pathsTo(texts, item, [...path, index]))
-  if (!isJsonObject(value)) return []
-  return Object.entries(value).flatMap(([key, item]) => pathsTo(texts, item, [...path, key]))
+function findPaths(texts: ReadonlySet<string>, object: JsonObject | null): FieldSteps[] {
+  const paths: FieldSteps[] = []
+  mapStrings(object ?? {}, (text, path) => {
+    if (texts.has(text)) paths.push(path)
+    return text
+  })
+  return paths
 }
 
 /** The object with `image` in place of each of `images`. */
@@ -41,10 +42,5 @@ export function withOneImage(
   images: readonly string[],
   image: string,
 ): JsonObject {
-  const replaced = (value: JsonValue): JsonValue => {
-    if (typeof value === 'string') return images.includes(value) ? image : value
-    if (Array.isArray(value)) return value.map(replaced)
-    return isJsonObject(value) ? withOneImage(value, images, image) : value
-  }
-  return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, replaced(value)]))
+  return mapStrings(object, (text) => (images.includes(text) ? image : text))
 }

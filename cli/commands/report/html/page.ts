@@ -1,7 +1,6 @@
 import { packageVersion } from '#cli/common/package.ts'
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
-import { renderMasthead } from '#shared/reports/html/masthead.ts'
-import { renderHead } from '#shared/reports/html/page.ts'
+import { renderFrame, renderMasthead } from '#shared/reports/html/page.ts'
 import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
 import type { FoldOptions } from '../fold.ts'
 import { renderChart } from './chart.ts'
@@ -19,15 +18,12 @@ export function renderPage(tally: Tally, filters: FoldOptions, gaps: readonly st
   const title = `${numberText(total.denied + total.undecided)} of ${counted(reviews, 'review')} denied · countersign report`
   const period = reviews > 0 && formatPeriod(timeline)
   const about = [period, ...describeFilters(filters)].filter(Boolean).join(' · ')
-  const body = html`<body>
-    ${renderMasthead('report', html`<p class="muted">${about}</p>`)}
+  const body = html`${renderMasthead('report', html`<p class="muted">${about}</p>`)}
     <main class="report">
       ${gaps.length > 0 && renderNotice('Incomplete', gaps)}
       ${reviews > 0 ? renderSections(tally) : renderNotice('No reviews', [NO_REVIEWS])}
-    </main>
-  </body>`
-  const head = renderHead({ title, version: packageVersion(), style: STYLE, script: undefined })
-  return `${head}\n${body.html}\n</html>\n`
+    </main>`
+  return renderFrame({ title, version: packageVersion(), style: STYLE }, body)
 }
 
 const NO_REVIEWS =

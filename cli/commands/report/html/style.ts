@@ -1,7 +1,6 @@
 /** What the page of a report adds to the theme. */
 export const STYLE = `
 .masthead p { margin-left: auto; }
-.card { overflow: clip; border: 1px solid var(--line); border-radius: 10px; background: var(--surface); }
 .card > header { padding: 14px 16px 12px; }
 .card > header p { max-width: 110ch; }
 .card h2 { margin-bottom: 2px; font-size: 1rem; font-weight: 600; }

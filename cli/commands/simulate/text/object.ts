@@ -1,15 +1,15 @@
-import { cut } from '#cli/common/wrap.ts'
 import { diffObjects, type ObjectDiffLine } from '#shared/apiserver/display/diff.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
-import type { Sheet } from './sheet.ts'
+import { cut } from '#shared/reports/terminal/layout.ts'
+import type { Printer } from '#shared/reports/terminal/printer.ts'
 
 const MAX_LINES = 120
-const TONES = { ' ': 'dim', '+': 'green', '-': 'red' } as const
+const STYLES = { ' ': 'dim', '+': 'green', '-': 'red' } as const
 
 /** The object as a diff against the stored one, or against what was sent. */
-export function writeObject(printer: Sheet, { request, result }: Simulation): void {
+export function writeObject(printer: Printer, { request, result }: Simulation): void {
   const { object, oldObject, verdict } = result
-  if (object === null || (verdict !== 'admitted' && !printer.verbose)) return
+  if (object === null || (verdict !== 'admitted' && !printer.isVerbose)) return
   const lines = diffObjects(oldObject ?? request.object ?? null, object)
   const isChanged = lines.some(({ sign }) => sign !== ' ')
   const base = oldObject ? 'the stored one' : 'what was sent'
@@ -17,15 +17,15 @@ export function writeObject(printer: Sheet, { request, result }: Simulation): vo
     verdict === 'admitted' ? 'Final object' : 'Object so far',
     `(${isChanged ? 'compared with' : 'the same as'} ${base})`,
   )
-  printer.some(
-    printer.verbose ? lines : keepChangesWithParents(lines),
+  printer.list(
+    printer.isVerbose ? lines : keepChangesWithParents(lines),
     MAX_LINES,
     '  ',
     ({ sign, text }) => {
       // A digest is worth copying, so an image stays whole.
-      const isWhole = printer.verbose || /^[ -]*image: /.test(text)
+      const isWhole = printer.isVerbose || /^[ -]*image: /.test(text)
       printer.line('  ', [
-        TONES[sign],
+        STYLES[sign],
         `${sign} ${isWhole ? text : cut(text, printer.columns - 4)}`,
       ])
     },

@@ -3,8 +3,9 @@ import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { ServerStatus } from '#shared/apiserver/status.ts'
 import type { TraceStage, TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
-import { formatPlace, printable, type Sheet } from './sheet.ts'
-import { writeExpression } from './trace.ts'
+import { shorten } from '#shared/reports/escape.ts'
+import { MAX_PRINTED_CHARS, type Printer } from '#shared/reports/terminal/printer.ts'
+import { formatPlace, writeExpression } from './trace.ts'
 
 const INDENT = '    '
 const MAX_LISTED = 5
@@ -25,11 +26,12 @@ export function describeActor({ stage, name, place }: TraceStep): string {
 }
 
 /** The API server's message, and the step that it comes from. */
-export function writeRefusal(printer: Sheet, result: ChainResult): void {
+export function writeRefusal(printer: Printer, result: ChainResult): void {
   const { status, steps, refusedAt = -1 } = result
   printer.gap()
   // Not wrapped, so that it can be compared with an event or searched for.
-  for (const line of printable(formatKubectl(status)).split('\n')) printer.line('  ', ['red', line])
+  for (const line of shorten(formatKubectl(status), MAX_PRINTED_CHARS).split('\n'))
+    printer.line('  ', ['red', line])
   const cause = steps[refusedAt]
   if (cause === undefined) return
   printer.heading('Cause', `(HTTP ${status.code})`)
@@ -40,8 +42,8 @@ export function writeRefusal(printer: Sheet, result: ChainResult): void {
     ({ name, value, error }) =>
       error !== undefined || (value === 'false' && name.startsWith('validations')),
   )
-  printer.some(broken, MAX_LISTED, INDENT, (each) => writeExpression(printer, INDENT, each))
-  printer.some(describeContributions(result, cause), MAX_LISTED, '  ', (text) =>
+  printer.list(broken, MAX_LISTED, INDENT, (each) => writeExpression(printer, INDENT, each))
+  printer.list(describeContributions(result, cause), MAX_LISTED, '  ', (text) =>
     printer.paragraph('  ', text),
   )
 }

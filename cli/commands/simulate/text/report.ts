@@ -2,37 +2,42 @@ import { getOverallVerdict } from '#shared/apiserver/display/data.ts'
 import { pickMostRelevant } from '#shared/apiserver/display/focus.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
+import { Printer, type PrinterOptions, type Style } from '#shared/reports/terminal/printer.ts'
 import { writeObject } from './object.ts'
 import { describeActor, writeRefusal } from './refusal.ts'
-import { formatPlace, Sheet, type SheetOptions, type Tone } from './sheet.ts'
 import { findSkippedByAssumption, findSuspects, writeGuesses, writeSuspects } from './suspects.ts'
-import { writeTrace } from './trace.ts'
+import { formatPlace, writeTrace } from './trace.ts'
 
-const TONES = { admitted: 'green', refused: 'red', undecided: 'yellow' } as const
+const STYLES = { admitted: 'green', refused: 'red', undecided: 'yellow' } as const
 /** Requests whose trace and object are printed. */
 const MAX_TRACED = 3
 const MAX_LISTED = 30
+const MIN_COLUMNS = 60
+const MAX_COLUMNS = 120
 
 /** The verdicts first, then their reasons, and the conclusion again where a terminal stops scrolling. */
 export function formatSimulation(
   simulations: readonly Simulation[],
   notes: readonly string[],
-  options: SheetOptions & { unsubmitted: number; isComplete: boolean },
+  options: PrinterOptions & { unsubmitted: number; isComplete: boolean },
 ): string {
-  const printer = new Sheet(options)
+  const printer = new Printer({
+    ...options,
+    columns: Math.min(Math.max(options.columns, MIN_COLUMNS), MAX_COLUMNS),
+  })
   const verdict = getOverallVerdict(simulations)
   const worst = simulations.filter(({ result }) => result.verdict === verdict)
-  const listed = printer.verbose || simulations.length <= MAX_LISTED ? simulations : worst
-  printer.some(listed, MAX_LISTED, '', (simulation) => writeVerdict(printer, simulation))
+  const listed = printer.isVerbose || simulations.length <= MAX_LISTED ? simulations : worst
+  printer.list(listed, MAX_LISTED, '', (simulation) => writeVerdict(printer, simulation))
   if (verdict === 'undecided') writeSuspects(printer, simulations)
   if (verdict !== 'refused') writeGuesses(printer, simulations)
-  const explained = printer.verbose
+  const explained = printer.isVerbose
     ? simulations
     : verdict === 'refused'
       ? worst
       : pickMostRelevant(worst).slice(0, MAX_TRACED)
-  const isTraced = printer.verbose || explained.length <= MAX_TRACED
-  printer.some(explained, MAX_LISTED, '', (simulation) => {
+  const isTraced = printer.isVerbose || explained.length <= MAX_TRACED
+  printer.list(explained, MAX_LISTED, '', (simulation) => {
     if (simulations.length > 1)
       printer.heading(`── ${simulation.title} `.padEnd(printer.columns, '─'))
     if (simulation.result.verdict === 'refused') writeRefusal(printer, simulation.result)
@@ -43,7 +48,7 @@ export function formatSimulation(
   writeAssumptions(printer, simulations, options.isComplete)
   writeList(printer, 'Notes', notes)
   printer.gap()
-  printer.paragraph('', formatConclusion(worst, simulations.length), TONES[verdict])
+  printer.paragraph('', formatConclusion(worst, simulations.length), STYLES[verdict])
   if (options.unsubmitted > 0)
     printer.line(['yellow', `Not submitted: ${counted(options.unsubmitted, 'object')}; see Notes.`])
   if (!isTraced || explained.length < simulations.length)
@@ -52,7 +57,7 @@ export function formatSimulation(
 }
 
 function writeVerdict(
-  printer: Sheet,
+  printer: Printer,
   { title, owner, request, result: { verdict } }: Simulation,
 ): void {
   const source = owner
@@ -60,7 +65,7 @@ function writeVerdict(
     : formatPlace(request.locate?.(''))
   printer.row(
     [
-      [TONES[verdict], verdict.padEnd(11)],
+      [STYLES[verdict], verdict.padEnd(11)],
       owner ? '└ ' : '',
       ['bold', title],
       request.dryRun ? ' (dry run)' : '',
@@ -69,12 +74,12 @@ function writeVerdict(
   )
 }
 
-function writeDetails(printer: Sheet, simulation: Simulation): void {
+function writeDetails(printer: Printer, simulation: Simulation): void {
   writeTrace(printer, simulation.result)
   writeObject(printer, simulation)
   // Those of the API server repeat the trace. Those of a webhook can be all that it has to say.
   const annotations = Object.entries(simulation.result.auditAnnotations).filter(
-    ([key]) => printer.verbose || !key.includes('.admission.k8s.io/'),
+    ([key]) => printer.isVerbose || !key.includes('.admission.k8s.io/'),
   )
   writeList(
     printer,
@@ -84,7 +89,7 @@ function writeDetails(printer: Sheet, simulation: Simulation): void {
 }
 
 function writeAssumptions(
-  printer: Sheet,
+  printer: Printer,
   simulations: readonly Simulation[],
   isComplete: boolean,
 ): void {
@@ -100,11 +105,11 @@ function getWarnings(simulations: readonly Simulation[]): string[] {
   )
 }
 
-function writeList(printer: Sheet, title: string, texts: readonly string[], tone?: Tone): void {
+function writeList(printer: Printer, title: string, texts: readonly string[], style?: Style): void {
   if (texts.length === 0) return
   printer.heading(title)
-  printer.some([...new Set(texts)], MAX_LISTED, '  ', (text) =>
-    printer.paragraph('  - ', text, tone),
+  printer.list([...new Set(texts)], MAX_LISTED, '  ', (text) =>
+    printer.paragraph('  - ', text, style),
   )
 }
 

@@ -2,8 +2,9 @@ import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '#shared/limits/api-server.ts'
+import type { Printer } from '#shared/reports/terminal/printer.ts'
 import { parseServiceUrl } from '../hooks.ts'
-import { formatPlace, type Sheet } from './sheet.ts'
+import { formatPlace } from './trace.ts'
 
 const MAX_SUSPECTS = 12
 
@@ -34,7 +35,7 @@ export function findSuspects(simulations: readonly Simulation[]): Suspect[] {
   )
 }
 
-export function writeSuspects(printer: Sheet, simulations: readonly Simulation[]): void {
+export function writeSuspects(printer: Printer, simulations: readonly Simulation[]): void {
   const suspects = findSuspects(simulations)
   const [first] = suspects
   if (first === undefined) return
@@ -42,7 +43,7 @@ export function writeSuspects(printer: Sheet, simulations: readonly Simulation[]
     'Suspects',
     `(${counted(suspects.length, 'matching webhook')} that could not be asked)`,
   )
-  printer.some(suspects, MAX_SUSPECTS, '  ', (suspect) => writeSuspect(printer, suspect))
+  printer.list(suspects, MAX_SUSPECTS, '  ', (suspect) => writeSuspect(printer, suspect))
   if (suspects.length > 1) writeTimeLimits(printer, simulations)
   writeNextSteps(printer, first.step)
 }
@@ -60,17 +61,17 @@ export function findSkippedByAssumption(simulations: readonly Simulation[]): Tra
   return [...new Map(steps.map((step) => [keyOf(step), step])).values()]
 }
 
-export function writeGuesses(printer: Sheet, simulations: readonly Simulation[]): void {
+export function writeGuesses(printer: Printer, simulations: readonly Simulation[]): void {
   const steps = findSkippedByAssumption(simulations)
   if (steps.length === 0) return
   printer.heading('May also apply', '(add the output of kubectl get namespaces -o yaml to know)')
-  printer.some(steps, MAX_SUSPECTS, '  ', ({ name, place, reason }) => {
+  printer.list(steps, MAX_SUSPECTS, '  ', ({ name, place, reason }) => {
     printer.row(['  ', ['yellow', name]], formatPlace(place))
     printer.paragraph('    ', reason.replace(/, and namespace .*/, ''), 'dim')
   })
 }
 
-function writeSuspect(printer: Sheet, { step, resources }: Suspect): void {
+function writeSuspect(printer: Printer, { step, resources }: Suspect): void {
   const service = serviceOf(step)?.service
   printer.row(['  ', ['yellow', step.name]], formatPlace(step.place))
   printer.paragraph(
@@ -94,7 +95,7 @@ function sumSeconds(steps: readonly TraceStep[]): number {
   )
 }
 
-function writeTimeLimits(printer: Sheet, simulations: readonly Simulation[]): void {
+function writeTimeLimits(printer: Printer, simulations: readonly Simulation[]): void {
   const sums = simulations.map(({ title, request, result }) => ({
     title,
     seconds: sumSeconds(result.steps.filter(isUncalled)),
@@ -121,7 +122,7 @@ function getLimitMs({
   return Math.min(timeoutMs, isOneWrite ? WRITE_TIMEOUT_MS : REQUEST_TIMEOUT_MS)
 }
 
-function writeNextSteps(printer: Sheet, step: TraceStep): void {
+function writeNextSteps(printer: Printer, step: TraceStep): void {
   printer.heading('To go on')
   if (step.call?.exchanges.at(-1)?.reply.by === 'in process') {
     printer.row(['  --registry <folder>'], 'to read recorded images; or leave out --offline')

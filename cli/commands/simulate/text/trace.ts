@@ -1,7 +1,7 @@
-import { cut } from '#cli/common/wrap.ts'
 import { groupRuns } from '#cli/pages/trace/runs.ts'
 import { durationText } from '#cli/pages/trace/step.ts'
 import { STAGE_LABELS } from '#shared/apiserver/display/labels.ts'
+import type { InputPlace } from '#shared/apiserver/source.ts'
 import type {
   ExpressionTrace,
   ObjectChange,
@@ -10,9 +10,11 @@ import type {
 } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
 import { stringifyJson } from '#shared/json.ts'
-import { formatPlace, printable, type Sheet, type Tone } from './sheet.ts'
+import { printable } from '#shared/reports/escape.ts'
+import { cut } from '#shared/reports/terminal/layout.ts'
+import type { Printer, Style } from '#shared/reports/terminal/printer.ts'
 
-const TONES: Readonly<Record<StepOutcome, Tone>> = {
+const STYLES: Readonly<Record<StepOutcome, Style>> = {
   skipped: 'dim',
   passed: 'green',
   changed: 'cyan',
@@ -30,12 +32,12 @@ const MAX_CHANGES = 6
 const MAX_REASON_CHARS = 400
 
 /** Every step under the heading of its stage. */
-export function writeTrace(printer: Sheet, { steps, refusedAt = -1, ms }: ChainResult): void {
+export function writeTrace(printer: Printer, { steps, refusedAt = -1, ms }: ChainResult): void {
   if (steps.length === 0) return
   printer.heading('Trace', ms > 0 ? `(${durationText(ms)})` : '')
   for (const { key, items } of groupRuns(steps, formatStageTitle)) {
     printer.line(`  ${key}`)
-    const folds = printer.verbose
+    const folds = printer.isVerbose
       ? []
       : findFolds(items.filter((step) => step !== steps[refusedAt]))
     const folded = new Set(folds.flatMap(({ members }) => members))
@@ -43,7 +45,7 @@ export function writeTrace(printer: Sheet, { steps, refusedAt = -1, ms }: ChainR
     for (const { outcome, members, label } of folds) {
       printer.line(
         '    ',
-        [TONES[outcome], outcome.padEnd(9)],
+        [STYLES[outcome], outcome.padEnd(9)],
         ['dim', `${members.length} ${label} (--verbose)`],
       )
     }
@@ -84,23 +86,23 @@ function findFolds(steps: readonly TraceStep[]): Fold[] {
   return folds.filter(({ members }) => members.length > 1)
 }
 
-function writeStep(printer: Sheet, step: TraceStep): void {
+function writeStep(printer: Printer, step: TraceStep): void {
   const { stage, name, outcome, changes = [], expressions = [] } = step
-  const lead = ['    ', [TONES[outcome], outcome.padEnd(9)], name] as const
+  const lead = ['    ', [STYLES[outcome], outcome.padEnd(9)], name] as const
   // What the API server itself fills in is in the diff, and would bury what webhooks do.
-  const isBrief = !printer.verbose && outcome === 'changed' && !/webhook|policy/.test(stage)
+  const isBrief = !printer.isVerbose && outcome === 'changed' && !/webhook|policy/.test(stage)
   const room = printer.columns - INDENT.length - name.length - 2
-  const remark = describeCall(step)
+  const note = describeCall(step)
   const reason = isBrief
     ? summarizeChanges(changes, room)
-    : printer.verbose
+    : printer.isVerbose
       ? step.reason
       : printable(step.reason, MAX_REASON_CHARS)
-  const fits = reason.length + (remark ? remark.length + 2 : 0) <= room
-  printer.row([...lead, ['dim', fits ? `: ${reason}` : '']], remark)
+  const fits = reason.length + (note ? note.length + 2 : 0) <= room
+  printer.row([...lead, ['dim', fits ? `: ${reason}` : '']], note)
   if (!fits) printer.paragraph(INDENT, reason, 'dim')
-  if (!isBrief) printer.some(changes, MAX_CHANGES, INDENT, (change) => writeChange(printer, change))
-  if (printer.verbose) for (const each of expressions) writeExpression(printer, INDENT, each)
+  if (!isBrief) printer.list(changes, MAX_CHANGES, INDENT, (change) => writeChange(printer, change))
+  if (printer.isVerbose) for (const each of expressions) writeExpression(printer, INDENT, each)
 }
 
 function summarizeChanges(changes: readonly ObjectChange[], room: number): string {
@@ -124,8 +126,8 @@ function describeCall({ call, outcome, ms, place, param }: TraceStep): string {
     .join('  ')
 }
 
-function writeChange(printer: Sheet, { path, before, after }: ObjectChange): void {
-  const [tone, sign] =
+function writeChange(printer: Printer, { path, before, after }: ObjectChange): void {
+  const [style, sign] =
     before === undefined
       ? (['green', '+'] as const)
       : after === undefined
@@ -135,16 +137,16 @@ function writeChange(printer: Sheet, { path, before, after }: ObjectChange): voi
     each === undefined ? [] : [stringifyJson(each)],
   )
   const room = printer.columns - INDENT.length - 2
-  const text = `${path}: ${values.map((each) => (printer.verbose ? each : cut(each, room - 2))).join(' → ')}`
+  const text = `${path}: ${values.map((each) => (printer.isVerbose ? each : cut(each, room - 2))).join(' → ')}`
   printer.paragraph(
     `${INDENT}${sign} `,
-    printer.verbose || values.length > 1 ? text : cut(text, room),
-    tone,
+    printer.isVerbose || values.length > 1 ? text : cut(text, room),
+    style,
   )
 }
 
 export function writeExpression(
-  printer: Sheet,
+  printer: Printer,
   indent: string,
   { name, expression, value, error, cost, place }: ExpressionTrace,
 ): void {
@@ -154,4 +156,8 @@ export function writeExpression(
     `${name} ${result} (${[formatPlace(place), `cost ${cost}`].filter(Boolean).join(', ')})`,
   )
   printer.paragraph(`${indent}  `, expression.trim(), 'dim')
+}
+
+export function formatPlace(place: InputPlace | undefined): string {
+  return place === undefined ? '' : `${place.file}:${place.line}`
 }

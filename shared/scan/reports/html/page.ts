@@ -1,14 +1,15 @@
 import { formatJsonItems, toChunks } from '../../../reports/chunks.ts'
-import { renderMasthead } from '../../../reports/html/masthead.ts'
-import { renderHead } from '../../../reports/html/page.ts'
+import { renderHead, renderMasthead } from '../../../reports/html/page.ts'
 import { html } from '../../../reports/html/template.ts'
 import type { ScanReport } from '../../report.ts'
 import type { ReportSettings } from '../common/settings.ts'
 import { summarize } from '../common/summary.ts'
-import { packRows } from './data.ts'
-import { SCRIPT } from './script.ts'
+import { COLUMNS, packRows } from './data.ts'
+import { runPage } from './script.ts'
 import { STYLE } from './style.ts'
 import { renderMain, TEMPLATES } from './views.ts'
+
+const SCRIPT = `(${runPage})(${JSON.stringify(COLUMNS)})`
 
 /** One page that needs no other file and makes no request. */
 export function renderHtml(report: ScanReport, settings: ReportSettings): Iterable<string> {

@@ -1,115 +1,124 @@
-import { COLUMNS } from './data.ts'
-
-/** Groups or findings that the HTML page draws at a time: keeps typing in its search smooth. */
-const PAGE_BATCH_ITEMS = 50
-
 /**
- * Filters and groups the rows, and draws only those that are opened. It is text because a report
- * is made without a bundler. It sets `textContent` only, so no row can bring markup.
+ * The page's script: it filters and groups the rows, and draws those of open groups. The page gets
+ * this function's source text, so the function must use nothing from outside but the DOM. It sets
+ * only `textContent`, so no row can inject markup.
  */
-export const SCRIPT = String.raw`
-const COLUMNS = ${JSON.stringify(COLUMNS)}
-const BATCH = ${PAGE_BATCH_ITEMS}
-const byId = (id) => document.getElementById(id)
-const copyOf = (id) => byId(id).content.firstElementChild.cloneNode(true)
-const numberText = (number) => number.toLocaleString('en-US')
-const form = byId('filters')
-const boxes = [...form.elements.status]
-const statuses = boxes.map((box) => box.value)
+export function runPage(columns: readonly string[]): void {
+  /** One index into `texts` for each column. */
+  type Row = number[]
+  type Group = { name: string; members: Row[]; counts: number[] }
 
-const texts = []
-const rows = JSON.parse(byId('rows').textContent).map((cells) =>
-  cells.map((cell) => (typeof cell === 'number' ? cell : texts.push(cell) - 1)))
-const lowered = texts.map((text) => text.toLowerCase())
-const cell = (row, column) => texts[row[COLUMNS.indexOf(column)]] ?? ''
-const ranks = texts.map((text) => statuses.indexOf(text))
-const rank = (row) => ranks[row[${COLUMNS.indexOf('status')}]]
-rows.sort((a, b) => rank(a) - rank(b))
+  /** How many groups or rows are drawn at a time, so that typing in the search stays smooth. */
+  const BATCH = 50
 
-function matching(query) {
-  const words = query.toLowerCase().split(/\s+|(?=:\d)/).filter(Boolean)
-  const hits = words.map((word) => lowered.map((text) => text.includes(word)))
-  return rows.filter((row) => hits.every((hit) => row.some((number) => hit[number])))
-}
-
-function tally(some) {
-  const counts = statuses.map(() => 0)
-  for (const row of some) counts[rank(row)]++
-  return counts
-}
-
-function groupsOf(some, column) {
-  const groups = new Map()
-  for (const row of some) {
-    const name = cell(row, column)
-    if (!groups.has(name)) groups.set(name, [])
-    groups.get(name).push(row)
+  function find<Found = HTMLElement>(selector: string, parent: ParentNode = document): Found {
+    return parent.querySelector(selector) as Found
   }
-  const gravestFirst = (a, b) => b.counts.map((count, at) => count - a.counts[at]).find(Boolean) ?? 0
-  return [...groups].map(([name, own]) => ({ name, own, counts: tally(own) })).sort(gravestFirst)
-}
-
-function badge(at, lead = '') {
-  const className = 'badge ' + boxes[at].dataset.tone
-  return Object.assign(document.createElement('span'), { className, textContent: lead + statuses[at] })
-}
-
-function rowView(row) {
-  const view = copyOf('row')
-  view.classList.add(boxes[rank(row)].dataset.tone)
-  for (const slot of view.querySelectorAll('[data-cell]')) slot.textContent = cell(row, slot.dataset.cell)
-  return view
-}
-
-function groupView({ name, own, counts }, isOpen) {
-  const view = copyOf('group')
-  view.querySelector('b').textContent = name
-  const badges = counts.flatMap((count, at) => (count ? badge(at, numberText(count) + ' ') : []))
-  view.querySelector('summary').append(...badges)
-  const fill = () => drawBatch(view, own, rowView)
-  view.open = isOpen
-  if (isOpen) fill()
-  else view.addEventListener('toggle', fill, { once: true })
-  return view
-}
-
-function drawBatch(parent, items, viewOf) {
-  const views = items.slice(0, BATCH).map(viewOf)
-  parent.append(...views)
-  if (items.length <= BATCH) return views
-  const more = parent.appendChild(copyOf('more'))
-  more.textContent = 'Show more (' + numberText(items.length - BATCH) + ' left)'
-  more.onclick = () => {
-    more.remove()
-    const [first] = drawBatch(parent, items.slice(BATCH), viewOf)
-    const target = first.querySelector('summary') ?? first
-    target.focus()
+  function copyTemplate<Copy = HTMLElement>(id: string): Copy {
+    return find('*', find<HTMLTemplateElement>(`#${id}`).content).cloneNode(true) as Copy
   }
-  return views
-}
+  const formatNumber = (number: number) => number.toLocaleString('en-US')
 
-function draw() {
-  const found = matching(form.elements.search.value)
-  for (const [at, count] of tally(found).entries()) {
-    boxes[at].labels[0].querySelector('b').textContent = numberText(count)
+  const form = find<HTMLFormElement>('#filters')
+  const search = find<HTMLInputElement>('[name=search]', form)
+  const boxes = [...form.querySelectorAll<HTMLInputElement>('[name=status]')]
+
+  const texts: string[] = []
+  const packed: (string | number)[][] = JSON.parse(find('#rows').textContent)
+  const rows: Row[] = packed.map((cells) =>
+    cells.map((cell) => (typeof cell === 'number' ? cell : texts.push(cell) - 1)),
+  )
+  const lowered = texts.map((text) => text.toLowerCase())
+  const getCell = (row: Row, column = '') => texts[row[columns.indexOf(column)] ?? -1] ?? ''
+  const ranks = new Map(boxes.map((box, at) => [box.value, at]))
+  const getRank = (row: Row) => ranks.get(getCell(row, 'status')) ?? 0
+  rows.sort((a, b) => getRank(a) - getRank(b))
+
+  function findRows(query: string): Row[] {
+    const words = query.toLowerCase().split(/\s+|(?=:\d)/)
+    const hits = words.map((word) => lowered.map((text) => text.includes(word)))
+    return rows.filter((row) => hits.every((hit) => row.some((index) => hit[index])))
   }
-  const wanted = boxes.map((box) => box.checked)
-  const shown = found.filter((row) => wanted[rank(row)])
-  const groups = groupsOf(shown, form.elements.by.value)
-  const isOpen = shown.length <= BATCH || groups.length === 1
-  byId('shown').textContent = numberText(shown.length) + ' of ' + numberText(rows.length) + ' results'
-  byId('groups').replaceChildren()
-  drawBatch(byId('groups'), groups, (group) => groupView(group, isOpen))
-}
 
-form.oninput = draw
-form.onsubmit = (event) => event.preventDefault()
-document.onkeydown = (event) => {
-  if (event.key !== '/' || event.target === form.elements.search) return
-  event.preventDefault()
-  form.elements.search.focus()
+  function countByStatus(some: Row[]): number[] {
+    return boxes.map((_, rank) => some.filter((row) => getRank(row) === rank).length)
+  }
+
+  /** Groups rows by a column, with the most severe group first. */
+  function groupRows(some: Row[], column: string): Group[] {
+    const groups = new Map<string, Row[]>()
+    for (const row of some) {
+      const name = getCell(row, column)
+      if (!groups.get(name)?.push(row)) groups.set(name, [row])
+    }
+    return [...groups]
+      .map(([name, members]) => ({ name, members, counts: countByStatus(members) }))
+      .sort((a, b) => b.counts.map((count, at) => count - (a.counts[at] ?? 0)).find(Boolean) ?? 0)
+  }
+
+  function renderRow(row: Row): HTMLElement {
+    const view = copyTemplate('row')
+    view.className += ` ${boxes[getRank(row)]?.dataset.tone}`
+    for (const slot of view.querySelectorAll<HTMLElement>('[data-cell]')) {
+      slot.textContent = getCell(row, slot.dataset.cell)
+    }
+    return view
+  }
+
+  function renderGroup({ name, members, counts }: Group, isOpen: boolean): HTMLElement {
+    const view = copyTemplate<HTMLDetailsElement>('group')
+    find('b', view).textContent = name
+    for (const [at, box] of boxes.entries()) {
+      if (!counts[at]) continue
+      const badge = find('summary', view).appendChild(document.createElement('span'))
+      badge.className = `badge ${box.dataset.tone}`
+      badge.textContent = `${formatNumber(counts[at])} ${box.value}`
+    }
+    const fill = () => drawBatch(view, members, renderRow)
+    view.open = isOpen
+    if (isOpen) fill()
+    else view.addEventListener('toggle', fill, { once: true })
+    return view
+  }
+
+  function drawBatch<Item>(parent: Element, items: Item[], render: (item: Item) => HTMLElement) {
+    const views = items.slice(0, BATCH).map(render)
+    parent.append(...views)
+    if (items.length <= BATCH) return views
+    const more = parent.appendChild(copyTemplate('more'))
+    more.textContent = `Show more (${formatNumber(items.length - BATCH)} left)`
+    more.onclick = () => {
+      more.remove()
+      const [first] = drawBatch(parent, items.slice(BATCH), render)
+      const target = first?.querySelector('summary') ?? first
+      target?.focus()
+    }
+    return views
+  }
+
+  function draw(): void {
+    const found = findRows(search.value)
+    const counts = countByStatus(found)
+    for (const [at, label] of form.querySelectorAll('label b').entries()) {
+      label.textContent = formatNumber(counts[at] ?? 0)
+    }
+    const shown = found.filter((row) => boxes[getRank(row)]?.checked)
+    const groups = groupRows(shown, find<HTMLInputElement>('[name=by]:checked', form).value)
+    const isOpen = shown.length <= BATCH || groups.length === 1
+    find('#shown').textContent =
+      `${formatNumber(shown.length)} of ${formatNumber(rows.length)} results`
+    find('#groups').replaceChildren()
+    drawBatch(find('#groups'), groups, (group) => renderGroup(group, isOpen))
+  }
+
+  form.oninput = draw
+  form.onsubmit = (event) => event.preventDefault()
+  document.onkeydown = (event) => {
+    if (event.key !== '/' || event.target === search) return
+    event.preventDefault()
+    search.focus()
+  }
+  form.hidden = false
+  find('#plain').remove()
+  draw()
 }
-form.hidden = false
-byId('plain').remove()
-draw()
-`

@@ -6,7 +6,6 @@ export const STYLE = `
 a { color: var(--blue); }
 input, button { color: var(--text); font: inherit; accent-color: var(--blue); }
 .masthead time { margin-left: auto; }
-.card { overflow: clip; border: 1px solid var(--line); border-radius: 10px; background: var(--surface); }
 .card > summary { display: flex; flex-wrap: wrap; align-items: start; gap: 4px 6px; border-radius: 9px; }
 .card > summary > b { margin-right: auto; }
 .lines > li, .row { padding: 10px 16px; border-top: 1px solid var(--line); }

@@ -1,6 +1,7 @@
 import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { printable } from '../../../reports/escape.ts'
+import type { Printer } from '../../../reports/terminal/printer.ts'
 import { isFailing, type ScanNotice, type ScanReport } from '../../report.ts'
 import {
   formatInputError,
@@ -10,7 +11,7 @@ import {
 } from '../common/format.ts'
 import { listFindings } from '../common/groups.ts'
 import { getStatus } from '../common/summary.ts'
-import { INDENT, type Pen, type PenStyle } from './pen.ts'
+import { formatEntry, formatList, INDENT, type Label, paintPlace } from './margin.ts'
 
 const NOTICE_NOUNS: Readonly<Record<ScanNotice['type'], string>> = {
   'unused-policy': 'policies that matched nothing',
@@ -23,29 +24,31 @@ const NOTICE_NOUNS: Readonly<Record<ScanNotice['type'], string>> = {
 /** Each thing that is missing once, with the policies and objects that need it. */
 export function* renderUnknown(
   report: ScanReport,
-  printer: Pen,
+  printer: Printer,
   titleOf: PolicyTitles,
 ): Generator<string> {
   const unknown = listFindings(report, (finding) => getStatus(finding) === 'unknown')
   if (unknown.length > 0) yield `${printer.paint('bold', '== Undecided')}\n`
   for (const same of groupsOf(unknown, ({ finding }) => finding.message)) {
-    yield printer.entry('unknown', same[0].finding.message)
+    yield formatEntry(printer, 'unknown', same[0].finding.message)
     const policies = [...new Set(same.map(({ finding }) => finding.policy))]
-    yield* printer.folded(
+    yield* formatList(
+      printer,
       policies,
       (name) => INDENT + printer.quote('dim', `policy: ${titleOf(name)}`),
     )
-    yield* printer.folded(
+    yield* formatList(
+      printer,
       groupsOf(same, ({ finding }) => formatPlace(finding.place)),
       ([{ object, finding }]) =>
-        `${INDENT}${printer.place(finding.place)}: ${printable(formatSubject(object))}`,
+        `${INDENT}${paintPlace(printer, finding.place)}: ${printable(formatSubject(object))}`,
     )
     yield ''
   }
 }
 
 /** Every error, without an excerpt: there is no telling what a line holds that could not be read. */
-export function* renderErrors({ faults: errors }: ScanReport, printer: Pen): Generator<string> {
+export function* renderErrors({ faults: errors }: ScanReport, printer: Printer): Generator<string> {
   if (errors.length === 0) return
   yield `${printer.paint('bold', '== Input errors')}\n`
   for (const same of groupByMessage(errors)) yield renderDiagnostic(printer, 'error', same)
@@ -53,7 +56,7 @@ export function* renderErrors({ faults: errors }: ScanReport, printer: Pen): Gen
 }
 
 /** A few notices of each type, and all that fail the scan. */
-export function* renderNotices(report: ScanReport, printer: Pen): Generator<string> {
+export function* renderNotices(report: ScanReport, printer: Printer): Generator<string> {
   if (report.notices.length === 0) return
   yield `${printer.paint('bold', '== Notices')}\n`
   for (const ofType of groupsOf(report.notices, ({ type }) => type)) {
@@ -61,7 +64,8 @@ export function* renderNotices(report: ScanReport, printer: Pen): Generator<stri
     const groups = groupByMessage(ofType)
     yield* isFailing(ofType[0], report)
       ? groups.map((same) => renderDiagnostic(printer, 'fail', same))
-      : printer.folded(
+      : formatList(
+          printer,
           groups,
           (same) => renderDiagnostic(printer, type === 'assumed' ? type : 'note', same),
           `more ${NOTICE_NOUNS[type]}`,
@@ -74,9 +78,9 @@ function groupByMessage(errors: readonly InputError[]): NonEmpty<InputError>[] {
   return groupsOf(errors, ({ message }) => message)
 }
 
-function renderDiagnostic(printer: Pen, label: PenStyle, same: NonEmpty<InputError>): string {
-  if (same.length === 1) return printer.entry(label, formatInputError(same[0]))
+function renderDiagnostic(printer: Printer, label: Label, same: NonEmpty<InputError>): string {
+  if (same.length === 1) return formatEntry(printer, label, formatInputError(same[0]))
   const places = same.flatMap(({ place }) => place ?? [])
-  const lines = printer.folded(places, (place) => INDENT + printer.place(place))
-  return [printer.entry(label, same[0].message), ...lines].join('\n')
+  const lines = formatList(printer, places, (place) => INDENT + paintPlace(printer, place))
+  return [formatEntry(printer, label, same[0].message), ...lines].join('\n')
 }

@@ -1,15 +1,16 @@
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
+import type { Printer } from '../../../reports/terminal/printer.ts'
 import type { ScanFinding, ScannedObject, ScanRegion, ScanReport } from '../../report.ts'
 import type { Excerpts } from '../common/excerpt.ts'
 import { formatSubject, type PolicyTitles } from '../common/format.ts'
 import { groupByPlace } from '../common/groups.ts'
 import { getStatus } from '../common/summary.ts'
 import type { FindingWriter } from './finding.ts'
-import type { Pen } from './pen.ts'
+import { formatEntry, paintPlace } from './margin.ts'
 import { renderSnippet } from './snippet.ts'
 
 interface Tools {
-  printer: Pen
+  printer: Printer
   excerpts: Excerpts
   writer: FindingWriter
   titleOf: PolicyTitles
@@ -34,12 +35,12 @@ export function* renderFileSections({ objects }: ScanReport, tools: Tools): Gene
 }
 
 /** Undecided checks have a section of their own. */
-function isShown({ waiver, verdict }: ScanFinding, printer: Pen): boolean {
+function isShown({ waiver, verdict }: ScanFinding, printer: Printer): boolean {
   return waiver ? printer.isVerbose : verdict !== 'unknown'
 }
 
-function renderHeading(printer: Pen, place: ScanRegion, object: ScannedObject): string {
-  return `${printer.place(place)}: ${printer.quote('bold', formatSubject(object))}`
+function renderHeading(printer: Printer, place: ScanRegion, object: ScannedObject): string {
+  return `${paintPlace(printer, place)}: ${printer.quote('bold', formatSubject(object))}`
 }
 
 function renderBlock(
@@ -66,9 +67,9 @@ function* renderOtherVerdicts(
   const isEmpty = passed.length + skipped.length === 0
   if (isEmpty && findings.length > 0) return
   yield renderHeading(printer, place, object)
-  if (isEmpty) yield printer.entry('skip', 'no policy applies')
-  for (const policy of passed) yield printer.entry('pass', titleOf(policy))
+  if (isEmpty) yield formatEntry(printer, 'skip', 'no policy applies')
+  for (const policy of passed) yield formatEntry(printer, 'pass', titleOf(policy))
   for (const { policy, reason } of skipped)
-    yield printer.entry('skip', `${titleOf(policy)}: ${reason}`)
+    yield formatEntry(printer, 'skip', `${titleOf(policy)}: ${reason}`)
   yield ''
 }

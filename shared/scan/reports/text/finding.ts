@@ -1,5 +1,6 @@
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import { printable } from '../../../reports/escape.ts'
+import type { Printer } from '../../../reports/terminal/printer.ts'
 import type { PlacedField, ScanFinding, ScanRegion } from '../../report.ts'
 import {
   formatAdvice,
@@ -10,17 +11,17 @@ import {
 } from '../common/format.ts'
 import { TextMemo } from '../common/memo.ts'
 import { getStatus } from '../common/summary.ts'
-import { INDENT, type Pen } from './pen.ts'
+import { formatEntry, formatList, INDENT, paintPlace, wrapMessage } from './margin.ts'
 
 /** Writes what stands below an excerpt: the message, the fields and the policy of each finding. */
 export class FindingWriter {
-  readonly #printer: Pen
+  readonly #printer: Printer
   readonly #titleOf: PolicyTitles
   readonly #messages = new TextMemo()
   readonly #fields = new TextMemo()
   readonly #checks = new TextMemo()
 
-  constructor(printer: Pen, titleOf: PolicyTitles) {
+  constructor(printer: Printer, titleOf: PolicyTitles) {
     this.#printer = printer
     this.#titleOf = titleOf
   }
@@ -31,15 +32,15 @@ export class FindingWriter {
     if (fields.length <= MAX_FOLDED_ITEMS)
       for (const field of fields) text += `${this.#field(field, place)}\n`
     else
-      text += `${this.#printer.folded(fields, (field) => this.#field(field, place)).join('\n')}\n`
-    if (waiver) text += `${INDENT}${this.#printer.wrapped(formatSuppression(waiver))}\n`
+      text += `${formatList(this.#printer, fields, (field) => this.#field(field, place)).join('\n')}\n`
+    if (waiver) text += `${INDENT}${wrapMessage(this.#printer, formatSuppression(waiver))}\n`
     return text + this.#check(finding)
   }
 
   #message(finding: ScanFinding): string {
     const status = getStatus(finding)
     const memo = this.#messages.at(status).at(finding.message)
-    return memo.text ?? memo.keep(this.#printer.entry(status, finding.message), '\n')
+    return memo.text ?? memo.keep(formatEntry(this.#printer, status, finding.message), '\n')
   }
 
   #field(field: PlacedField, excerpted: ScanRegion): string {
@@ -53,10 +54,10 @@ export class FindingWriter {
       memo.text ??
       memo.keep(
         INDENT,
-        fix ? this.#printer.quote('pass', formatAdvice(field)) : printable(formatAdvice(field)),
+        fix ? this.#printer.quote('green', formatAdvice(field)) : printable(formatAdvice(field)),
       )
     if (place.line === excerpted.line && place.column === excerpted.column) return line
-    return `${line} at ${this.#printer.place(place)}`
+    return `${line} at ${paintPlace(this.#printer, place)}`
   }
 
   #check(finding: ScanFinding): string {

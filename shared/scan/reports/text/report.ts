@@ -1,6 +1,7 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
 import { toChunks } from '../../../reports/chunks.ts'
 import { printable } from '../../../reports/escape.ts'
+import { Printer } from '../../../reports/terminal/printer.ts'
 import type { ScanReport } from '../../report.ts'
 import { Excerpts } from '../common/excerpt.ts'
 import {
@@ -16,9 +17,11 @@ import { formatFigures, type ScanOutcome, summarize } from '../common/summary.ts
 import { renderErrors, renderNotices, renderUnknown } from './diagnostics.ts'
 import { renderFileSections } from './files.ts'
 import { FindingWriter } from './finding.ts'
-import { MARGIN, Pen, type PenStyle } from './pen.ts'
+import { formatList, LABELS, type Label, MARGIN } from './margin.ts'
 
-const OUTCOME_STYLES: Readonly<Record<ScanOutcome, PenStyle>> = {
+const MIN_COLUMNS = 40
+
+const OUTCOME_LABELS: Readonly<Record<ScanOutcome, Label>> = {
   passed: 'pass',
   'nothing-judged': 'warn',
   failed: 'fail',
@@ -31,7 +34,11 @@ export function renderText(report: ScanReport, settings: ReportSettings): Iterab
 }
 
 function* renderFull(report: ScanReport, settings: ReportSettings): Generator<string> {
-  const printer = new Pen(settings)
+  const printer = new Printer({
+    hasColor: settings.hasColor ?? false,
+    columns: Math.max(settings.columns || Number.POSITIVE_INFINITY, MIN_COLUMNS),
+    isVerbose: settings.detail === 'verbose',
+  })
   const titleOf = createPolicyTitles(report)
   const writer = new FindingWriter(printer, titleOf)
   yield* renderFileSections(report, {
@@ -48,21 +55,24 @@ function* renderFull(report: ScanReport, settings: ReportSettings): Generator<st
 
 function* renderSummary(
   report: ScanReport,
-  printer: Pen,
+  printer: Printer,
   titleOf: PolicyTitles,
 ): Generator<string> {
   const summary = summarize(report)
   if (summary.causes.some(({ findings }) => findings > 1)) {
     yield `${printer.paint('bold', '== Most common causes')}\n`
-    yield* printer.folded(summary.causes, ({ policy, findings, fixable }) => {
+    yield* formatList(printer, summary.causes, ({ policy, findings, fixable }) => {
       const fixes =
-        fixable > 0 ? `, ${printer.paint('pass', `${numberText(fixable)} fixable`)}` : ''
+        fixable > 0 ? `, ${printer.paint('green', `${numberText(fixable)} fixable`)}` : ''
       return `${numberText(findings).padStart(MARGIN)} ${printable(titleOf(policy))}${fixes}`
     })
     yield ''
   }
   yield* formatFigures(report, summary)
-  yield printer.paint('bold', printer.paint(OUTCOME_STYLES[summary.outcome], summary.sentence))
+  yield printer.paint(
+    'bold',
+    printer.paint(LABELS[OUTCOME_LABELS[summary.outcome]], summary.sentence),
+  )
 }
 
 function* renderQuiet(report: ScanReport): Generator<string> {

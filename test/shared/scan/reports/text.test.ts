@@ -100,7 +100,7 @@ test.each([
   ]
   expect(normal.match(new RegExp(`^ *${label} `, 'gm'))).toHaveLength(1)
   expect([normal, verbose].map((text) => text.match(/^ +\d\.yaml:/gm)?.length)).toEqual([5, 9])
-  expect(normal).toMatch(/… and \d more \(-v lists them\)/)
+  expect(normal).toMatch(/… \d more \(--verbose\)/)
 })
 
 test.each([
