@@ -61,7 +61,7 @@ function readInputs(given: SimulateArguments) {
   const files = [...manifests, ...cluster, ...old]
   const errors = [given, ...files].flatMap((each) => each.errors)
   if (errors.length === 0 && input.manifests.length === 0)
-    errors.push({ message: 'the manifests hold no object to submit' })
+    errors.push({ message: 'the manifests contain no object to submit' })
   for (const { locate } of old.flatMap(({ objects }) => objects.filter(isImagePolicy)))
     errors.push({ message: 'an image policy belongs in the option with', place: locate?.('kind') })
   return {

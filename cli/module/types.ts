@@ -46,7 +46,7 @@ export type ModuleScanOptions = CommonModuleOptions &
     operation: 'CREATE' | 'UPDATE' | 'DELETE'
     /** The text of a baseline file. Its findings do not count. */
     baseline: string
-    /** Also fail on unused policies and exceptions, and on files that no policy is about. */
+    /** Also fail on unused policies and exceptions, and on files that no policy applies to. */
     strict: boolean
     failOnWarn: boolean
   }>
@@ -160,7 +160,7 @@ interface SimulatedRequest {
 
 /** What `countersign simulate -o json` prints, and `faults`. */
 export interface SimulationReport {
-  /** `undecided`: nothing was refused, but there are errors or a webhook could not be asked. */
+  /** `undecided`: nothing was refused, but there are errors or a webhook could not be called. */
   verdict: 'admitted' | 'refused' | 'undecided'
   requests: readonly SimulatedRequest[]
   notes: readonly string[]

@@ -6,7 +6,7 @@ inputs:
     description: Files, folders or globs to scan, one per line.
     default: .
   policies:
-    description: Files or folders with policies and whatever else the cluster holds, one per line.
+    description: Files or folders with policies and other cluster objects, one per line.
   library:
     description: Policy libraries, as files or OCI references, one per line.
   kubernetes:
@@ -14,7 +14,7 @@ inputs:
   baseline:
     description: A baseline file. Only findings that are not in it fail.
   strict:
-    description: Also fail on policies that match nothing, and on files that no policy is about.
+    description: Also fail on policies that match nothing, and on files that no policy applies to.
     default: "false"
   fail-on-warn:
     description: Also fail on findings under the actions Warn and Audit.

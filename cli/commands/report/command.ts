@@ -61,16 +61,16 @@ export function reportCommand(cli: Cli): Command {
         .hideHelp(),
     )
     .addOption(outputFileOption())
-    .option('--html <file>', 'write one page with verdicts over time and what Audit lets through')
+    .option('--html <file>', 'write an HTML page with verdicts over time and what Audit admits')
     .option('--since <time>', 'ignore older decisions: 24h, or 2026-11-30T00:00:00Z')
     .option('--cluster <name...>', 'these clusters only')
     .option('--policy <name...>', 'these policies only, by name or namespace/name')
     .option('--admitted', 'leave out requests that were denied')
     .addOption(
-      new Option('--fail-on <status>', 'exit 1 on these; fail means errors too').choices([
-        'fail',
-        'error',
-      ]),
+      new Option(
+        '--fail-on <status>',
+        'exit 1 on results with this status; fail includes errors',
+      ).choices(['fail', 'error']),
     )
     .addHelpText('after', HELP)
     .action(
@@ -128,7 +128,7 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
   io.err(escapeOutput(io, notes(fold?.omitted, gaps, results, options)))
   const { fail, error } = summarize(results)
   if (failOn === undefined) return 0
-  // A request that was denied before any policy came to a result is an error too.
+  // A request that was denied before any policy was evaluated is an error too.
   const unjudged = options.admitted ? 0 : (fold?.omitted.withoutPolicy ?? 0)
   if (error + unjudged > 0 || (failOn === 'fail' && fail > 0)) return 1
   // Missing or unreadable events could hide a failure, so `--fail-on` must not pass.
@@ -156,7 +156,7 @@ function notes(
   const said = [
     ...gaps,
     omitted?.withoutPolicy
-      ? `${omitted.withoutPolicy} requests were denied before any policy came to a result`
+      ? `${omitted.withoutPolicy} requests were denied before any policy was evaluated`
       : '',
     isForOne && clusters.size > 1
       ? `reports of ${clusters.size} clusters: apply each to its own, with --cluster`
@@ -179,14 +179,14 @@ function parseSince(text: string, now: number): number {
 }
 
 const HELP = `
-The last decision of each policy about each resource counts. Dry runs, the mutate phase and
-deletions are in no report. Reports have names that follow from cluster and resource, so that
-applying them again replaces them. -f and --format mean the same as -o.
+A report has the last decision of each policy about each resource. Dry runs, the mutate phase and
+deletions are left out. Report names are derived from the cluster and the resource, so applying
+them again replaces them. -f and --format mean the same as -o.
 
-The page of --html counts every review, not only the last. Nothing else is written beside it unless
--o or --output-file ask for it.
+The --html page counts every review, not only the last. With --html, no other report is written
+unless you also pass -o or --output-file.
 
-Exit codes: 0 fine, 1 --fail-on found something, 2 bad input, or --fail-on with missing or
+Exit codes: 0 success, 1 --fail-on found something, 2 bad input, or --fail-on with missing or
 unreadable events.
 
 Examples:

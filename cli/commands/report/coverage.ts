@@ -28,9 +28,9 @@ export class Coverage {
     return [
       ...(this.#hasVerdicts
         ? []
-        : ['all events are of the mutate phase: give the log of the validate function too']),
-      ...[...this.#clusters].map((name) => `no event is of --cluster ${JSON.stringify(name)}`),
-      ...[...this.#policies].map((name) => `no event is of --policy ${JSON.stringify(name)}`),
+        : ['all events are from the mutate phase: pass the log of the validate function too']),
+      ...[...this.#clusters].map((name) => `no event matches --cluster ${JSON.stringify(name)}`),
+      ...[...this.#policies].map((name) => `no event matches --policy ${JSON.stringify(name)}`),
     ]
   }
 }

@@ -97,7 +97,7 @@ export class Fold {
   #checkLimit(): void {
     const { maxResults = MAX_REPORT_RESULTS } = this.#options
     if (this.#results.size <= maxResults && this.#ended.size <= maxResults) return
-    const message = `more than ${maxResults} results; take fewer with --since, --cluster or --policy`
+    const message = `more than ${maxResults} results; narrow the report with --since, --cluster or --policy`
     throw new AdmissionError('REQUEST_TOO_LARGE', message)
   }
 }

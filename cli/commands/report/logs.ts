@@ -69,7 +69,9 @@ function toReadError(file: string, thrown: unknown): unknown {
   const isError = thrown instanceof Error && 'code' in thrown
   if (thrown instanceof AdmissionError || !isError) return thrown
   const isCut = thrown.code === 'Z_BUF_ERROR'
-  return badInput(`cannot read ${file}: ${isCut ? 'its gzip is cut' : fileReason(thrown)}`)
+  return badInput(
+    `cannot read ${file}: ${isCut ? 'the gzip data is truncated' : fileReason(thrown)}`,
+  )
 }
 
 /** What a report of these logs may lack, a sentence each. */

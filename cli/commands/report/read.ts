@@ -16,11 +16,11 @@ export interface LogSink {
 }
 
 const ERRORS: Readonly<Record<LogError | 'event' | 'batch' | 'nesting', string>> = {
-  cut: 'the record is cut, or is not valid JSON',
+  cut: 'the record is truncated, or is not valid JSON',
   encoding: 'the line is not UTF-8; save the log as UTF-8 or UTF-16',
-  dev: 'the text of countersign dev has no events; run countersign dev -o json > dev.log',
-  event: 'a member of the event is missing or has the wrong type',
-  batch: `the compressed batch is cut, damaged or larger than ${REPORT_MAX_BATCH_BYTES} bytes`,
+  dev: 'the text output of countersign dev has no events; run countersign dev -o json > dev.log',
+  event: 'a field of the event is missing or has the wrong type',
+  batch: `the compressed batch is truncated, damaged or larger than ${REPORT_MAX_BATCH_BYTES} bytes`,
   nesting: `the record is nested more than ${REPORT_MAX_NESTING} levels deep`,
 }
 
@@ -81,7 +81,7 @@ class Records {
     }
     const { returned, matched } = this.#insights
     if (returned === 0 || returned >= matched) return
-    const message = `Logs Insights returned ${returned} of ${matched} matching lines; raise the query's limit or shorten its time`
+    const message = `Logs Insights returned ${returned} of ${matched} matching lines; raise the query's limit or shorten its time range`
     this.#sink.addError(message, undefined)
   }
 

@@ -15,14 +15,14 @@ export async function withNewBaseline(
 ): Promise<ScanDelivery> {
   const { name } = toDiskPath(file)
   if (report.faults.length > 0) {
-    const message = `${name} was not written: it would lack the findings of the input that has faults`
+    const message = `${name} was not written: some input has errors, so its findings would be missing`
     return { input, report: { ...report, faults: [...report.faults, { message }] } }
   }
   const text = formatBaseline(report)
   await writeChunks(io, file, [text])
   const written = {
     type: 'info',
-    message: `wrote ${name}; give it to later scans with --baseline`,
+    message: `wrote ${name}; pass it to later scans with --baseline`,
   } as const
   const next = { ...input, baseline: { name, text }, notices: [...(input.notices ?? []), written] }
   return { input: next, report: await scan(next) }

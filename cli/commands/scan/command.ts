@@ -11,7 +11,7 @@ export function scanCommand(cli: Cli): Command {
     .description('Check manifests against admission policies, as the API server would.')
     .argument('[paths...]', 'files, folders or globs, - for standard input (default: .)')
     .addOption(repeatable('--exclude <pattern>', 'leave out files, in the syntax of .gitignore'))
-    .addOption(repeatable('--skip-kind <kind>', 'do not judge this Kind or Kind.group'))
+    .addOption(repeatable('--skip-kind <kind>', 'do not check this Kind or Kind.group'))
     .option('--fix', 'edit the files where a fix is certain')
     .option('--dry-run', 'with --fix: print a diff instead')
     .addOption(
@@ -46,7 +46,7 @@ function addPolicyOptions(command: Command): void {
     .addOption(flags.complete)
     .addOption(flags.kubernetes)
     .optionsGroup('Images:')
-    .option('--images', 'ask registries for digests and signatures')
+    .option('--images', 'resolve digests and verify signatures in registries')
     .addOption(flags.registry)
     .addOption(flags.config)
     .addOption(flags.cluster)
@@ -78,17 +78,22 @@ function addResultOptions(command: Command): void {
     .addOption(outputFileOption())
     .option('--strict', 'also fail on unused policies, uncovered files and stale exceptions')
     .option('--fail-on-warn', 'also fail on findings under the actions Warn and Audit')
-    .option('--baseline <file>', 'findings that are known, and do not count')
+    .option('--baseline <file>', 'a file of known findings, which do not fail the scan')
     .addOption(
-      new Option('--write-baseline <file>', "record today's findings as known").conflicts('dryRun'),
+      new Option(
+        '--write-baseline <file>',
+        'write the current findings to a baseline file',
+      ).conflicts('dryRun'),
     )
-    .addOption(new Option('-q, --quiet', 'print the least, and no progress').conflicts('verbose'))
+    .addOption(
+      new Option('-q, --quiet', 'print one line per finding, and no progress').conflicts('verbose'),
+    )
     .option('-v, --verbose', 'also print what passed and what was skipped')
 }
 
 const HELP = `
 Policies are found among the files, given with --policies or --library, or taken from the project.
-The text report goes to standard output unless another format does. See docs/guides/scan.md.
+The text report goes to standard output unless another format is printed. See docs/guides/scan.md.
 
 Exit codes: 0 passed, 1 findings, 2 bad input, or nothing failed but something is unknown.
 

@@ -20,7 +20,7 @@ export async function keepScanning(
         for (const file of failingFiles(thrown)) watch.file(file)
       })
       const time = new Date().toTimeString().slice(0, 'hh:mm:ss'.length)
-      if (!flags.quiet) io.err(`\n${time} watching for changes; Ctrl-C ends\n\n`)
+      if (!flags.quiet) io.err(`\n${time} watching for changes; press Ctrl-C to stop\n\n`)
       await watch.changed(io.signal)
     } finally {
       watch.close()

@@ -9,7 +9,7 @@ export function simulateCommand(cli: Cli): Command {
   const flags = createChainFlags()
   const command = new Command('simulate')
     .description('Show what the API server would do with a manifest, step by step.')
-    .argument('[paths...]', 'files or folders with what the cluster holds, - for standard input')
+    .argument('[paths...]', 'files or folders with cluster objects, - for standard input')
     .addOption(
       repeatable(
         '-f, --filename <path>',
@@ -61,7 +61,7 @@ function addRequestOptions(command: Command): void {
     .addOption(new Option('--dry-run=server').implies({ dryRun: true }).hideHelp())
     .addOption(new Option('--dry-run=none').hideHelp())
     .addOption(
-      new Option('--validate <mode>', 'what unknown fields lead to')
+      new Option('--validate <mode>', 'how to treat unknown fields')
         .choices(['strict', 'warn', 'ignore', 'true', 'false'])
         .default('strict'),
     )
@@ -96,16 +96,16 @@ function addAnswerOptions(command: Command): void {
     )
     .option('--ca <file>', "PEM CA certificates for --service (default: the webhook's caBundle)")
     .option('--offline', 'call no registry, key service or webhook, except through --service')
-    .option('--record <file>', 'write the answers that were given, for --answers')
+    .option('--record <file>', 'record webhook responses, for --answers')
 }
 
 const HELP = `
 Give the cluster's webhook configurations, admission policies, bindings, params, Namespaces and CRDs
 as manifests or as kubectl get prints them. In a project, its own webhooks are added and answered in
 this process. Any other webhook with a url is really called, and gets the object; unless it declares
-sideEffects None, it is told that this is a dry run. See docs/guides/simulate.md.
+sideEffects None, the request is marked as a dry run. See docs/guides/simulate.md.
 
-Exit codes: 0 admitted, 1 refused, 2 bad input, or undecided because a webhook could not be asked.
+Exit codes: 0 admitted, 1 refused, 2 bad input, or undecided because a webhook could not be called.
 
 Examples:
   $ countersign simulate -f pod.yaml

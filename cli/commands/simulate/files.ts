@@ -31,7 +31,7 @@ export async function readGiven(
   for (const note of reader.notes) notes.add(note)
   if (endsWithConfiguration(given.manifests))
     notes.add(
-      'webhooks and policies in -f do not judge the objects before them: use --with for that',
+      'webhooks and policies in -f do not apply to the objects before them: pass them with --with',
     )
   const unsubmitted = findUnsubmitted(ofPaths)
   if (unsubmitted.length > 0) notes.add(describeUnsubmitted(unsubmitted))

@@ -46,7 +46,9 @@ export async function createWebhookNetwork(
     if (sent !== call && !isUnreached)
       notes.add(`${call.webhook} was sent dryRun: true, so that the call has no side effects`)
     if (isUnreached || reply.type === 'timeout')
-      notes.add(`${call.webhook} did not answer this machine; the API server may still reach it`)
+      notes.add(
+        `${call.webhook} is unreachable from this machine; the API server may still reach it`,
+      )
     return reply
   }
   const use = (state: ClusterState) => {

@@ -13,7 +13,7 @@ import { simulate } from '#shared/apiserver/input/simulate.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { printable } from '#shared/reports/escape.ts'
+import { escapeLines } from '#shared/reports/terminal/printer.ts'
 import { minorOf, versionNotes } from '../webhooks/version.ts'
 import { formatYaml, jsonText } from './data.ts'
 import { readGiven } from './files.ts'
@@ -64,9 +64,7 @@ async function play(session: SimulateSession) {
   const network = await createWebhookNetwork(options, hooks, notes)
   const own = project && (await startFunctions(project, session))
   if (cluster.length === 0 && manifests.length === 1)
-    notes.add(
-      'no project and no cluster objects were given, so only the API server itself had a say',
-    )
+    notes.add('no project and no cluster objects were given, so only the built-in checks ran')
   const onRequest = async (state: ClusterState) => {
     if (await isInterrupted(io.signal)) throw badInput('interrupted')
     network.use(state)
@@ -175,8 +173,11 @@ function redactError(
   masker: SecretMasker,
 ): AdmissionError {
   const mask = masker.maskOfAll()
-  const shown = (text: string) => printable(mask.ownText(text))
-  return new AdmissionError(code, printable(message), {
-    errors: errors.map((error) => ({ path: printable(error.path), message: shown(error.message) })),
+  const shown = (text: string) => escapeLines(mask.ownText(text))
+  return new AdmissionError(code, escapeLines(message), {
+    errors: errors.map((error) => ({
+      path: escapeLines(error.path),
+      message: shown(error.message),
+    })),
   })
 }

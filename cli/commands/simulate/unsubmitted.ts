@@ -27,5 +27,5 @@ export function describeUnsubmitted(objects: readonly InputObject[]): string {
     .slice(0, MAX_NAMED)
     .map(({ object, locate }) => `${object.kind} ${getName(object)} (${locate?.('').file})`)
   const more = objects.length > MAX_NAMED ? ` and ${objects.length - MAX_NAMED} more` : ''
-  return `not submitted, but taken to be in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --with if the cluster does hold them`
+  return `not submitted, but assumed to exist in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --with if the cluster does hold them`
 }

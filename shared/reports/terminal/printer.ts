@@ -1,5 +1,5 @@
 import { numberText } from '../../apiserver/display/numbers.ts'
-import { printable } from '../escape.ts'
+import { printable, shorten } from '../escape.ts'
 import { wrap } from './layout.ts'
 
 /** The SGR codes that turn each style on and off. */
@@ -20,7 +20,13 @@ export type Style = keyof typeof STYLES
 type Span = string | readonly [Style, string]
 
 /** The longest text that is printed whole, in characters. A message can quote a whole object. */
-export const MAX_PRINTED_CHARS = 4000
+const MAX_PRINTED_CHARS = 4000
+
+/** Escapes a message, but keeps its line breaks. */
+export function escapeLines(text: string): string {
+  const lines = shorten(text, MAX_PRINTED_CHARS).split('\n')
+  return lines.map((line) => printable(line, MAX_PRINTED_CHARS)).join('\n')
+}
 
 export interface PrinterOptions {
   hasColor: boolean

@@ -43,7 +43,7 @@ export function applyPolicies(
     if (cluster.isComplete) return [{ policy }]
     diagnostics.notice(
       'assumed',
-      'a policy without a binding denies; a cluster ignores it until it is bound',
+      'a policy without a binding is treated as Deny; a cluster ignores it until it is bound',
       place,
     )
     return [denying(policy, given, cluster)]

@@ -40,7 +40,7 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
     ? 'a controller owns the object'
     : 'the ReplicaSet has no replicas'
   const skipped = isNew
-    ? `${why}, so its Pods are judged instead`
+    ? `${why}, so its Pods are checked instead`
     : 'the update adds no image and changes nothing that the policy reads'
   const outcomes = new Map<CompiledPolicy, ImageOutcome>(
     selected.map(({ policy }) => [policy, { skipped }]),

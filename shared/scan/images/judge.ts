@@ -12,7 +12,7 @@ import type { ImageCheck, ImageSettings } from './types.ts'
 import { getWebhooks } from './webhooks.ts'
 
 const JSON_MODE =
-  'evaluation.mode is JSON, so it judges no admission request; countersign test runs it'
+  'evaluation.mode is JSON, so it applies to no admission request; countersign test runs it'
 const UNMATCHED = 'its matchConstraints do not cover the request'
 
 /** Judges requests as the functions would if they were deployed with these policies and exceptions. */

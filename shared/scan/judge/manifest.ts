@@ -58,7 +58,7 @@ export class ManifestJudge {
     const hear: Hear = (judgement, via) => verdicts.add(judgement, via)
     const asked = await this.#ask(served, (policy) => this.#names.has(policy), hear)
     if (asked === undefined) {
-      const reason = 'the object does not get as far as the policies'
+      const reason = 'the object is refused before the policies run'
       for (const policy of this.#names) hear({ verdict: 'skip', policy, reason })
       return { verdicts, asked }
     }
@@ -164,7 +164,7 @@ export class ManifestJudge {
         ? await this.#follow(asked.request.object, object, asks, passOn)
         : {
             path: [],
-            message: `no policy was asked about this workload's ${kind}: it does not get as far as the policies`,
+            message: `no policy was evaluated for this workload's ${kind}: it is refused before the policies run`,
           }
       if (inner) deadEnd = { ...inner, path: inTemplate(inner, template, owner).path }
     }
@@ -176,7 +176,7 @@ function idleAt(workload: JsonObject): DeadEnd | undefined {
   const setting = idleSetting(workload)
   if (setting === undefined) return undefined
   const [field, value] = setting
-  const message = `no policy was asked about this workload's Pods: with "${field}: ${value}" it creates none`
+  const message = `no policy was evaluated for this workload's Pods: with "${field}: ${value}" it creates none`
   return { path: ['spec', field], message }
 }
 

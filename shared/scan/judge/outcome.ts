@@ -17,8 +17,8 @@ export function buildReport(
     diagnostics.addError(
       'no policies were found: give them with --policies or --library, or put them among the files',
     )
-  else if (!hasPolicies) diagnostics.addError('none of the policies is left to judge with')
-  if (tally.size === 0) diagnostics.addError('no objects were found to judge')
+  else if (!hasPolicies) diagnostics.addError('no policy is left to evaluate')
+  if (tally.size === 0) diagnostics.addError('no objects were found to scan')
   else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics)
   const { errors, notices } = diagnostics
   const report = { files: input.files.map(({ name }) => name), ...result, faults: errors, notices }
@@ -39,7 +39,7 @@ function reportUnmatched(
   if (others > 0)
     diagnostics.notice('info', `${others} of the libraries' policies matched no object`)
   for (const place of tally.uncovered.filter(({ file }) => !sourceFiles.has(file)))
-    diagnostics.notice('uncovered-file', 'no policy is about this file', place)
+    diagnostics.notice('uncovered-file', 'no policy applies to this file', place)
 }
 
 function getExitCode(

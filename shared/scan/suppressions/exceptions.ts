@@ -30,7 +30,7 @@ export function createExceptionSuppressions(
   ): boolean {
     const match = getMatch(exception, asked)
     if (typeof match === 'string' && !firstErrors.has(exception)) {
-      const message = `${exception.title} waives nothing for ${formatObject(object)}: ${match}`
+      const message = `${exception.title} suppresses nothing for ${formatObject(object)}: ${match}`
       firstErrors.set(exception, createStaleNotice(message, exception.waiver.place))
     }
     return match === true

@@ -58,7 +58,8 @@ export class Grant {
   }
 
   #whyStale(): string[] {
-    if (this.#isExpired()) return [`expired on ${this.#terms.waiver.until}, so it waives nothing`]
+    if (this.#isExpired())
+      return [`expired on ${this.#terms.waiver.until}, so it suppresses nothing`]
     const mayBeNeeded = (policy: string) => this.#used.has(policy) || !this.#scope.isApplied(policy)
     return [...this.#named].flatMap(([name, policies]) => {
       if (policies.length === 0) return `names ${name}, but there is no such policy`

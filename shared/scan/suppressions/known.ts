@@ -70,7 +70,7 @@ function* withinScope(
 }
 
 function createUnjudgedNotice(object: SuppressionTarget): ScanNotice {
-  const message = `no policy has judged ${formatObject(object)}: the API server refuses it first, which the baseline waives`
+  const message = `no policy was evaluated for ${formatObject(object)}: the API server refuses it first, which the baseline suppresses`
   return { type: 'uncovered-file', message, place: object.place }
 }
 

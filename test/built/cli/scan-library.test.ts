@@ -93,7 +93,7 @@ describe('a library on disk', () => {
     ['so is half a digest', '@lib/p.yaml@sha256:', 2, '64 hexadecimal'],
     ['and a digest on a folder', `@lib@${DIGEST}`, 2, 'a folder has no digest'],
     ['a typo is a missing file', '@lib/q.yaml', 2, 'no such file'],
-    ['an empty file is refused', '@empty', 2, 'holds no YAML'],
+    ['an empty file is refused', '@empty', 2, 'contains no YAML'],
     ['no registry is a default', 'oci://team/lib:v1 --registry @lib', 2, 'starts with the host'],
   ])('%s', async (_, library, code, text) => {
     const { run } = scratch({ pod: [POD], empty: '', 'lib/p.yaml': TEXT, 'lib/package.json': '{}' })
@@ -106,7 +106,7 @@ describe('a library on disk', () => {
 describe('a library in a registry', () => {
   test.each([
     ['the files of oras are read', [oras('p.yaml'), oras('README.md', 'Hello')], 1, '/p.yaml'],
-    ['a layer that is not read is named', [oras('p.yaml'), oras('a.zip')], 1, 'passed over a.zip'],
+    ['a layer that is not read is named', [oras('p.yaml'), oras('a.zip')], 1, 'skipped a.zip'],
     ['the archive of flux is', [flux(TAR)], 1, '/a/p.yaml'],
     ['the layers of kyverno are', [KYVERNO], 1, '/never.yaml'],
     ['a path that leads outside is only a name', [flux(ESCAPING)], 1, '/p.yaml'],
@@ -118,7 +118,7 @@ describe('a library in a registry', () => {
       2,
       'at most 16 MiB',
     ],
-    ['and an artifact without policies', [oras('README.md')], 2, 'holds no YAML'],
+    ['and an artifact without policies', [oras('README.md')], 2, 'contains no YAML'],
   ])('%s', async (_, layers, code, text) => {
     expect(await (await published(layers)).scan()).toMatchObject(ended(code, text))
   })

@@ -10,7 +10,7 @@ describe("a project's functions", () => {
     await run('init @new')
     const { code, said } = await simulate('-f @pod --config @new/countersign.yaml --offline')
     expect([code, said]).toEqual([0, expect.stringContaining('1 audit finding')])
-    expect(said).toContain('--offline: registry.example.com was not asked')
+    expect(said).toContain('--offline: registry.example.com was not called')
     expect(said).toMatch(/warned \S+ .*allowed with a finding: Policy/)
   })
 

@@ -122,7 +122,7 @@ describe('what cannot be read is told', () => {
 
   test.each([
     ['a cut line', `${log}${second.slice(0, -9)}`, 'STDIN:3: the record is cut'],
-    ['a cut gzip', gzipSync(log).subarray(0, -9), 'cannot read STDIN: its gzip is cut'],
+    ['a cut gzip', gzipSync(log).subarray(0, -9), 'cannot read STDIN: the gzip data is truncated'],
   ])('%s fails --fail-on', async (_, content, says) => {
     const ran = await countersign(['report', '--fail-on', 'fail'], { input: streamOf(content) })
     expect(ran).toMatchObject({ code: 2, err: expect.stringContaining(says) })

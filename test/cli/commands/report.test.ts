@@ -653,8 +653,8 @@ fail  prod/shop/Deployment/web  strict  deny, 2026-11-30T10:00:00.000Z
 
   test.each<[string, Partial<PolicyEvent>, string[], string]>([
     ['the log of mutate alone', { ...fail, phase: 'mutate' }, [], 'log of the validate function'],
-    ['a misspelt cluster', fail, ['--cluster', 'prdo'], 'no event is of --cluster "prdo"'],
-    ['a misspelt policy', fail, ['--policy', 'singed'], 'no event is of --policy "singed"'],
+    ['a misspelt cluster', fail, ['--cluster', 'prdo'], 'no event matches --cluster "prdo"'],
+    ['a misspelt policy', fail, ['--policy', 'singed'], 'no event matches --policy "singed"'],
     ['one misspelt name of two', {}, ['--cluster', 'prod', 'dve'], '--cluster "dve"'],
   ])('--fail-on cannot tell from %s', async (_, event, options, says) => {
     const file = path.join(folder, 'other.log')

@@ -78,7 +78,7 @@ describe('a file in the policy folder that is not read', () => {
   ])('as %s is named by scan --policies: %s', async (name, isNamed) => {
     const { run } = await saved({ ...FILES, [`policies/${name}`]: SECOND })
     const { out } = await run('scan @/pod.yaml --no-project --policies @/policies -o json')
-    expect(/passed over[^"]*/.exec(out)?.[0].includes(`policies/${name} `) ?? false).toBe(isNamed)
+    expect(/skipped [^"]*/.exec(out)?.[0].includes(`policies/${name} `) ?? false).toBe(isNamed)
   })
 
   test.each([

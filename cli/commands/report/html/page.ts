@@ -27,18 +27,18 @@ export function renderPage(tally: Tally, filters: FoldOptions, gaps: readonly st
 }
 
 const NO_REVIEWS =
-  'Nothing is left to count. Verdicts are in the log of the validate function, and dry runs are left out.'
+  'No review matches. Verdicts are in the log of the validate function, and dry runs are left out.'
 
 function renderSections(tally: Tally): Markup {
   return html`${renderTiles(tally)}
     ${renderChart(tally.timeline)}
     ${renderDenied(tally)}
     ${renderAudit(tally)}
-    ${renderCounts('Policy', 'What each policy made of the reviews that it matched.', tally.policies)}
-    ${renderCounts('Cluster', 'What became of the reviews of each cluster.', tally.clusters)}
-    ${renderCounts('Image', 'A finding counts for the images that caused it. A signed sidecar is not at fault when its Pod is denied.', tally.images, { ...LABELS, admitted: 'Not at fault' })}
+    ${renderCounts('Policy', 'The results of each policy for the reviews that it matched.', tally.policies)}
+    ${renderCounts('Cluster', 'The verdicts in each cluster.', tally.clusters)}
+    ${renderCounts('Image', 'A finding is attributed to the images that caused it, so a signed sidecar is not listed as denied with its Pod.', tally.images, { ...LABELS, admitted: 'Not the cause' })}
     ${renderRegistries(tally)}
-    <p class="muted">A review is one call of a validating webhook, or one image review. Dry runs are left out, and the mutate phase counts for registries only. Results that events.include leaves out of the log are missing.</p>`
+    <p class="muted">A review is one call of a validating webhook, or one image review. Dry runs are left out, and the mutate phase is used only for registry times. Results that events.include leaves out of the log are missing.</p>`
 }
 
 function renderTiles({ total }: Tally): Markup {

@@ -68,5 +68,5 @@ export function renderTable<Row>({ columns, rows, cells, isFull }: TableParts<Ro
   </table>
   ${listed.length > FIRST_ROWS && html`<label class="more"><input type="checkbox"> Show ${listed.length} rows</label>`}
   ${left > 0 && html`<p class="foot muted">${numberText(left)} more are not listed. Narrow the report with --since, --cluster or --policy, or use -o csv.</p>`}
-  ${isFull && html`<p class="foot muted">The log has more names than this table counts (at most ${numberText(MAX_TALLIED_NAMES)}). The totals above have them all.</p>`}`
+  ${isFull && html`<p class="foot muted">The log has more names than this table can track (at most ${numberText(MAX_TALLIED_NAMES)}). The totals above have them all.</p>`}`
 }

@@ -112,7 +112,7 @@ export function renderRegistries({ registries: { called, verified } }: Tally): M
   const title = 'Slowest registries'
   if (times.isEmpty) {
     const note =
-      'No review in this log asked a registry. With seals that happens in the mutate function: give its log as well.'
+      'No review in this log called a registry. With seals that happens in the mutate function: give its log as well.'
     return renderCard('registries', title, note, false)
   }
   const which = called.isEmpty

@@ -19,7 +19,7 @@ export async function createRecordedFetch(folder: string, network?: FetchPort): 
     const what = `${host}${pathname.replace(/^\/v2/, '')}`
     return new AdmissionError(
       'REGISTRY_UNREACHABLE',
-      `${what} is not recorded in ${folder}: record it, or ask the registry instead`,
+      `${what} is not recorded in ${folder}: record it, or use --images instead`,
     )
   }
   const noLayout = new Response()

@@ -30,13 +30,13 @@ export async function loadLibraries(
     )
     const files = found.filter(({ name, text }) => !isToolFile(path.basename(name), text))
     if (files.every(({ text }) => text.trim() === ''))
-      throw badInput(`--library ${reference}: it holds no YAML or JSON`)
+      throw badInput(`--library ${reference}: it contains no YAML or JSON`)
     libraries.push(files)
     const source = parseLibrarySource(reference)
     if (source.kind === 'artifact' || source.digest !== undefined)
       notices.push({ type: 'info', message: `library ${reference} matches its digest` })
     if (unread.length > 0) {
-      const message = `library ${reference}: passed over ${unread.join(', ')} (not .yaml, .yml or .json, nor a tar archive with any)`
+      const message = `library ${reference}: skipped ${unread.join(', ')} (not .yaml, .yml or .json, nor a tar archive with any)`
       notices.push({ type: 'info', message })
     }
   }

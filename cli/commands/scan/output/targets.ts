@@ -39,5 +39,5 @@ function isPrinted({ file }: { file: string }): boolean {
 }
 
 function createConflictError(format: ReportFormat, by: string): Error {
-  return badInput(`-o ${format}: standard output already carries ${by}; use -o ${format}=FILE`)
+  return badInput(`-o ${format}: standard output is already used for ${by}; use -o ${format}=FILE`)
 }

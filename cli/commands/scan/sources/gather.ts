@@ -130,7 +130,7 @@ export class SourceGatherer {
     if (chart === undefined) return false
     const { name } = toDiskPath(chart)
     this.omissions.addError(
-      `${name} is a Helm chart, whose templates are no manifests yet: run "helm template ${name} | countersign scan -", or leave them out with --exclude '${path.posix.join(name, '**/templates')}'`,
+      `${name} is a Helm chart, whose templates must be rendered first: run "helm template ${name} | countersign scan -", or leave them out with --exclude '${path.posix.join(name, '**/templates')}'`,
     )
     return true
   }
@@ -143,7 +143,7 @@ export class SourceGatherer {
       this.omissions.pass('used by the scan', name)
     else if (!isToolFile(telling, text)) return false
     else if (KUSTOMIZATION.test(name))
-      this.omissions.pass('not built: pipe kustomize build for that', name)
+      this.omissions.pass('not built: pipe in the output of kustomize build', name)
     else this.omissions.pass('not manifests', name)
     return true
   }

@@ -10,7 +10,7 @@ type Reason =
   | 'hidden or installed'
   | 'not manifests'
   | 'not .yaml, .yml or .json'
-  | 'not built: pipe kustomize build for that'
+  | 'not built: pipe in the output of kustomize build'
   | 'used by the scan'
 
 /** Everything that was met and is not scanned. */
@@ -48,6 +48,6 @@ export class PassedOver {
       const more = names.size > shown.length ? ` and ${names.size - shown.length} more` : ''
       return `${shown.join(', ')}${more} (${reason})`
     })
-    return parts.length === 0 ? [] : [{ type: 'info', message: `passed over ${parts.join('; ')}` }]
+    return parts.length === 0 ? [] : [{ type: 'info', message: `skipped ${parts.join('; ')}` }]
   }
 }

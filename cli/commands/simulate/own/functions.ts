@@ -65,7 +65,7 @@ async function outsideFetch({
   notes,
 }: SimulateSession): Promise<FetchPort> {
   const refused: FetchPort = (url, init) => {
-    notes.add(`--offline: ${new URL(url).host} was not asked, so its images were not verified`)
+    notes.add(`--offline: ${new URL(url).host} was not called, so its images were not verified`)
     return NO_FETCH(url, init)
   }
   const network: FetchPort = offline ? refused : globalThis.fetch

@@ -10,7 +10,7 @@ export function markOfflineUndecided(answer: WebhookClient): WebhookClient {
   return async (call) => {
     const reply = await answer(call)
     if (reply.type !== 'response' || !isDeniedOffline(reply.body)) return reply
-    const reason = 'its verdict needs a registry or key service, which --offline forbids asking'
+    const reason = 'its verdict needs a registry or key service, which --offline forbids calling'
     return { by: reply.by, type: 'unknown', reason }
   }
 }

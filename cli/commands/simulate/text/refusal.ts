@@ -3,8 +3,7 @@ import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { ServerStatus } from '#shared/apiserver/status.ts'
 import type { TraceStage, TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
-import { shorten } from '#shared/reports/escape.ts'
-import { MAX_PRINTED_CHARS, type Printer } from '#shared/reports/terminal/printer.ts'
+import { escapeLines, type Printer } from '#shared/reports/terminal/printer.ts'
 import { formatPlace, writeExpression } from './trace.ts'
 
 const INDENT = '    '
@@ -30,7 +29,7 @@ export function writeRefusal(printer: Printer, result: ChainResult): void {
   const { status, steps, refusedAt = -1 } = result
   printer.gap()
   // Not wrapped, so that it can be compared with an event or searched for.
-  for (const line of shorten(formatKubectl(status), MAX_PRINTED_CHARS).split('\n'))
+  for (const line of escapeLines(formatKubectl(status)).split('\n'))
     printer.line('  ', ['red', line])
   const cause = steps[refusedAt]
   if (cause === undefined) return
@@ -87,7 +86,7 @@ function describeContributions({ steps, status }: ChainResult, cause: TraceStep)
   if (cause.outcome !== 'denied') return []
   const lines = mutators.flatMap((step) => {
     if (step.outcome === 'unknown')
-      return [`unless ${describeActor(step)}, which was not asked, mends the object`]
+      return [`unless ${describeActor(step)}, which was not called, fixes the object`]
     if (step.outcome === 'ignored') return [`after the ignored failure of ${describeActor(step)}`]
     return step.changes?.length ? [`after a change by ${describeActor(step)}`] : []
   })

@@ -96,7 +96,11 @@ function writeAssumptions(
   const assumptions = simulations.flatMap(({ result }) => result.assumptions)
   writeList(printer, 'Assumptions', assumptions)
   if (assumptions.length > 0 && !isComplete)
-    printer.paragraph('  ', 'With --complete, what is not given does not exist.', 'dim')
+    printer.paragraph(
+      '  ',
+      'With --complete, objects that were not given are treated as absent.',
+      'dim',
+    )
 }
 
 function getWarnings(simulations: readonly Simulation[]): string[] {
@@ -118,7 +122,7 @@ function formatConclusion(worst: readonly Simulation[], total: number): string {
   if (first === undefined) return 'Nothing was submitted.'
   const { verdict, steps, refusedAt = -1 } = first.result
   if (verdict === 'undecided')
-    return `Undecided: it depends on ${counted(findSuspects(worst).length, 'webhook')} that could not be asked; see Suspects.`
+    return `Undecided: it depends on ${counted(findSuspects(worst).length, 'webhook')} that could not be called; see Suspects.`
   if (verdict === 'admitted') {
     const what = total > 1 ? `all ${total} requests` : first.title
     return `Admitted: ${[what, ...listCaveats(worst)].join('; ')}.`

@@ -20,7 +20,7 @@ interface Suspect {
   resources: Set<string>
 }
 
-/** The webhooks that match but could not be asked, those that refuse when they are down first. */
+/** The webhooks that match but could not be called, those that refuse when they are down first. */
 export function findSuspects(simulations: readonly Simulation[]): Suspect[] {
   const found = new Map<string, Suspect>()
   for (const { request, result } of simulations) {
@@ -41,7 +41,7 @@ export function writeSuspects(printer: Printer, simulations: readonly Simulation
   if (first === undefined) return
   printer.heading(
     'Suspects',
-    `(${counted(suspects.length, 'matching webhook')} that could not be asked)`,
+    `(${counted(suspects.length, 'matching webhook')} that could not be called)`,
   )
   printer.list(suspects, MAX_SUSPECTS, '  ', (suspect) => writeSuspect(printer, suspect))
   if (suspects.length > 1) writeTimeLimits(printer, simulations)
@@ -79,7 +79,7 @@ function writeSuspect(printer: Printer, { step, resources }: Suspect): void {
     `${isMutating(step) ? 'mutates' : 'validates'} ${[...resources].join(', ')}${service ? ` through Service ${service}` : `; ${step.reason}`}`,
     'dim',
   )
-  const effect = failsClosed(step) ? 'refuses the request' : 'is passed over'
+  const effect = failsClosed(step) ? 'refuses the request' : 'is skipped'
   printer.paragraph(
     '    ',
     `when down, it ${effect} after up to ${secondsOf(step)} s (failurePolicy ${step.call?.failurePolicy})`,
@@ -123,7 +123,7 @@ function getLimitMs({
 }
 
 function writeNextSteps(printer: Printer, step: TraceStep): void {
-  printer.heading('To go on')
+  printer.heading('Next steps')
   if (step.call?.exchanges.at(-1)?.reply.by === 'in process') {
     printer.row(['  --registry <folder>'], 'to read recorded images; or leave out --offline')
     return
@@ -134,6 +134,6 @@ function writeNextSteps(printer: Printer, step: TraceStep): void {
   // The API server takes any text for a Service's name, and this one is pasted into a shell.
   const [, namespace, name] = /^([a-z\d-]+)\/([a-z\d-]+)$/.exec(service) ?? []
   if (name === undefined) return
-  printer.row([`  --service ${service}=https://localhost:8443`], 'to ask it, while this runs:')
+  printer.row([`  --service ${service}=https://localhost:8443`], 'to call it, while this runs:')
   printer.line(['dim', `      kubectl port-forward -n ${namespace} service/${name} 8443:${port}`])
 }

@@ -38,7 +38,7 @@ export function editDocument(text: string, targets: readonly ObjectEdits[]): str
     const object = manifests.get(placeKey(target))?.object
     const { node, path } = objectAround(source, source.offsetOf(target.line, target.column))
     const template = hasAction(source.textOf(node))
-      ? 'the object holds template actions'
+      ? 'the object contains template actions'
       : undefined
     const edits = target.edits.filter((edit) => {
       const why = object && node ? (template ?? findObstacle(edit, source, node, object)) : UNPROVEN

@@ -6,7 +6,7 @@ import { type EditedSource, isBlockScalar } from './source.ts'
 import { hasVariable } from './templates.ts'
 
 const SHARED = 'it is shared with another place through an anchor, an alias or a merge key'
-const VARIABLE = 'a variable stands there'
+const VARIABLE = 'its value contains a variable'
 const UNUSUAL = 'it is not written as a plain or quoted scalar'
 
 /** Why a field must not be edited, if anything speaks against it. `root` is the node of `object`. */
@@ -21,7 +21,7 @@ export function findObstacle(
   for (const step of edit.path) {
     if (isShared(source, node)) return SHARED
     if (typeof value === 'string' && hasVariable(value)) return VARIABLE
-    if (!hasRoomFor(value, step)) return 'the manifest has no place for it'
+    if (!hasRoomFor(value, step)) return 'its parent in the manifest is missing or has another type'
     parent = node
     node = source.child(parent, step)
     value = getMember(value, step)

@@ -30,7 +30,7 @@ export interface ScanSummary {
 
 const TITLES: Readonly<Record<ScanOutcome, string>> = {
   passed: 'Passed',
-  'nothing-judged': 'Nothing judged',
+  'nothing-judged': 'Nothing checked',
   failed: 'Failed',
   incomplete: 'Incomplete',
 }
@@ -87,7 +87,7 @@ function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTa
   const parts = [
     outcome === 'nothing-judged' && 'no policy applies to any object',
     outcome === 'passed' &&
-      (counts.waived + findings.waived > 0 ? 'no failure that counts' : 'no failures'),
+      (counts.waived + findings.waived > 0 ? 'no blocking failures' : 'no failures'),
     some(errors.length, 'input error'),
     found('fail', 'failure'),
     found('unknown', 'undecided check'),

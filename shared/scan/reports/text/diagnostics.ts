@@ -16,7 +16,7 @@ import { formatEntry, formatList, INDENT, type Label, paintPlace } from './margi
 const NOTICE_NOUNS: Readonly<Record<ScanNotice['type'], string>> = {
   'unused-policy': 'policies that matched nothing',
   'uncovered-file': 'files that no policy applies to',
-  'stale-waiver': 'stale waivers',
+  'stale-waiver': 'stale suppressions',
   assumed: 'assumptions',
   info: 'notes',
 }

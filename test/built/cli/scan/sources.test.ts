@@ -143,7 +143,9 @@ describe('files that are no manifests', () => {
       expect(await folderWith({ ...TOOLS, [A]: good() }).report(line)).toMatchObject({
         code: 0,
         files: [A],
-        told: [expect.stringMatching(/^passed over \.github.*package\.json.*pipe kustomize build/)],
+        told: [
+          expect.stringMatching(/^skipped \.github.*package\.json.*output of kustomize build/),
+        ],
       })
     },
   )
@@ -167,7 +169,7 @@ describe('files that are no manifests', () => {
 
   test('a manifest with a second extension is told', async () => {
     expect(await folderWith({ [B]: good(), 'app/a.yaml.txt': bad() }).report('app')).toMatchObject({
-      told: ['passed over app/a.yaml.txt (not .yaml, .yml or .json)'],
+      told: ['skipped app/a.yaml.txt (not .yaml, .yml or .json)'],
     })
   })
 

@@ -16,8 +16,8 @@ test.each([
   ['--baseline gone.json', 'cannot read gone.json'],
   ['-o report.json', 'expected FORMAT or FORMAT=FILE'],
   ['-o json=', 'expected FORMAT or FORMAT=FILE'],
-  ['-o json -o text', 'standard output already carries the json report'],
-  ['--fix --dry-run -o json', 'standard output already carries the diff'],
+  ['-o json -o text', 'standard output is already used for the json report'],
+  ['--fix --dry-run -o json', 'standard output is already used for the diff'],
 ])('"%s" is refused', async (line, says) => {
   const ran = await folderWith({ 'a.yaml': good() }).scan(line)
   expect(ran).toMatchObject({ code: 2, out: '', err: expect.stringContaining(says) })

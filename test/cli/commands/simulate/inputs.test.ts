@@ -28,7 +28,7 @@ describe('inputs', () => {
     ['-f @hooks -f @pod', false],
   ])('%s is told that its webhooks come too late: %s', async (line, isReported) => {
     const { said } = await scratch({ pod: [POD], hooks: HOOKS }).simulate(line)
-    expect(said.includes('do not judge the objects before them')).toBe(isReported)
+    expect(said.includes('do not apply to the objects before them')).toBe(isReported)
   })
 
   test.each([
@@ -98,7 +98,7 @@ describe('inputs', () => {
     ],
     ['--patch-type apply', POD, 0, 'Admitted: CREATE Pod'],
     ['--patch-type apply --old @pod', POD, 0, 'UPDATE Pod'],
-    ['', POD, 0, 'With --complete, what is not given does not exist.'],
+    ['', POD, 0, 'With --complete, objects that were not given are treated as absent.'],
     ['--kubernetes v1.31.2-eks-1', POD, 0, 'Admitted'],
     ['--kubernetes 1.99', POD, 0, 'Kubernetes 1.99 is taken for 1.'],
     ['--validate=false', { ...POD, spek: {} }, 0, 'Admitted'],

@@ -57,14 +57,14 @@ test.each([
   ['Passed: no failures (exit code 0).', pod('a'), [NO_PRIVILEGE], {}],
   ['Passed: no failures, 1 warning (exit code 0).', pod('a'), NO_LATEST, {}],
   [
-    'Passed: no failure that counts, 1 waived finding (exit code 0).',
+    'Passed: no blocking failures, 1 waived finding (exit code 0).',
     SUPPRESSION + pod('a', PRIVILEGED),
     [NO_PRIVILEGE],
     {},
   ],
-  ['Nothing judged: no policy applies to any object (exit code 0).', pod('a'), [UNUSED], {}],
+  ['Nothing checked: no policy applies to any object (exit code 0).', pod('a'), [UNUSED], {}],
   [
-    'Nothing judged: no policy applies to any object, 1 warning (exit code 0).',
+    'Nothing checked: no policy applies to any object, 1 warning (exit code 0).',
     pod('a', '      env: [{name: A}, {name: A}]'),
     [UNUSED],
     {},

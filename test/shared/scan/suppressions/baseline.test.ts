@@ -81,7 +81,7 @@ test('a known refusal that keeps an object from the policies is told', async () 
     using(formatBaseline(await scanned(text, POLICIES))),
   )
   expect(notices.map(({ message }) => message)).toContainEqual(
-    expect.stringContaining('no policy has judged Pod default/web'),
+    expect.stringContaining('no policy was evaluated for Pod default/web'),
   )
 })
 
@@ -133,5 +133,5 @@ test('a known refusal that keeps a Pod from the policies is told', async () => {
   const baseline = formatBaseline(await scanned(text, rules, { isComplete: true }))
   const { exitCode, notices } = await scanned(text, rules, { ...using(baseline), isComplete: true })
   expect(exitCode).toBe(0)
-  expect(notices.map(({ message }) => message).join()).toContain("about this workload's Pod")
+  expect(notices.map(({ message }) => message).join()).toContain("for this workload's Pod")
 })
