@@ -1,4 +1,4 @@
-/** How long work goes on before the event loop gets a turn: what browsers call a long task. */
+/** How long work runs before it yields to the event loop: the browsers' limit for a long task. */
 const SLICE_MS = 50
 
 /**
@@ -20,7 +20,7 @@ export async function abortable<Result>(
   })
 }
 
-/** Awaiting promises alone would never let the timer or the click run that aborts the signal. */
+/** Awaiting promises alone would starve the timer or click handler that aborts the signal. */
 function getCheckpoint(signal: AbortSignal): () => Promise<void> {
   let pauseAt = 0
   return async () => {

@@ -27,7 +27,7 @@ export function createWebhookClients(value: unknown, name: string): Map<string, 
 
 function createWebhookClient(answer: unknown, name: string): WebhookClient {
   if (typeof answer !== 'function') return createScriptedClient({ '*': getScript(answer, name) })
-  // What the function throws ends the simulation. As a failed call, `Ignore` would forgive a bug.
+  // If the function throws, the simulation ends. As a failed call, `Ignore` would hide the bug.
   return async (call) => {
     if (call.review === undefined)
       return { by: 'nobody', type: 'unknown', reason: 'a redirect led to a GET without a review' }
@@ -45,7 +45,7 @@ function returnedAnswer(value: unknown, name: string): ScriptedAnswer {
 }
 
 function getScript(value: unknown, name: string): ScriptedAnswer[] {
-  // Dropped like other undefined members, it would leave an answer that allows.
+  // An undefined `allowed` would be dropped, and the remaining answer would allow.
   for (const each of [value].flat())
     if (isPlainObject(each) && 'allowed' in each && each.allowed === undefined)
       refuse(`${name}.allowed`, 'true or false', undefined)
@@ -54,7 +54,7 @@ function getScript(value: unknown, name: string): ScriptedAnswer[] {
   return scripts.script ?? []
 }
 
-/** Throws a TypeError for a name that no webhook has, which `*` would otherwise cover up. */
+/** Throws a TypeError for an unknown webhook name, which `*` would otherwise hide. */
 export function checkWebhookNames(names: Iterable<string>, objects: readonly InputObject[]): void {
   const webhooks = objects.flatMap(({ object }) => objectsAt(object, 'webhooks'))
   const known = new Set(['*', ...webhooks.map((webhook) => stringAt(webhook, 'name'))])

@@ -28,7 +28,7 @@ export function refuse(name: string, expected: string, value: unknown): never {
   throw new TypeError(`${name}: expected ${expected}, got ${describeValue(value)}`)
 }
 
-/** A longer string may be a manifest in the wrong place, with a Secret in it. */
+/** A longer string is not quoted, because it may be a misplaced manifest with a Secret in it. */
 const MAX_QUOTED_CHARS = 30
 
 function describeValue(value: unknown): string {
@@ -73,5 +73,5 @@ export const minorVersion: ArgumentReader<number> = (value, name) => {
 }
 
 export const abortSignal: ArgumentReader<AbortSignal> = (value, name) =>
-  // The tag vouches for the type.
+  // The tag check makes the cast safe.
   getTag(value) === 'AbortSignal' ? (value as AbortSignal) : refuse(name, 'an AbortSignal', value)

@@ -1,4 +1,4 @@
-// Everything exported here is a promise to other programs: see docs/reference/module.md.
+// Everything exported here is public API: see docs/reference/module.md.
 export type { InputError as InputFault, InputPlace } from '#shared/apiserver/source.ts'
 export type { ScanFinding, ScannedObject, ScanReport } from '#shared/scan/report.ts'
 export { render } from './render.ts'

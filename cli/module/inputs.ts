@@ -38,7 +38,7 @@ export function toInputFiles(input: unknown, name: string): ScanFile[] {
   })
 }
 
-/** A helm or kubectl that failed prints nothing, and that must not pass. An empty file may be meant. */
+/** A failed helm or kubectl prints nothing, which must not pass. An empty file may be intended. */
 export function findEmptyTexts(inputs: Record<string, unknown>): InputError[] {
   const errorsOf = (input: unknown, name: string): InputError[] => {
     if (Array.isArray(input)) return input.flatMap((item, at) => errorsOf(item, `${name}[${at}]`))

@@ -39,7 +39,7 @@ export async function play(
   const cluster = [...input.cluster, ...(images?.configurations ?? [])]
   checkWebhookNames(answers.keys(), [...cluster, ...input.old, ...input.manifests])
 
-  // An answer for `*` must not switch the image policies off.
+  // An answer for `*` must not disable the image policies.
   const answer: WebhookClient = async (call) => {
     await checkpoint?.()
     return (answers.get(call.webhook) ?? images?.answer ?? others)(call)

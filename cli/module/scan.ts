@@ -30,8 +30,8 @@ const READERS = {
 } satisfies OptionReaders<ModuleScanOptions>
 
 /**
- * Judges manifests as `countersign scan` does. They passed only if `exitCode` is 0: text that cannot
- * be read is among the report's `faults`. Rejects with a TypeError for a wrong argument.
+ * Checks manifests as `countersign scan` does. They passed only if `exitCode` is 0: text that
+ * cannot be read is among the report's `faults`. Rejects with a TypeError for a wrong argument.
  */
 export async function scan(
   manifests: ManifestInput,

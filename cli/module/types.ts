@@ -23,7 +23,7 @@ export type CommonModuleOptions = Optional<{
   namespace: string
   /** The version of the API server, such as `'1.33'`. */
   kubernetes: string
-  /** The cluster holds nothing but what is given. */
+  /** If true, the cluster contains only the given objects. */
   complete: boolean
   /** False does not follow a workload down to its Pod. */
   controllers: boolean
@@ -33,7 +33,7 @@ export type CommonModuleOptions = Optional<{
 /** The flags of `countersign scan`. */
 export type ModuleScanOptions = CommonModuleOptions &
   Optional<{
-    /** Policies, and whatever else the cluster holds. Not judged. */
+    /** Policies and other cluster objects. They are not scanned. */
     policies: ManifestInput
     /** Policies that need not match anything. */
     library: ManifestInput
@@ -41,10 +41,10 @@ export type ModuleScanOptions = CommonModuleOptions &
     only: OneOrMany<string>
     /** Names or control ids of policies that do not apply. */
     skip: OneOrMany<string>
-    /** `Kind` or `Kind.group` of objects that are not judged. */
+    /** `Kind` or `Kind.group` of objects that are not scanned. */
     skipKind: OneOrMany<string>
     operation: 'CREATE' | 'UPDATE' | 'DELETE'
-    /** The text of a baseline file. Its findings do not count. */
+    /** The text of a baseline file. Its findings are suppressed. */
     baseline: string
     /** Also fail on unused policies and exceptions, and on files that no policy applies to. */
     strict: boolean
@@ -121,7 +121,7 @@ export type ModuleSimulateOptions = CommonModuleOptions &
     /** The options of a DELETE or CONNECT, or the fields of an Eviction. */
     body: Fields
     dryRun: boolean
-    /** What unknown fields lead to. */
+    /** How unknown fields are treated. */
     validate: 'strict' | 'warn' | 'ignore'
   }>
 

@@ -1,7 +1,7 @@
 import { withoutCommands } from '../ci-commands.ts'
 import { jsonText } from './escape.ts'
 
-/** One chunk of a report, characters: few writes, and little to hold at a time. */
+/** The size of a chunk, in characters: large enough for few writes, small enough to buffer. */
 export const REPORT_CHUNK_CHARS = 32_768
 
 /** Ends each piece with a line break, and joins the pieces to chunks that are safe in a CI log. */

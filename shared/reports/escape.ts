@@ -1,11 +1,13 @@
-/** One message or name, characters: a message can quote a whole object. */
+/** The longest message or name, in characters. A message can quote a whole object. */
 const MAX_REPORTED_CHARS = 2000
 
-/** What steers a terminal, reorders text, or cannot be written in XML, YAML or UTF-8. */
+/**
+ * Matches characters that control a terminal, reorder text, or are invalid in XML, YAML or UTF-8.
+ */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029\ufeff\ufffe\uffff]/gu
 const NOT_ASCII = /[^ -~]/
 
-/** Text from the input as one line of bounded length, with control characters spelled out. */
+/** Escapes text from the input as one line of bounded length. */
 export function printable(text: string, maxChars = MAX_REPORTED_CHARS): string {
   const short = shorten(text, maxChars)
   if (!NOT_ASCII.test(short)) return short

@@ -57,9 +57,12 @@ export interface PolicyEvent {
   operation?: Operation | undefined
   resource: EventResource
   dryRun?: true | undefined
-  /** What became of the request. */
+  /** The verdict on the request. */
   verdict: 'allow' | 'deny'
-  /** `name`, or `namespace/name` of a namespaced policy. Absent when no policy came to a result and the request was denied for that. */
+  /**
+   * `name`, or `namespace/name` of a namespaced policy. Absent when the request was denied before
+   * any policy was evaluated.
+   */
   policy?: string | undefined
   policyKind?: AppliedPolicy['kind'] | undefined
   autogen?: 'defaults' | 'cronjobs' | undefined
@@ -67,20 +70,20 @@ export interface PolicyEvent {
   rule?: string | undefined
   policyHash?: string | undefined
   status: EventStatus
-  /** What followed from this policy; the mutate phase refuses nothing. */
+  /** The action that this policy caused. The mutate phase denies nothing. */
   action: 'deny' | 'warn' | 'audit' | 'allow'
   message?: string | undefined
   /** The policy's own audit annotations. */
   properties?: Record<string, string> | undefined
   images: EventImage[]
   imagesOmitted?: number | undefined
-  /** Why signatures did not count. Absent on a pass or a skip, and in logs of earlier releases. */
+  /** Why signatures were rejected. Absent on a pass or a skip, and in logs of earlier releases. */
   reasons?: AppliedReason[] | undefined
   reasonsOmitted?: number | undefined
   exceptions?: string[] | undefined
   /** Verifications by the source of their result. */
   checks: { sealed: number; cached: number; live: number }
-  /** `open`, `absent`, `unused`, or why the seal did not count. */
+  /** `open`, `absent`, `unused`, or why the seal was rejected. */
   seal?: string | undefined
   /** The whole review, milliseconds. */
   ms: number
@@ -92,13 +95,13 @@ export interface PolicyEvent {
   mode?: 'audit' | undefined
 }
 
-/** An answered review. */
+/** A review with its response. */
 export interface Reviewed {
   cluster: string
   phase: ReviewPhase
   request: AdmissionRequest
   decision: EngineDecision
-  /** Epoch milliseconds of the answer. */
+  /** When the response was sent, in epoch milliseconds. */
   time: number
   ms: number
   deployment: string
@@ -162,7 +165,7 @@ function withoutPolicy(reviewed: Reviewed, message: string): PolicyEvent {
   }
 }
 
-/** Written out member by member: a spread would cost more than all the rest. */
+/** The fields are listed one by one, because a spread would cost more than the rest together. */
 function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
   const { phase, mode } = common
   const { policy, autogen, status, message, images, exceptions } = applied
@@ -220,7 +223,7 @@ function getAction(
 
 function getImages({ images, checks, reasons }: AppliedPolicy): EventImage[] {
   const found = new Map<string, EventImage>()
-  // Where some are left out, those that failed must not be among them.
+  // If the list is truncated, the failing images must stay in it.
   const failed = images.length > MAX_RECORDED ? reasons.map(({ image }) => image) : []
   for (const image of failed.length > 0 ? [...failed, ...images] : images) {
     if (found.size === MAX_RECORDED) break

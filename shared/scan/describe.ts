@@ -2,7 +2,7 @@ import { getName, objectAt, stringAt } from '../apiserver/fields.ts'
 import type { InputObject } from '../apiserver/source.ts'
 import type { ScanPolicy } from './report.ts'
 
-/** Libraries have no common prefix for their annotations, so only the end of a key counts. */
+/** Libraries have no common annotation prefix, so only the end of a key is compared. */
 export function describePolicy(input: InputObject): ScanPolicy {
   const annotations = objectAt(input.object, 'metadata', 'annotations')
   const annotated = (key: RegExp) =>

@@ -1,7 +1,7 @@
 import type { InputError, InputPlace } from '../apiserver/source.ts'
 import type { ScanNotice } from './report.ts'
 
-/** Errors, and notices of one type, in one report. Nobody reads more; the rest is counted. */
+/** The most errors, or notices of one type, that a report lists. The rest are counted. */
 const MAX_DIAGNOSTICS = 5000
 
 /** A bounded list without repetitions. */

@@ -13,8 +13,8 @@ export interface ScanFile {
 export interface ScanManifest {
   object: JsonObject
   /**
-   * From the key of a field to the end of a scalar on that line, or else the key alone. A field that
-   * is absent gives its nearest parent, and the object itself its `kind`.
+   * Locates a field, from its key to the end of a scalar on that line. An absent field gives its
+   * nearest parent, and the object itself gives its `kind`.
    */
   locate(path: FieldSteps): ScanRegion
   /** The same object for the chain, which can also place a character within an expression. */
@@ -27,17 +27,17 @@ export interface ScanManifest {
 
 /** What is scanned, against what, and as which request. */
 export interface ScanInput {
-  /** Judged. The policies, params, CRDs and Namespaces among them also make up the cluster. */
+  /** The files to check. Their policies, params, CRDs and Namespaces also make up the cluster. */
   files: readonly ScanFile[]
-  /** Policies and whatever else the cluster holds. Not judged. */
+  /** Policies and other cluster objects. They are not scanned. */
   policies?: readonly ScanFile[] | undefined
-  /** As `policies`, but nobody expects all of a library to match. */
+  /** Like `policies`, but a library's policies need not match anything. */
   libraries?: readonly ScanFile[] | undefined
   /** Names or control ids: only these policies apply. */
   only?: readonly string[] | undefined
   /** Names or control ids: these policies do not apply. */
   skip?: readonly string[] | undefined
-  /** `Kind` or `Kind.group`: not judged, and counted in a notice. */
+  /** `Kind` or `Kind.group` of objects that are skipped, and counted in a notice. */
   skipKinds?: readonly string[] | undefined
   /** The stored versions of the objects. */
   old?: readonly ScanFile[] | undefined
@@ -52,16 +52,16 @@ export interface ScanInput {
   isComplete?: boolean | undefined
   /** False leaves out the Pods and other objects that controllers make of a workload. */
   hasControllers?: boolean | undefined
-  /** Findings that are known, and so do not count. */
+  /** Known findings, which are suppressed. */
   baseline?: ScanFile | undefined
   /**
-   * A policy that refuses a workload is still asked about its Pods. That takes time, and matters
-   * only once the refusal is waived by a baseline, so `baseline` implies it.
+   * If true, a policy that refuses a workload is still evaluated on its Pods. That is slower, and
+   * matters only once a baseline suppresses the refusal, so `baseline` implies it.
    */
   isForBaseline?: boolean | undefined
   isStrict?: boolean | undefined
   failsOnWarnings?: boolean | undefined
-  /** What the caller met while gathering the input. The report counts them as its own. */
+  /** Errors from gathering the input. The report includes them. */
   errors?: readonly InputError[] | undefined
   notices?: readonly ScanNotice[] | undefined
 }

@@ -3,29 +3,29 @@ import type { InputError, InputObject } from '../apiserver/source.ts'
 import type { JsonObject } from '../json.ts'
 import type { FailingField, ScanFinding, ScanPolicy } from './report.ts'
 
-/** A finding whose fields are not placed in the file yet. */
+/** A finding whose fields have no location in the file yet. */
 export interface UnplacedFinding extends Omit<ScanFinding, 'place' | 'fields' | 'via' | 'waiver'> {
   fields: readonly FailingField[]
 }
 
-/** One thing that a policy says about a request. It may say several. */
+/** One result of a policy for a request. A policy may have several. */
 export type PolicyJudgement =
   | UnplacedFinding
   | { verdict: 'pass'; policy: string }
   | { verdict: 'skip'; policy: string; reason: string }
 
-/** What is asked of the policies. */
+/** A request for the policies to evaluate. */
 export interface JudgedRequest {
   /** As validating admission sees it. */
   request: RequestAttributes
   context: ChainContext
-  /** False if `request.user` is only a stand-in. */
+  /** False if `request.user` is a placeholder. */
   isUserKnown: boolean
-  /** False if `request.oldObject` is only a stand-in. */
+  /** False if `request.oldObject` is a placeholder. */
   isOldKnown?: boolean
-  /** The same request, but `doubt` is told whenever a stand-in or a guessed field is read. */
+  /** Wraps the request so that reading a placeholder or a guessed field calls `markUnknown`. */
   watch?(request: RequestAttributes, markUnknown: (text: string) => void): RequestAttributes
-  /** False for a policy that is not asked this time. */
+  /** Returns false for a policy that is not evaluated this time. */
   asks(policy: string): boolean
 }
 
@@ -42,9 +42,9 @@ export interface ScanPorts {
   /** Epoch milliseconds. */
   now: number
   /**
-   * Called once, with the image policies and PolicyExceptions of the input, which may be none.
-   * `namespace` is for those that name none.
-   * Undefined if there is no image policy. The default asks no registry.
+   * Called once, with the input's image policies and PolicyExceptions, if any. `namespace` is for
+   * those that name none. Returns undefined if there is no image policy. The default calls no
+   * registry.
    */
   images?:
     | ((documents: readonly InputObject[], namespace?: string) => Promise<ImageJudge | undefined>)

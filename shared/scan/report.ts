@@ -6,13 +6,13 @@ import type { InputError, InputPlace } from '../apiserver/source.ts'
  */
 export type ScanVerdict = 'pass' | 'fail' | 'warn' | 'skip' | 'unknown'
 
-/** Stands in for a policy where the API server itself objects. No policy can have this name. */
+/** The policy name of findings from the API server itself. No policy can have this name. */
 export const API_SERVER = 'API server'
 
 /** Keys and indices, from the root of an object. */
 export type FieldSteps = readonly (string | number)[]
 
-/** A stretch of one line. `endColumn` is exclusive, and columns count UTF-16 code units. */
+/** A range within one line. `endColumn` is exclusive, and columns count UTF-16 code units. */
 export interface ScanRegion extends InputPlace {
   endColumn: number
 }
@@ -22,7 +22,7 @@ export type FieldFix = { type: 'set'; value: string | number | boolean } | { typ
 /** A field of a manifest that made a check fail, by its value or by its absence. */
 export interface FailingField {
   path: FieldSteps
-  /** Only if the check leaves no choice. */
+  /** Present only if the check allows exactly one fix. */
   fix?: FieldFix | undefined
 }
 
@@ -32,11 +32,11 @@ export interface PlacedField extends FailingField {
   isAbsent?: true | undefined
 }
 
-/** Why a finding does not count. A cluster knows nothing of waivers. */
+/** Why a finding is suppressed. Suppressions have no effect in a cluster. */
 export interface Suppression {
   by: 'baseline' | 'comment' | 'exception'
   reason: string
-  /** Its end, as it was written. */
+  /** The expiry date, as it was written. */
   until?: string | undefined
   place?: InputPlace | undefined
 }
@@ -51,13 +51,13 @@ export interface ScanFinding {
   param?: string | undefined
   /** `validations[1]`, `matchConditions`, or a stage of the API server such as `PodSecurity`. */
   check: string
-  /** Where the check stands in its policy. */
+  /** The location of the check in its policy. */
   checkPlace?: InputPlace | undefined
   /** In the API server's words. For `unknown`, what is missing and how to give it. */
   message: string
-  /** The kind that is at fault, if a controller makes it from the object: `Pod` for a Deployment. */
+  /** The failing kind, if a controller creates it from the object: `Pod` for a Deployment. */
   via?: string | undefined
-  /** That of the first field, or else of the object. */
+  /** The location of the first field, or else of the object. */
   place: ScanRegion
   fields: readonly PlacedField[]
   waiver?: Suppression | undefined
@@ -68,7 +68,7 @@ export interface SkippedPolicy {
   reason: string
 }
 
-/** A manifest and what each policy said about it. */
+/** A manifest and each policy's verdict on it. */
 export interface ScannedObject {
   apiVersion: string
   kind: string
@@ -76,11 +76,13 @@ export interface ScannedObject {
   name: string
   /** Empty for cluster-scoped objects. */
   namespace: string
-  /** `locate([])` of its manifest, which tells it from all others. */
+  /** `locate([])` of its manifest, which identifies it. */
   place: ScanRegion
   /** The file of a Helm chart that it was rendered from. */
   template?: string | undefined
-  /** The first of fail, unknown, warn, pass and skip that applies. Waived findings do not count. */
+  /**
+   * The first of fail, unknown, warn, pass and skip that applies. Suppressed findings are ignored.
+   */
   verdict: ScanVerdict
   findings: readonly ScanFinding[]
   passed: readonly string[]
@@ -114,7 +116,7 @@ export const WORST_FIRST: readonly (keyof VerdictCounts)[] = [
   'skip',
 ]
 
-/** Something to know that is no verdict. */
+/** A message that is not a verdict. */
 export interface ScanNotice extends InputError {
   type: 'unused-policy' | 'uncovered-file' | 'stale-waiver' | 'assumed' | 'info'
 }
@@ -138,12 +140,12 @@ export interface ScanReport {
   files: readonly string[]
   /** In the order of the input. */
   objects: readonly ScannedObject[]
-  /** Objects of a very large scan that were judged and counted, but are not listed. */
+  /** How many objects of a very large scan were checked and counted, but are not listed. */
   unlisted: number
   /** `API_SERVER` is among them only if it has findings. */
   policies: readonly (ScanPolicy & { counts: VerdictCounts })[]
   counts: VerdictCounts
-  /** Input that could not be used. Everything else was still judged. */
+  /** Input that could not be used. Everything else was still checked. */
   faults: readonly InputError[]
   notices: readonly ScanNotice[]
 }

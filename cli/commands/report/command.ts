@@ -107,7 +107,7 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
   const format = output ?? (html === undefined || outputFile !== undefined ? 'text' : undefined)
   const pages = [...(html === undefined ? [] : [html]), ...(format === 'html' ? [outputFile] : [])]
   const writer = format === undefined || format === 'html' ? undefined : WRITERS[format]
-  // A page only counts, so on its own it takes logs of more resources than a fold may hold.
+  // The page keeps only counts, so without another output it can read logs of any size.
   const fold = writer === undefined && failOn === undefined ? undefined : new Fold(filters)
   const tally = pages.length > 0 ? new Tally(filters) : undefined
   const coverage = new Coverage(filters)

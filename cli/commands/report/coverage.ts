@@ -1,7 +1,7 @@
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { type FoldOptions, matchesFilters } from './fold.ts'
 
-/** Notices logs that have events, but none about what was asked: their report would look clean. */
+/** Detects logs whose events all miss the filters, because their report would look clean. */
 export class Coverage {
   readonly #clusters: Set<string>
   readonly #policies: Set<string>
@@ -22,7 +22,7 @@ export class Coverage {
     }
   }
 
-  /** What the logs say nothing about, a sentence each. */
+  /** Lists what the logs have no events for, one sentence each. */
   gaps(): string[] {
     if (!this.#hasEvents) return []
     return [

@@ -23,7 +23,7 @@ export function* buildReportDocuments(
     yield `${writePolicyReport(api, buildReport(identity, group))}\n`
 }
 
-/** Groups results by resource, subresources included. `Fold.results` has them side by side. */
+/** Groups results by resource, subresources included. `Fold.results` keeps them adjacent. */
 function* byResource(results: readonly Result[]): Generator<[string, Result[]]> {
   let open: [string, Result[]] | undefined
   for (const result of results) {

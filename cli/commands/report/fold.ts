@@ -1,10 +1,9 @@
 import { AdmissionError } from '#shared/errors.ts'
 import type { EventStatus, PolicyEvent } from '#shared/reports/event.ts'
 
-/** `countersign report`: results of one report, about three kilobytes each in memory. */
+/** The most results in one report. Each takes about three kilobytes of memory. */
 const MAX_REPORT_RESULTS = 200_000
 
-/** Filters on the events of a report. */
 export interface FoldOptions {
   /** Earliest event time, epoch milliseconds. */
   since?: number
@@ -40,7 +39,7 @@ export class Fold {
   readonly omitted: Omissions = { dryRun: 0, mutate: 0, delete: 0, denied: 0, withoutPolicy: 0 }
   readonly #options: FoldOptions
   readonly #results = new Map<string, { result: Result; time: number; keys: readonly string[] }>()
-  /** Tombstones: results under a key are obsolete up to this time, epoch milliseconds. */
+  /** Tombstones: results under a key are obsolete up to this time, in epoch milliseconds. */
   readonly #ended = new Map<string, number>()
 
   constructor(options: FoldOptions = {}) {

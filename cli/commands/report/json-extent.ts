@@ -1,6 +1,6 @@
 import { REPORT_MAX_NESTING } from '#shared/limits/events.ts'
 
-/** Where JSON ends: after its last bracket, at what it cannot hold, or not within the text. */
+/** Where a JSON value ends: at its last bracket, at an invalid character, or past the text. */
 export interface Extent {
   kind: 'closed' | 'broken' | 'open'
   end: number
@@ -41,7 +41,7 @@ export function findStringEnd(text: string, from: number): number {
   return text.length
 }
 
-/** The value of JSON, or undefined. */
+/** Returns undefined for invalid JSON. */
 export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)

@@ -9,10 +9,10 @@ import { AdmissionError } from '#shared/errors.ts'
 import { OlderEvents } from './older-events.ts'
 import { type LogSink, readLog } from './read.ts'
 
-/** `countersign report`: unreadable places that are named; the others are counted. */
+/** How many unreadable locations are listed. The rest are only counted. */
 const REPORT_NAMED_ERRORS = 5
 
-/** What the logs held. */
+/** A summary of the logs that were read. */
 export interface Reading {
   events: number
   decisions: number
@@ -59,7 +59,7 @@ export async function readLogs(
   return reading
 }
 
-/** A file that is named as gzip must be that. Any other is told by its content. */
+/** A file named `.gz` must be gzip. For other files, compression is detected from the content. */
 function openLog(file: string): AsyncIterable<Uint8Array> {
   const stream = createReadStream(file)
   return file.endsWith('.gz') ? pipeline(stream, createGunzip(), () => undefined) : stream
@@ -74,7 +74,7 @@ function toReadError(file: string, thrown: unknown): unknown {
   )
 }
 
-/** What a report of these logs may lack, a sentence each. */
+/** Describes what a report of these logs may be missing, one sentence each. */
 export function describeGaps({ events, unreadable, errors }: Reading): string[] {
   const hint =
     'functions log them unless their config says events: {log: false}, and a query must return @message'

@@ -3,10 +3,13 @@ import type { PolicyEvent } from '#shared/reports/event.ts'
 import { isReasonList } from './event-guard.ts'
 import { isFinding } from './fold.ts'
 
-/** `countersign report`: reviews by which a decision line and its events may be apart in a log. A function writes them together, so only other instances get between them. */
+/**
+ * How many reviews may separate a decision line from its events. A function writes them together,
+ * so only other instances' lines come between them.
+ */
 export const REPORT_PAIRING_REVIEWS = 1000
 
-/** What has been read of one review. */
+/** The lines of one review that were read so far. */
 interface PairedReview {
   reasons?: readonly AppliedReason[]
   waiting: PolicyEvent[]

@@ -6,12 +6,12 @@ import { isEvent } from './event-guard.ts'
 import { type LogError, LogScanner } from './scanner.ts'
 import { decodeText, isGzip } from './text-stream.ts'
 
-/** Takes what a log holds. */
+/** Receives the records of a log. */
 export interface LogSink {
   event(event: PolicyEvent): void
   /** A `decision` line, unchecked. */
   decision(record: Readonly<Record<string, unknown>>): void
-  /** A place that may have held an event. It is told at most once for a line. */
+  /** Reports a location that may have held an event, at most once per line. */
   addError(message: string, line: number | undefined): void
 }
 
@@ -27,7 +27,7 @@ const ERRORS: Readonly<Record<LogError | 'event' | 'batch' | 'nesting', string>>
 /** Members in which log services and event envelopes nest a log line or an event. */
 const WRAPPERS = [
   ...['message', '@message', 'log', 'MESSAGE', 'msg', 'data', 'detail', 'events', 'logs'],
-  // Logs Insights, subscriptions, and how Lambda, Kinesis and Firehose hand those on.
+  // These come from Logs Insights, subscriptions, Lambda, Kinesis and Firehose.
   ...['results', 'logEvents', 'awslogs', 'Records', 'records', 'kinesis', 'Data'],
 ]
 /** Base64 that starts as gzip or as a JSON object. */
@@ -48,7 +48,7 @@ export async function readLog(bytes: AsyncIterable<Uint8Array>, sink: LogSink): 
   records.end()
 }
 
-/** Takes the records of ours out of their envelopes. */
+/** Unwraps Countersign's records from their envelopes. */
 class Records {
   readonly #sink: LogSink
   #lastErrorLine = 0
@@ -95,7 +95,7 @@ class Records {
       this.#insights.returned++
       this.take(record.value, depth, line)
     } else if (typeof record.event !== 'string' || !('level' in record)) {
-      // Our own lines are never searched: their messages quote what the authors of Pods wrote.
+      // Our own lines are never searched, because their messages quote text from Pod authors.
       const { recordsMatched } = isRecord(record.statistics) ? record.statistics : record
       if (typeof recordsMatched === 'number') this.#insights.matched += recordsMatched
       for (const name of WRAPPERS) if (name in record) this.take(record[name], depth, line)

@@ -2,10 +2,10 @@ import { REPORT_MAX_RECORD_CHARS } from '#shared/limits/events.ts'
 import { findExtent, findStringEnd, tryParseJson } from './json-extent.ts'
 import { NO_TEXT } from './text-stream.ts'
 
-/** Why a place in a log gave no record. */
+/** Why a part of a log could not be read. */
 export type LogError = 'cut' | 'encoding' | 'dev'
 
-/** Takes what a scanner finds. Lines count from 1. */
+/** Receives what a scanner finds. Lines are numbered from 1. */
 export interface ScannerSink {
   /** A JSON object, or a string that holds JSON or a compressed batch. */
   value(value: unknown, line: number): void
@@ -18,7 +18,7 @@ const STARTS = new RegExp(
     String.raw`(?<cell>\{""\w)|(?<quoted>\{(?:\\[nt]| )*\\+")|(?<object>\{(?:\s*(?:"|$)|\n\S))`,
     // The first bytes of gzip in base64.
     '(?<packed>H4sI[A-Za-z0-9+/]{12})',
-    // Every record of a review has this member near its end, so the start of one is missing here.
+    // Every review record has this field near its end, so a match here means a truncated record.
     String.raw`(?<tail>"deployment\\*"+:)`,
     String.raw`(?<dev>\d\d:\d\d:\d\d (?:mutate|validate|image-review) +\S*(?:allow|deny))`,
     // The AWS CLI's mark for further pages, in JSON too large to be read whole and in its text.
@@ -27,7 +27,7 @@ const STARTS = new RegExp(
   ].join('|'),
   'g',
 )
-/** More than any of these starts is long: so much is kept for the next piece to complete. */
+/** This many characters are kept for the next piece. It is longer than any of these patterns. */
 const OVERLAP = 64
 const END_OF_CELL = /(?<!")(?:"")*"(?!")|\n/g
 const END_OF_BASE64 = /[^A-Za-z0-9+/=]/g
@@ -42,7 +42,7 @@ export class LogScanner {
   readonly #sink: ScannerSink
   #text = ''
   #isLast = false
-  /** The length that `#text` needs before an unfinished value is looked at again. */
+  /** The length that `#text` must reach before an unfinished value is tried again. */
   #wanted = 0
   /** The line that is being read, and its end in `#text`; -1 if that has not come yet. */
   #line = 1
@@ -50,9 +50,9 @@ export class LogScanner {
   #triedLine = 0
   /** Objects that were too large, and whose end has not come yet. */
   #entered = 0
-  /** Up to here `#text` is part of an error that was told. */
+  /** Up to this offset, `#text` belongs to an error that was already reported. */
   #reportedUpTo = -1
-  /** Up to here `#text` is a broken record of ours, whose strings others have written. */
+  /** Up to this offset, `#text` is a broken record of ours, whose strings are untrusted. */
   #ownUpTo = -1
 
   constructor(sink: ScannerSink) {
@@ -142,7 +142,7 @@ export class LogScanner {
 
   #broken(at: number, end: number): number {
     const text = this.#text
-    // Indented JSON is told by the line where it breaks off, and not where it starts.
+    // For indented JSON, the error names the line where it breaks off, not where it starts.
     const lines = text[at + 1] === '\n' ? text.slice(at, end).trimEnd().split('\n').length - 1 : 0
     this.#addError(text[end] === NO_TEXT ? 'encoding' : 'cut', at, lines)
     this.#reportedUpTo = Math.max(this.#reportedUpTo, end - 1)
@@ -171,7 +171,7 @@ function search(pattern: RegExp, text: string, from: number): number {
   return pattern.exec(text)?.index ?? text.length
 }
 
-/** What cannot be unescaped becomes the start of an object, which is read as cut. */
+/** Text that cannot be unescaped becomes the start of an object, which reads as truncated. */
 function unescapeText(written: string): string {
   return String(tryParseJson(`"${written}"`) ?? '{')
 }

@@ -3,15 +3,15 @@ import { pipeline, Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { detectEncoding } from '#cli/files/encoding.ts'
 
-/** Stands for bytes that are no text. It is a control character, so no JSON that has it parses. */
+/** Replaces undecodable bytes. It is a control character, so JSON that contains it is invalid. */
 export const NO_TEXT = '\u001a'
 
 /** Firehose may compress what CloudWatch has compressed already. */
 const GZIP_LAYERS = 2
 
 /**
- * The text of a log in pieces, with `\n` for every kind of line end. Compression and encoding are
- * told from the first bytes, because Firehose's objects and standard input have no telling name.
+ * Decodes a log in pieces, with `\n` for every line end. Compression and encoding are detected from
+ * the first bytes, because Firehose's objects and standard input have no file extension.
  */
 export async function* decodeText(
   bytes: AsyncIterable<Uint8Array>,
@@ -24,7 +24,7 @@ export async function* decodeText(
     yield* decodeText(unzipped, layers - 1)
     return
   }
-  // A file that was rotated under its writer starts with zeros, and is not UTF-16 for that.
+  // A file that was rotated while being written starts with zeros, but is not UTF-16.
   const encoding = start[0] === 0 && start[1] === 0 ? 'utf-8' : detectEncoding(start)
   let endedInReturn = false
   for await (const piece of encoding === 'utf-8' ? getUtf8(whole) : decode(whole, encoding)) {
@@ -39,7 +39,7 @@ export function isGzip([first, second]: Uint8Array): boolean {
   return first === 0x1f && second === 0x8b
 }
 
-/** At least the first two bytes of a stream, and all of it. */
+/** Returns at least the first two bytes of a stream, and the whole stream. */
 async function peek(bytes: AsyncIterable<Uint8Array>) {
   const iterator = bytes[Symbol.asyncIterator]()
   let start = Buffer.alloc(0)

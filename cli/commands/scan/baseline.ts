@@ -6,7 +6,7 @@ import type { ScanDelivery } from './job.ts'
 import { writeChunks } from './output/write.ts'
 import { toDiskPath } from './sources/paths.ts'
 
-/** Records the findings, and returns what the next scan with this baseline will say. */
+/** Writes the baseline, and returns the report that a scan with it would give. */
 export async function withNewBaseline(
   io: Io,
   file: string,

@@ -60,14 +60,14 @@ async function saveAll(io: Io, changes: readonly Change[]) {
 }
 
 async function save({ name, before, after }: Change): Promise<void> {
-  // Replacing a file takes only the right to write to its folder.
+  // A read-only file could still be replaced, because that needs only a writable folder.
   if ((statSync(name).mode & WRITE_BITS) === 0) throw new Error('it is read-only')
   const bytes = readFileSync(name)
   if (decodeText(bytes) !== before) throw new Error('it has changed since it was read')
   await writeWhole([{ file: name, content: encodeLike(bytes, after) }])
 }
 
-/** git compares bytes, so the byte order mark is put back, and it follows no link. */
+/** git compares bytes and follows no links, so the diff has the byte order mark and real path. */
 function getDiff(changes: readonly Change[]) {
   const diff: string[] = []
   const notes: InputError[] = []

@@ -65,7 +65,7 @@ function writtenBy({ targets, flags }: ScanJob): string[] {
 async function refuseOverwrites(job: ScanJob, inputs: readonly string[]): Promise<void> {
   const { baseline, writeBaseline } = job.flags
   const written = writtenBy(job)
-  // A file that is not there was not read, and looking at thousands of inputs takes time.
+  // Checking thousands of inputs is slow, so it is skipped if no output file exists yet.
   const atRisk = written.some(statIfThere) ? inputs : []
   await refuseOverwrite(written, [...atRisk, IGNORE_FILE, '/dev/stdin'])
   // Only a new baseline may replace the old one.

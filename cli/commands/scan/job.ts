@@ -10,7 +10,7 @@ import { isStream, statIfThere } from './sources/paths.ts'
 import { isStdin } from './sources/roots.ts'
 import { detectPipedInput } from './sources/stdin.ts'
 
-/** A command line that makes sense. */
+/** A validated command line. */
 export interface ScanJob {
   io: Io
   paths: readonly string[]
@@ -23,7 +23,7 @@ export interface GatheredInput extends ScanInput {
   files: readonly SourceFile[]
 }
 
-/** A report and the input that it is about. */
+/** A report and its input. */
 export interface ScanDelivery {
   input: ScanInput
   report: ScanReport
@@ -31,7 +31,7 @@ export interface ScanDelivery {
   diff?: string[]
 }
 
-/** Checks the command line, and settles what it means without a path. Throws `CONFIG_INVALID`. */
+/** Validates the command line, and picks the input if it has no path. Throws `CONFIG_INVALID`. */
 export async function createJob(
   io: Io,
   paths: readonly string[],
@@ -40,7 +40,7 @@ export async function createJob(
   const job = { io, paths, flags, settings: toScanSettings(flags), targets: parseTargets(flags) }
   const { policies = [], old = [], library = [], baseline = [], writeBaseline } = flags
   const read = [paths, policies, old, library, baseline].flat()
-  // An unset variable of the shell would otherwise stand for the working folder.
+  // An unset shell variable would otherwise mean the working folder.
   if ([...read, writeBaseline].includes('')) throw badInput('a path is empty')
   if (writeBaseline === '-') throw badInput('--write-baseline needs a file')
   refuseStdinTwice(read)

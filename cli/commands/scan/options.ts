@@ -43,7 +43,7 @@ export interface ScanFlags {
   verbose?: true
 }
 
-/** What the options say without reading a file. Throws `CONFIG_INVALID` if they make no sense. */
+/** Converts the options that need no file. Throws `CONFIG_INVALID` if they conflict. */
 export function toScanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
   const operation = parseOperation(flags.operation, ['CREATE', 'UPDATE', 'DELETE'])
   const contradiction = findContradiction(flags, operation)

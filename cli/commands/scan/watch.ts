@@ -26,11 +26,11 @@ export async function keepScanning(
       watch.close()
     }
   }
-  // Being stopped is no pass.
+  // An interrupted watch must not look like a pass.
   return 2
 }
 
-/** A project that does not load cannot say which files it has, but its errors can. */
+/** A project that fails to load cannot list its files, so they are taken from its errors. */
 function failingFiles(thrown: unknown): string[] {
   const errors = thrown instanceof AdmissionError ? thrown.errors : []
   return errors.map(({ path }) => path.replace(/(:\d+)+$/, ''))

@@ -52,7 +52,7 @@ async function getObjects(
 ): Promise<InputObject[]> {
   const found: InputObject[][] = []
   for await (const { file, text } of files) {
-    // A kubectl that failed prints nothing, and an empty cluster would admit everything.
+    // A failed kubectl prints nothing, and an empty cluster would admit everything.
     if (text.trim() === '') throw badInput(`${file} is empty`)
     const read = readObjects(file, text)
     errors.push(...(/kind\W+Secret\b/.test(text) ? read.errors.map(withoutQuote) : read.errors))

@@ -1,11 +1,11 @@
 import { objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
 
-/** What the path of one of Countersign's webhooks says. */
+/** The parts of the path of one of Countersign's webhooks. */
 interface OwnRoute {
   cluster: string
   token: string
-  /** From `/ivpol` on, with any query. */
+  /** The path from `/ivpol` on, with any query. */
   rest: string
 }
 

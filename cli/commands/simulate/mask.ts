@@ -13,10 +13,10 @@ import {
 
 export const HIDDEN = '(hidden)'
 
-/** Shorter values are hidden only where they stand alone, or `1` would garble every number. */
+/** Shorter values are masked only as whole words, or `1` would garble every number. */
 const MIN_EMBEDDED_CHARS = 6
 
-/** A value that may well be a word or a number of any sentence. */
+/** Matches values that could be an ordinary word or number. */
 const ORDINARY = /^([A-Z]?[a-z]{1,12}|.{1,3})$/
 
 /** A token in the path of one of our webhooks, also where the text was cut off in it. */
@@ -41,7 +41,7 @@ export function mapSecretValues(
   return replace(typeof value === 'string' ? value : stringifyJson(value), path)
 }
 
-/** Listing what is public also covers a misspelled `stringdata`. */
+/** This lists the public fields, so that a misspelled `stringdata` is masked too. */
 export function isSecretPath(path: string): boolean {
   return (
     !/^\/?(apiVersion|kind|type|immutable|metadata)\b/.test(path) ||
@@ -49,9 +49,9 @@ export function isSecretPath(path: string): boolean {
   )
 }
 
-/** Where a Secret's value can stand by chance. Hiding it there would only give it away. */
+/** Texts that may equal a Secret's value by chance. Masking them would reveal the value. */
 export interface PublicTexts {
-  /** Of objects, namespaces, webhooks and policies. */
+  /** The names of objects, namespaces, webhooks and policies. */
   names: readonly string[]
   /** Strings that the client or the API server has put into the object. */
   fields?: readonly string[]
@@ -59,13 +59,13 @@ export interface PublicTexts {
   phrases?: readonly string[]
 }
 
-/** Hides cluster tokens and Secret values in what is shown of one request. */
+/** Masks cluster tokens and Secret values in the output of one request. */
 export class Mask {
   /** True if the request is about a Secret. */
   readonly isSecret: boolean
   /** Longest first, since one may contain another. */
   readonly #spellings: readonly string[]
-  /** Those that no text has by chance. */
+  /** The spellings that cannot occur in a text by chance. */
   readonly #unmistakable: readonly string[]
   readonly #fields: ReadonlySet<string>
   readonly #phrases: readonly string[]
@@ -87,10 +87,10 @@ export class Mask {
     this.#phrases = [...new Set([HIDDEN, ...phrases])]
   }
 
-  /** For a text that may quote a Secret: the words of a webhook, a policy or a decoder. */
+  /** Masks text that may quote a Secret: a message of a webhook, a policy or a decoder. */
   readonly text = (text: string): string => this.#hide(text, this.#spellings)
 
-  /** For our own sentences, and for what was written without knowing the Secret. */
+  /** Masks our own messages, and text that was written without access to the Secret. */
   readonly ownText = (text: string): string => this.#hide(text, this.#unmistakable)
 
   #hide(text: string, secrets: readonly string[]): string {
@@ -118,7 +118,9 @@ export class Mask {
     return this.texts(numbered)
   }
 
-  /** A recorded answer. What its patch writes into a Secret stays base64, so that it replays. */
+  /**
+   * Masks a recorded response. Secret values in its patch stay base64, so that it can be replayed.
+   */
   answer({ patch, ...rest }: ScriptedAnswer): ScriptedAnswer {
     if (!this.isSecret || typeof patch !== 'string') return this.texts(withFields(rest, { patch }))
     const parsed = parseLeniently(patch)
@@ -139,7 +141,7 @@ export class Mask {
   }
 }
 
-/** As it is, in JSON, and in JSON that a message quotes. */
+/** Returns the value as plain text, as JSON, and as JSON quoted in a message. */
 function getSpellings(value: string): string[] {
   const escaped = (text: string) => JSON.stringify(text).slice(1, -1)
   const inJson = [escaped(value), goJsonString(value).slice(1, -1)]

@@ -12,7 +12,7 @@ import type { SimulateOptions } from './options.ts'
 /** Calls real webhooks, as far as the options allow. */
 export interface WebhookNetwork {
   answer: WebhookClient
-  /** Says what the cluster holds for the calls that follow. */
+  /** Sets the cluster's objects for the calls that follow. */
   use(cluster: ClusterState): void
   isForwarded(call: HookCall): boolean
   close(): void
@@ -41,7 +41,7 @@ export async function createWebhookNetwork(
       )
     const reply = await https.answer(forward && ca ? { ...sent, caBundle: ca.base64 } : sent)
     const isUnreached = reply.type === 'failure' && reply.message.startsWith('dial ')
-    // A port-forward that is not running says nothing about the webhook.
+    // A port-forward that is not running does not mean that the webhook is down.
     if (forward && isUnreached) return createUncalledReply(`--service ${service}: ${reply.message}`)
     if (sent !== call && !isUnreached)
       notes.add(`${call.webhook} was sent dryRun: true, so that the call has no side effects`)
@@ -57,7 +57,7 @@ export async function createWebhookNetwork(
   return { answer, use, isForwarded: ({ url }) => forwardTo(url) !== undefined, close: https.close }
 }
 
-/** Every cluster has the Service `kubernetes`, so it tells whether Services were given at all. */
+/** Every cluster has the Service `kubernetes`, so its presence shows that Services were given. */
 function serviceReply(service: string | undefined, cluster: ClusterState | undefined): HookReply {
   const services = { group: '', resource: 'services' }
   const [namespace = '', name] = service?.split('/') ?? []

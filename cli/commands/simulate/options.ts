@@ -46,7 +46,7 @@ export interface SimulateOptions {
 export interface SimulateSession {
   io: Io
   options: SimulateOptions
-  /** Who answered, and where that differs from a cluster. Printed with the result. */
+  /** Notes on how the simulation differs from a cluster. They are printed with the result. */
   notes: Set<string>
   masker: SecretMasker
 }

@@ -23,14 +23,14 @@ export class PathReader {
   readonly #skipped = new Set<string>()
   readonly #misnamed = new Set<string>()
 
-  /** A folder does not bring in a `named` file again: in `-f pod.yaml .`, the Pod is not stored yet. */
+  /** Folders skip the `named` files: in `-f pod.yaml .`, the Pod is not stored yet. */
   constructor(io: Io, named: readonly (string | undefined)[]) {
     this.#io = io
     refuseStdinTwice(named)
     this.inputs = new Set(named.flatMap((file) => (file ? [path.resolve(file)] : [])))
   }
 
-  /** What the folders held besides. */
+  /** Notes about the files that were skipped. */
   get notes(): string[] {
     const reasons = {
       'they are not manifests': this.#skipped,
@@ -69,7 +69,7 @@ export class PathReader {
   }
 }
 
-/** Folders also hold the settings of tools. A damaged manifest must still count, and be reported. */
+/** Folders also contain tool settings. A damaged manifest must still be read and reported. */
 function isManifest({ file, text }: TextFile): boolean {
   const isForTool = /^(kustomization|Chart|kyverno-test)\./.test(path.basename(file))
   return !isForTool && /apiVersion|^kind:/im.test(text)

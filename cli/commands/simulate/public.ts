@@ -3,7 +3,9 @@ import type { Simulation } from '#shared/apiserver/types.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { isSecretPath, type PublicTexts } from './mask.ts'
 
-/** What a request shows that was not read from a Secret, even if a Secret has the same value. */
+/**
+ * Collects the texts of a request that did not come from a Secret, even if one has the same value.
+ */
 export function collectPublicTexts(
   { request, result }: Simulation,
   isSecret: boolean,
@@ -32,7 +34,7 @@ export function collectPublicTexts(
   }
 }
 
-/** What the API server puts around the message of a webhook or policy. */
+/** Returns the text that the API server wraps around the message of a webhook or policy. */
 function phrasesAbout(name: string): string[] {
   return [
     `admission webhook "${name}" denied the request`,

@@ -14,10 +14,10 @@ type Answered = Extract<HookReply, { type: 'response' }>
 /** The only headers that the API server reads. Others could hold cookies. */
 const HEADERS = ['content-type', 'location', 'retry-after']
 
-/** An answers file that makes every webhook answer as it did. */
+/** Formats an answers file that replays every webhook's responses. */
 export function formatRecording(simulations: readonly Simulation[], masker: SecretMasker): string {
   const scripts = new Map<string, ScriptedAnswer[]>()
-  // Answers are used in turn, and controllers act only after all manifests are submitted.
+  // Responses are replayed in order, and controllers act only after all manifests are submitted.
   const played = [
     ...simulations.filter(({ owner }) => !owner),
     ...simulations.filter(({ owner }) => owner),
@@ -52,7 +52,9 @@ function recordHttpResponse({ status, headers, body }: Answered): ScriptedAnswer
   return { http: { status, headers: Object.fromEntries(kept), body } }
 }
 
-/** Leaves out what echoes the request, since its uid will be another. Undefined if this is no review. */
+/**
+ * Omits what echoes the request, because a replay has another uid. Undefined if this is no review.
+ */
 function recordReviewResponse({ review }: HookCall, reply: Answered): ScriptedAnswer | undefined {
   const parsed = parseLeniently(withoutByteOrderMark(reply.body))
   const {
@@ -88,7 +90,7 @@ function recordReviewResponse({ review }: HookCall, reply: Answered): ScriptedAn
   )
 }
 
-/** As text, which keeps the form of its numbers. */
+/** The patch is kept as text, which preserves the form of its numbers. */
 function getPatch(base64: string): ScriptedAnswer {
   const bytes = fromBase64(base64)
   return bytes === undefined ? { patchBase64: base64 } : { patch: new TextDecoder().decode(bytes) }

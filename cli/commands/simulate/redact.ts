@@ -15,7 +15,7 @@ import type { SecretMasker } from './secret-masker.ts'
 /** With any other outcome, a step's reason quotes a message or an error. */
 const IN_OWN_WORDS: readonly StepOutcome[] = ['skipped', 'passed', 'changed', 'unknown']
 
-/** A simulation as every output gets it: without tokens, Secret values and what went over the wire. */
+/** Removes tokens, Secret values and raw HTTP exchanges from a simulation before any output. */
 export function redact(simulation: Simulation, masker: SecretMasker): Simulation {
   const mask = masker.maskFor(simulation)
   const { object: sent, stored: _stored, patch: _patch, ...request } = simulation.request
@@ -85,7 +85,7 @@ function redactChange({ path, before, after }: ObjectChange, mask: Mask): Object
   }
 }
 
-/** An expression can cut or recode a Secret's value, so that no search would find it. */
+/** An expression can slice or re-encode a Secret's value, so a search would not find it. */
 function redactExpression(
   trace: ExpressionTrace,
   mask: Mask,

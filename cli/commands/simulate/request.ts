@@ -12,7 +12,7 @@ import type { SimulateOptions } from './options.ts'
 
 const OPERATIONS: readonly Operation[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
 
-/** How the manifests are to be sent. Throws `CONFIG_INVALID` for options that contradict each other. */
+/** Reads the request options. Throws `CONFIG_INVALID` if they conflict. */
 export async function readRequestSettings(
   io: Io,
   options: SimulateOptions,

@@ -120,7 +120,7 @@ function untilAborted(answer: WebhookClient, signal: AbortSignal): WebhookClient
     (await isInterrupted(signal)) ? { by: 'nobody', type: 'timeout' } : answer(call)
 }
 
-/** A signal is heard only between turns of the event loop, and the chain itself never waits. */
+/** Signals are handled only between turns of the event loop, and the chain never yields. */
 async function isInterrupted(signal: AbortSignal): Promise<boolean> {
   await nextTurn()
   return signal.aborted
@@ -167,7 +167,7 @@ async function renderPage(
   )
 }
 
-/** Messages about bad input quote it. */
+/** Error messages can quote the input, so they are masked too. */
 function redactError(
   { code, message, errors }: AdmissionError,
   masker: SecretMasker,

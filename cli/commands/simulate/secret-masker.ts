@@ -12,8 +12,8 @@ import { collectPublicTexts } from './public.ts'
 const MIN_TOKEN_CHARS = 16
 
 /**
- * Knows what must not be shown. A Secret's values are searched for only in requests that could
- * have read it: a password `postgres` should not blank out every image of that name.
+ * Tracks the values to mask. A Secret's values are searched for only in requests that could have
+ * read it: a password `postgres` should not blank out every image of that name.
  */
 export class SecretMasker {
   #tokens: string[] = []
@@ -41,7 +41,7 @@ export class SecretMasker {
     return param ? this.#secrets.filter((secret) => param.endsWith(`/${getName(secret)}`)) : []
   }
 
-  /** For messages about the input as a whole. */
+  /** Returns the mask for messages about the input as a whole. */
   maskOfAll(): Mask {
     const values = [...this.#tokens, ...this.#secrets.flatMap((each) => valuesIn(each))]
     return new Mask(values, { names: this.#names })

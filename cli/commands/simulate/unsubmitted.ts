@@ -6,8 +6,8 @@ import type { InputObject } from '#shared/apiserver/source.ts'
 const MAX_NAMED = 3
 
 /**
- * The objects of path arguments that may have been meant for `-f`. A shell turns `-f *.yaml` into
- * one `-f` and many paths, so only the content can tell: what a cluster printed has a uid.
+ * Finds the objects in path arguments that may have been meant for `-f`, as in `-f *.yaml`. They
+ * are recognized by having no uid, which objects from a cluster always have.
  */
 export function findUnsubmitted(objects: readonly InputObject[]): InputObject[] {
   return objects.filter(

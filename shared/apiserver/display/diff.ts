@@ -18,12 +18,12 @@ export interface ObjectDiffLine {
 
 type Side = JsonValue | undefined
 
-/** Keys that say what a thing is come first; the others follow by alphabet. */
+/** These identifying keys come first. The others follow alphabetically. */
 const LEADING_KEYS = ['apiVersion', 'kind', 'name', 'namespace', 'metadata']
 
 /**
- * Both objects in full, as YAML. Values are compared rather than lines, so the order of keys does
- * not count and no search for the shortest edit is needed.
+ * Diffs two objects as YAML. It compares values rather than lines, so key order does not matter and
+ * no search for the shortest edit is needed.
  */
 export function diffObjects(before: JsonObject | null, after: JsonObject | null): ObjectDiffLine[] {
   return diffValues(before ?? undefined, after ?? undefined)
@@ -138,7 +138,7 @@ function formatInline(value: JsonValue): string | undefined {
   return isFilled ? undefined : stringifyJson(value)
 }
 
-/** Quoted where kubectl would read something else. Nothing in it can steer a terminal. */
+/** Quotes a string where kubectl would read another type, and escapes control characters. */
 function formatString(text: string): string {
   const isPlain = /^(--)?[\w/][\w ./:@=+-]*$/.test(text) && !/: |[: ]$/.test(text)
   if (isPlain && resolve(Object.assign(new Scalar(text), { source: text })) === text) return text

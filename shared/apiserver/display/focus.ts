@@ -1,7 +1,10 @@
 import type { StepOutcome } from '../trace.ts'
 import type { Simulation } from '../types.ts'
 
-/** The requests that a webhook or policy acted on; else those that met one; else those submitted. */
+/**
+ * Picks the requests that a webhook or policy acted on, else those that matched one, else the
+ * submitted ones.
+ */
 export function pickMostRelevant(simulations: readonly Simulation[]): Simulation[] {
   const beyond = (...quiet: StepOutcome[]) =>
     simulations.filter(({ result }) =>
@@ -12,7 +15,7 @@ export function pickMostRelevant(simulations: readonly Simulation[]): Simulation
   const telling =
     [beyond('skipped', 'passed'), beyond('skipped')].find(({ length }) => length > 0) ??
     simulations.filter(({ owner }) => !owner)
-  // Between a Deployment and its Pod, the ReplicaSet has nothing to add.
+  // The ReplicaSet between a Deployment and its Pod adds no information.
   const owners = new Set(telling.map(({ owner }) => owner))
   return telling.filter(({ title, owner }) => !owner || !owners.has(title))
 }

@@ -1,6 +1,5 @@
 import type { TraceStage } from '../trace.ts'
 
-/** The heading of each stage. */
 export const STAGE_LABELS: Readonly<Record<TraceStage, string>> = {
   request: 'Request',
   'mutating-plugin': 'Mutating plugins',

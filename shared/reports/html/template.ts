@@ -1,7 +1,7 @@
 import { counted, numberText } from '../../apiserver/display/numbers.ts'
 import { MAX_SHOWN_ITEMS } from '../../limits/pages.ts'
 
-/** One message, value or line on a page, characters: a browser takes seconds to wrap a megabyte. */
+/** The longest text on a page, in characters. A browser takes seconds to wrap a megabyte. */
 const MAX_SHOWN_CHARS = 4000
 
 /** HTML that is safe to put on a page. */

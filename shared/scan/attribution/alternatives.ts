@@ -1,16 +1,16 @@
 import { allOf, markUndecided } from './demands.ts'
 import type { Attribution, TracedField } from './origin.ts'
 
-/** Errors among alternatives that are still searched for guards, which compares them in pairs. */
+/** The most failing alternatives that are searched for guards, because the search is quadratic. */
 const MAX_WEIGHED_DEMANDS = 64
 
-/** True if `way` only says when `other` applies. `isBefore` is their order in the expression. */
+/** True if `way` is only a guard for `other`. `isBefore` is their order in the expression. */
 type GuardRule = (way: Attribution, other: Attribution, isBefore: boolean) => boolean
 
 const OBJECT_IDENTITY = new Set<unknown>(['name', 'generateName', 'namespace'])
 const MARKS = new Set<unknown>(['labels', 'annotations', 'ownerReferences', 'deletionTimestamp'])
 
-/** Tried in turn. None holds in both directions, so one way is always left. */
+/** The rules are tried in order. None is symmetric, so one alternative always remains. */
 const GUARDS: readonly GuardRule[] = [
   // !has(x) || x.y == 1
   (way, other) => isPresenceGuard(way, other) && !isPresenceGuard(other, way),
@@ -26,7 +26,10 @@ const GUARDS: readonly GuardRule[] = [
     (isBefore || other.demands.some(({ need }) => need === 'meet')),
 ]
 
-/** Resolving one of them is enough. Fixes survive only if the others are guards and exemptions. */
+/**
+ * Combines alternatives, of which one must be resolved. Fixes are kept only if the others are
+ * guards or exemptions.
+ */
 export function oneOf(attributions: readonly Attribution[]): Attribution {
   let ways = attributions.filter((way) => !way.isBlocked)
   if (ways.length === 0) return markUndecided(allOf(attributions))

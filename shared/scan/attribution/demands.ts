@@ -15,7 +15,7 @@ export function attributeTo(
   return { demands, isBlocked: false }
 }
 
-/** Every one of them has to be resolved. */
+/** Combines attributions that must all be resolved. */
 export function allOf(attributions: readonly Attribution[]): Attribution {
   if (attributions.length <= 1) return attributions[0] ?? BLOCKED
   const demands: FieldDemand[] = []
@@ -27,7 +27,7 @@ export function allOf(attributions: readonly Attribution[]): Attribution {
   return { demands, isBlocked }
 }
 
-/** The same fields, where it is open which of them to change. */
+/** Marks the fields as alternatives, because it is unclear which of them to change. */
 export function markUndecided({ demands, isBlocked }: Attribution): Attribution {
   const open: FieldDemand[] = []
   for (const { field, need } of demands)
@@ -35,7 +35,9 @@ export function markUndecided({ demands, isBlocked }: Attribution): Attribution 
   return { demands: open, isBlocked }
 }
 
-/** One demand per field, most relevant first. A missing parent gives way to what it should hold. */
+/**
+ * Returns one demand per field, most relevant first. A missing parent is replaced by its children.
+ */
 export function rankDemands(demands: readonly FieldDemand[]): readonly FieldDemand[] {
   if (demands.length <= 1) return demands
   const byField = new Map<TracedField, FieldDemand>()

@@ -16,16 +16,16 @@ import {
 import { type LoopForm, READS, type Term } from './terms.ts'
 
 /**
- * CEL cost units, and as many steps of its own, to explain one finding. The explanation goes on
- * where the validation stopped at its first failure, so the validation's cost does not bound it.
+ * The budget for explaining one finding, in CEL cost units and in steps. The explanation continues
+ * past the validation's first failure, so the validation's cost does not bound it.
  */
 const MAX_ATTRIBUTION_COST = 200_000
 
-/** What all inquiries into one policy share. */
+/** The state that all evaluations of one policy share. */
 export interface FieldEvaluatorSetup {
   minor: number
   variables: readonly NamedProgram[]
-  /** Handed in because conditions and values contain each other. */
+  /** This is injected, because conditions and values are mutually recursive. */
   explain(evaluator: FieldEvaluator, term: Term, wanted: boolean): Attribution | undefined
 }
 
@@ -34,7 +34,7 @@ const EXHAUSTED = new CelError('the explanation is too costly')
 /** Evaluates the terms of a validation on one object, within one budget. */
 export class FieldEvaluator {
   readonly root: TracedField
-  /** Of loop variables by their name, and of the policy's variables by their term. */
+  /** The origins of loop variables by name, and of the policy's variables by term. */
   readonly origins = new Map<string | Term, ValueOrigin>()
   readonly #setup: FieldEvaluatorSetup
   readonly #activation: Record<string, unknown>
@@ -76,7 +76,7 @@ export class FieldEvaluator {
     return new CelError(result.message)
   }
 
-  /** Undefined if the term has the wanted value, or there is no budget left to tell. */
+  /** Returns undefined if the term has the expected value, or if the budget is spent. */
   explain(term: Term, wanted: boolean): Attribution | undefined {
     if (!this.spend(1)) return undefined
     const attribution = this.#setup.explain(this, term, wanted)

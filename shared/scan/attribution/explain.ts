@@ -7,12 +7,12 @@ import { attributeItems, attributeTest, attributeValue } from './predicates.ts'
 import { type LoopForm, READS, type Term, type TermForm } from './terms.ts'
 import { traceCollected, traceOrigin } from './trace.ts'
 
-/** Errors after which a loop is not followed further. One field often has several. */
+/** How many errors a loop collects before it stops. One field often has several. */
 const MAX_LOOP_ERRORS = 1000
 
 /**
- * What keeps a condition from having the wanted value; undefined if it has it. Unlike evaluation it
- * goes on after the first failure, so `has(a.b) && a.b == 1` also says what a missing field must be.
+ * Explains why a condition lacks the expected value, or returns undefined if it has it. It does not
+ * short-circuit, so `has(a.b) && a.b == 1` also yields the value that a missing field needs.
  */
 export function explain(
   evaluator: FieldEvaluator,
@@ -61,7 +61,7 @@ function explainConnective(
   return needsAll ? allOf(attributions) : oneOf(attributions)
 }
 
-/** The condition is at fault only if nothing can be done within the branch that it chose. */
+/** The condition is the cause only if no change within its chosen branch would help. */
 function explainChoice(
   evaluator: FieldEvaluator,
   form: Extract<TermForm, { type: 'choice' }>,
@@ -92,7 +92,7 @@ function explainQuantifier(
   const origin = traceOrigin(evaluator, loop.range)
   const isIterable = typeof range === 'object' && range !== null && !(range instanceof CelError)
   if (!isIterable) return attributeValue(origin, true, range)
-  // If the object lacks an item, the items that it has are not at fault.
+  // If the object lacks an item, its existing items are not the cause.
   const lacking = needsAll ? [] : getSources(origin)
   const attributions: Attribution[] = []
   let errors = 0

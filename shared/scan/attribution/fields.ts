@@ -14,28 +14,28 @@ import { computeFootprint, type Footprint } from './footprint.ts'
 import { lacksKey } from './predicates.ts'
 import { PolicyTerms, READS, type Term } from './terms.ts'
 
-/** Fields named by one finding. Enough for every container of a large Pod; nobody reads more. */
+/** The most fields in one finding: enough for every container of a large Pod. */
 export const MAX_FAILING_FIELDS = 50
 
-/** Explanations remembered per validation. Most manifests fail alike. */
+/** How many explanations are cached per validation. Most manifests fail in the same way. */
 const MAX_CACHED_ATTRIBUTIONS = 256
 
-/** Characters of an object that may identify a remembered explanation: ten long image references. */
+/** The most characters in the cache key of an explanation: ten long image references. */
 const MAX_FOOTPRINT_TEXT = 2048
 
-/** Values of an object that may identify a remembered explanation: a dozen for each of ten containers. */
+/** The most values in the cache key of an explanation: a dozen for each of ten containers. */
 const MAX_FOOTPRINT_MARKS = 128
 
 interface FailedValidation {
   programs: PolicyPrograms
-  /** Of the validation that is false or an error. */
+  /** The index of the validation that is false or an error. */
   index: number
   input: ExpressionInput
   /** Answers `authorizer`. Without it, the explanation ends at the first authorization check. */
   context?: ChainContext
 }
 
-/** What is worked out once for a validation, when it first fails. */
+/** The state that is computed once for a validation, when it first fails. */
 interface AttributionPlan {
   setup: FieldEvaluatorSetup
   term: Term
@@ -144,7 +144,7 @@ function getFields(
   let fixed = object
   for (const { field, fix } of demands) {
     const { path, value } = field
-    // A list that is cut short must not look as if its fixes were all that it takes.
+    // A truncated list must not suggest that its fixes are sufficient.
     const isCut = fields.length === MAX_FAILING_FIELDS - 1 && demands.length > MAX_FAILING_FIELDS
     const isOffered = fix && isSure && !isCut && isHarmless(object, path, value, fix)
     const next = isOffered && withFix(input.matched.kind, fixed, path, fix)

@@ -3,12 +3,12 @@ import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../jso
 import type { FieldFix, FieldSteps } from '../report.ts'
 import { getValueUnder } from './origin.ts'
 
-/** Fixes per kind whose stored value is remembered. A policy library has a few dozen. */
+/** How many stored values of fixes are cached per kind. A policy library has a few dozen. */
 const MAX_REMEMBERED_FIXES = 1000
 
 type Held = JsonValue | undefined
 
-/** These say what something is, or what it refers to. */
+/** These fields identify an object, or the object that it refers to. */
 const IDENTITY = new Set<unknown>(
   'apiVersion apiGroup kind name generateName namespace uid'.split(' '),
 )
@@ -72,8 +72,8 @@ function rememberedValue(kind: ServedKind, path: FieldSteps, value: Held) {
 }
 
 /**
- * What the API server makes of a value: it drops `hostNetwork: false`, and puts a default back.
- * Trying that on an otherwise empty object lets the answer serve every object of the kind.
+ * Returns a value as the API server stores it: `hostNetwork: false` is dropped, and defaults are
+ * restored. It is tried on an otherwise empty object, so the result holds for the whole kind.
  */
 function storedValue(kind: ServedKind, path: FieldSteps, value: Held): { value: Held } | undefined {
   const alone = withValue({}, path, 0, value)

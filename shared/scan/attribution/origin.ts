@@ -49,20 +49,22 @@ export class TracedField {
   }
 }
 
-/** What a check asks of one field. */
+/** What a check requires of one field. */
 export interface FieldDemand {
   field: TracedField
-  /** `avoid`: to stop being something, like the premise of a rule. `meet`: to become something. */
+  /**
+   * `avoid`: the field must stop matching, like a rule's premise. `meet`: it must start matching.
+   */
   need: 'absent' | 'avoid' | 'meet'
   fix: FieldFix | undefined
   /** True if changing another field would do as well. */
   isAlternative: boolean
 }
 
-/** Why a condition does not have the wanted value. */
+/** Why a condition does not have the expected value. */
 export interface Attribution {
   demands: readonly FieldDemand[]
-  /** True if it also takes a change to something that is no field: the kind, params, the user. */
+  /** True if something other than a field must change too: the kind, the params or the user. */
   isBlocked: boolean
 }
 
@@ -77,7 +79,9 @@ interface TracedList {
   items: readonly TracedItem[]
   /** The object's lists that it was made from. */
   sources: readonly TracedField[]
-  /** Those of its items. Remembered, as nested lists can hold one list exponentially often. */
+  /**
+   * The fields of its items. They are cached, because nested lists can repeat a list exponentially.
+   */
   fields?: readonly TracedField[]
 }
 

@@ -18,12 +18,12 @@ import { traceComputed, traceOrigin } from './trace.ts'
 
 type Comparison = Extract<TermForm, { type: 'compare' }>
 
-/** Tells `key in map` from `item in list` when the field is not set. */
+/** These names distinguish `key in map` from `item in list` when the field is not set. */
 const MAPS = new Set<unknown>(
   'labels annotations matchLabels nodeSelector data limits requests'.split(' '),
 )
 
-/** Blames a condition that is not made of others, and whose `result` is not the wanted one. */
+/** Attributes a simple condition whose `result` is not the expected one. */
 export function attributeTest(
   evaluator: FieldEvaluator,
   term: Term,
@@ -55,7 +55,7 @@ export function attributeTest(
   }
 }
 
-/** Blames every field that went into a result, but for a missing key only those that are missing. */
+/** Attributes a result to all its input fields, or to only the missing ones if a key is missing. */
 export function attributeValue(
   origin: ValueOrigin,
   isPositive: boolean,
@@ -72,7 +72,7 @@ export function lacksKey(result: CelResult): boolean {
   return result instanceof CelError && result.message.includes('no such key')
 }
 
-/** Blames items for being in a computed list. */
+/** Attributes a failure to the items that are in a computed list. */
 export function attributeItems(items: readonly TracedItem[]): Attribution {
   return allOf(
     items.map(({ origin, exclusion }) =>
@@ -128,7 +128,9 @@ function resolved(term: Term): Term {
   return term.form.type === 'variable' ? resolved(term.form.of) : term
 }
 
-/** A filtered list that is too long is the error of its items; any other, of the list. */
+/**
+ * A filtered list that is too long is attributed to its items. Any other is attributed to the list.
+ */
 function count(
   list: ValueOrigin,
   bound: number,

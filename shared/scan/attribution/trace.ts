@@ -87,7 +87,7 @@ export function traceOrigin(evaluator: FieldEvaluator, term: Term): ValueOrigin 
   }
 }
 
-/** Some function of the term's operands. */
+/** Traces a value that is computed from the term's operands. */
 export function traceComputed(evaluator: FieldEvaluator, { operands }: Term): ValueOrigin {
   return deriveOrigin(getAllFields(operands.map((each) => traceOrigin(evaluator, each))))
 }
@@ -129,7 +129,7 @@ function defaulted(unset: ValueOrigin, fallback: ValueOrigin): ValueOrigin {
   return isSupplied(fallback) ? fallback : unset
 }
 
-/** Lists, one after the other. Strings and numbers only pass on their fields. */
+/** Traces concatenated lists. Strings and numbers only pass on their fields. */
 function joined(
   evaluator: FieldEvaluator,
   parts: readonly [CelResult, ValueOrigin][],

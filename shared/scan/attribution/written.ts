@@ -13,7 +13,7 @@ import { getValueUnder } from './origin.ts'
 
 type Held = JsonValue | undefined
 
-/** What tells the items of a list apart. A volume can be mounted twice, so its name comes later. */
+/** The keys that identify list items. A volume can be mounted twice, so its name comes later. */
 const ITEM_KEYS = ['mountPath', 'devicePath', 'name']
 
 /** Fields that the API server fills in from a sibling, in the same version or by conversion. */
@@ -46,7 +46,7 @@ export function toWrittenFields(
   return [...new Map([...exact, ...parents]).values()]
 }
 
-/** The very same field if nothing differs. */
+/** Returns the same field instance if nothing differs. */
 function writtenField(field: FailingField, seen: JsonObject, written: JsonObject): FailingField {
   if (seen.kind === 'Secret' && field.path[0] === 'data') return secretField(field, written)
   const isConverted = seen.apiVersion !== written.apiVersion && field.path[0] !== 'metadata'
@@ -91,7 +91,7 @@ function secretField({ path }: FailingField, { data, stringData }: JsonObject): 
   return { path: isText || (stringData && !data) ? path.with(0, 'stringData') : path }
 }
 
-/** Where the manifest has an item of a list; -1 if it was added later, or cannot be told. */
+/** Finds an item's index in the manifest, or -1 if it was added later or is ambiguous. */
 function writtenIndex(seen: Held, written: Held, index: number): number {
   if (!Array.isArray(seen) || !Array.isArray(written)) return -1
   const item = seen[index]

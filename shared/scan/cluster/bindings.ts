@@ -15,8 +15,8 @@ export interface PolicyInForce {
 }
 
 /**
- * Each policy once per binding. One without a binding has no effect in a cluster, but whoever scans
- * with it wants its verdict, so it is taken to deny.
+ * Lists each policy once per binding. An unbound policy has no effect in a cluster, but a scan
+ * treats it as Deny, because the user passed it to get its verdict.
  */
 export function applyPolicies(
   { usable, given }: { usable: readonly InputObject[]; given: readonly GivenObject[] },

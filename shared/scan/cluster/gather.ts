@@ -39,7 +39,7 @@ export function gatherCluster(input: ScanInput, diagnostics: ScanDiagnostics): G
   return [...known, ...readByPolicies(input.files, known)]
 }
 
-/** Params, the roles behind `authorizer`, and what image policies look up. */
+/** Selects params, the roles behind `authorizer`, and the objects that image policies look up. */
 function readByPolicies(
   files: readonly ScanFile[],
   known: readonly InputObject[],
@@ -51,7 +51,7 @@ function readByPolicies(
   const kinds = new Set([...roles, ...getParamKinds(rules).map(({ kind }) => kind)])
   if (kinds.size === 0 && !hasLookups) return []
   const isParam = createParamTest(rules)
-  // A lookup names the plural, which keeps all of the kind but perhaps its last letter.
+  // A lookup names the plural, which starts with the kind except perhaps for its last letter.
   const isLookedUp = (kind: string) =>
     lookups.some((call) => call.includes(kind.toLowerCase().slice(0, -1)))
   return getScanned(files, hasLookups ? undefined : kinds, (each) => {
@@ -87,7 +87,7 @@ export function getParamKinds(rules: readonly InputObject[]) {
     .filter(({ kind }) => kind !== '')
 }
 
-/** Tells the objects that a policy may take as its params. */
+/** Returns a test for the objects that a policy may use as params. */
 export function createParamTest(rules: readonly InputObject[]): (input: InputObject) => boolean {
   const sought = getParamKinds(rules).flatMap(({ policy, kind }) => {
     const references = rules

@@ -11,7 +11,7 @@ const RULE_KINDS = [POLICY, BINDING, 'MutatingAdmissionPolicy', 'MutatingAdmissi
 export const WEBHOOK_KINDS = ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration']
 export const RBAC_KINDS = ['Role', 'RoleBinding', 'ClusterRole', 'ClusterRoleBinding']
 
-/** What admission reads whatever the policies are. */
+/** The kinds that admission reads regardless of the policies. */
 export const CLUSTER_KINDS: ReadonlySet<string> = new Set([
   ...RULE_KINDS,
   ...WEBHOOK_KINDS,
@@ -47,7 +47,7 @@ export function isAdmissionRule(input: InputObject): boolean {
   return RULE_KINDS.includes(getKind(input)) && getGroup(input) === ADMISSION_GROUP
 }
 
-/** True for what a scan applies, and does not judge. */
+/** True for the policies, bindings and exceptions that a scan applies rather than checks. */
 export function isRule(input: InputObject): boolean {
   return isAdmissionRule(input) || isImagePolicy(input)
 }

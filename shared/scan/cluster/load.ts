@@ -32,9 +32,9 @@ export interface ScanCluster {
   applied: readonly PolicyInForce[]
   images: ImageJudge | undefined
   exceptions: readonly InputObject[]
-  /** Those that judge. */
+  /** The policies that are evaluated. */
   policies: readonly ScanPolicy[]
-  /** Also those that are left out or broken. */
+  /** All policies, including excluded and broken ones. */
   knownPolicies: readonly ScanPolicy[]
   libraryPolicies: ReadonlySet<string>
   /** The objects of a dump, which a manifest of the same name updates. */
@@ -51,7 +51,7 @@ const CAVEATS = new Map([
   ['ResourceQuota', 'this quota has room for all objects and replicas together'],
 ])
 
-/** Whatever cannot be used is an error, and the cluster is made of the rest. */
+/** Builds the cluster from the usable objects, and reports the others as errors. */
 export async function loadCluster(
   input: ScanInput,
   ports: ScanPorts,
@@ -119,7 +119,7 @@ function isSource(each: GivenObject): boolean {
   return each.from === 'files' && !['ServiceAccount', ...RBAC_KINDS].includes(getKind(each))
 }
 
-/** A binding of either kind whose policy is missing, which is told. */
+/** Detects and reports a binding whose policy is missing. */
 function isOrphan(
   each: GivenObject,
   given: readonly GivenObject[],

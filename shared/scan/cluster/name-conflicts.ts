@@ -14,8 +14,8 @@ const CLUSTER_SCOPED =
   /^(Namespace|CustomResourceDefinition|ClusterRole(Binding)?|(Priority|Runtime|Storage|Ingress)Class)$/
 
 /**
- * One object for each name. A library's params yield to the user's, and what the cluster holds
- * yields to a manifest. Of any other two that differ, neither is used.
+ * Keeps one object per name. The user's params override a library's, and a manifest overrides the
+ * cluster's object. If any other two differ, neither is used.
  */
 export function withoutNameConflicts(
   given: readonly GivenObject[],
@@ -27,9 +27,9 @@ export function withoutNameConflicts(
   const named = groupsOf(all, ({ object }) => getIdentity(object)).flatMap((group) => {
     const own = group.filter(({ from }) => from !== 'libraries')
     const isRule = group.some(isAdmissionRule)
-    // Nobody applies a library, so it replaces nothing that the cluster holds.
+    // A library is never applied, so it replaces nothing in the cluster.
     const rivals = (isRule && !own.some(isLive)) || own.length === 0 ? group : own
-    // A change under review must not weaken the rules that were written down to judge it.
+    // A change under review must not weaken the rules that check it.
     const isGuarded = isRule || rivals.some(isParam) || rivals.some(isLive)
     return applied(rivals, isGuarded ? isLive : ({ from }) => from === 'policies', diagnostics)
   })

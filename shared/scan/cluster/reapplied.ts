@@ -10,7 +10,7 @@ export function isLive({ object, from }: GivenObject): boolean {
   return from === 'policies' && stringAt(object, 'metadata', 'uid') !== ''
 }
 
-/** A manifest in place of the cluster's object, which keeps its status and the labels of others. */
+/** Applies a manifest over the cluster's object, which keeps its status and its other labels. */
 export function reapplyManifests(
   held: GivenObject,
   written: GivenObject,

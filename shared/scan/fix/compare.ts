@@ -8,7 +8,7 @@ function checkKey({ policy, binding, param, check, via, verdict }: ScanFinding):
   return `${verdict} ${policy} ${binding} ${param} ${check} ${via}`
 }
 
-/** The findings that are new, have lost their waiver, or have spread to an edited field. */
+/** Finds the findings that are new, are no longer suppressed, or have spread to an edited field. */
 export function findNewFindings(
   before: ScannedObject,
   after: ScannedObject,
@@ -21,7 +21,7 @@ export function findNewFindings(
     const earlier = known.get(checkKey(finding))
     if (earlier === undefined) return !wasUnreachable(finding, before)
     if (finding.waiver === undefined && earlier.every(({ waiver }) => waiver)) return true
-    // One stage of the API server can have several objections.
+    // One stage of the API server can report several errors.
     const hasGrown = (present.get(checkKey(finding))?.length ?? 0) > earlier.length
     if (hasGrown && earlier.every(({ message }) => message !== finding.message)) return true
     const edited = edits.length === 0 ? [] : finding.fields.filter(isEdited)
@@ -31,7 +31,10 @@ export function findNewFindings(
   })
 }
 
-/** A policy is not asked about what the API server has refused, nor about the Pods of a workload that it denies. */
+/**
+ * A policy is not evaluated on what the API server refused, nor on the Pods of a workload it
+ * denies.
+ */
 function wasUnreachable(
   { policy, via }: ScanFinding,
   { findings, passed }: ScannedObject,
@@ -43,7 +46,7 @@ function wasUnreachable(
   return wasRefused && !passed.includes(policy)
 }
 
-/** The edits whose field is still at fault for a check that asked for them. */
+/** Finds the edits whose field still fails the check that suggested them. */
 export function findFutileEdits(
   after: ScannedObject,
   edits: readonly PlannedEdit[],

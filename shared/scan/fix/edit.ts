@@ -6,7 +6,7 @@ export interface FieldEdit {
   fix: FieldFix
 }
 
-/** Is told why an edit is not made. */
+/** Receives the reason why an edit is not made. */
 export type RefuseEdit = (edit: FieldEdit, why: string) => void
 
 export function toPathKey(path: FieldSteps): string {

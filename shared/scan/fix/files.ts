@@ -14,9 +14,9 @@ import { Trials } from './trials.ts'
 export interface FixedFiles {
   /** `fixed` counts fields. */
   changes: { name: string; before: string; after: string; fixed: number }[]
-  /** The fixes that were not applied, and why. Places are those of the fixed files. */
+  /** The fixes that were not applied, and why. Locations refer to the fixed files. */
   left: InputError[]
-  /** The same, placed in the files as they were given. */
+  /** The same list, with locations in the original files. */
   leftBefore: InputError[]
   before: ScanReport
   after: ScanReport

@@ -2,15 +2,15 @@ import { grouped } from '../../grouped.ts'
 import type { FieldFix, ScanFinding, ScannedObject, ScanRegion } from '../report.ts'
 import { type FieldEdit, toLineageKeys, toPathKey } from './edit.ts'
 
-/** An edit and the findings that ask for it. */
+/** An edit and the findings that suggest it. */
 export interface PlannedEdit extends FieldEdit {
   place: ScanRegion
   findings: ScanFinding[]
-  /** Why it is not even tried. */
+  /** Why the edit is not attempted. */
   objection: string | undefined
 }
 
-/** One edit for each field that has a fix in a finding that counts. */
+/** Collects one edit for each field that has a fix in an unsuppressed finding. */
 export function collectEdits({ findings }: ScannedObject): PlannedEdit[] {
   const wishes = findings
     .filter(({ verdict, waiver }) => verdict !== 'unknown' && waiver === undefined)

@@ -10,21 +10,21 @@ import {
 } from './edit.ts'
 import { collectEdits, type PlannedEdit } from './plan.ts'
 
-/** Why a batch of edits is taken back, and which of them the scan points at. */
+/** Why a batch of edits is reverted, and which of them the scan points at. */
 export interface FixSetback {
   why: string
   suspects: readonly PlannedEdit[]
 }
 
-/** The search for the good fixes of one object: all at once, and in smaller batches if that fails. */
+/** Searches for the working fixes of one object: all at once, then in smaller batches. */
 export class Repair {
-  /** Among the objects of every report. */
+  /** The object's index in every report. */
   readonly index: number
   fixed = 0
-  /** What is being tried. */
+  /** The edits that are being tried. */
   batch: readonly PlannedEdit[] = []
   #waiting: (readonly PlannedEdit[])[] = []
-  /** A kept fix can reveal others, or make one work that was taken back. */
+  /** A kept fix can reveal others, or make a reverted one work. */
   #needsPlan = true
   readonly #reasons = new Map<string, string>()
 
@@ -57,7 +57,7 @@ export class Repair {
     this.batch = this.batch.filter((edit) => this.whyLeft(edit) === undefined)
   }
 
-  /** Undefined if the batch did what it should. */
+  /** Returns undefined if the batch worked. */
   setback(before: ScannedObject, after: ScannedObject): FixSetback | undefined {
     const added = findNewFindings(before, after, this.batch)
     if (added[0] !== undefined) {

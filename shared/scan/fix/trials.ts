@@ -16,7 +16,7 @@ type Scan = (files: readonly ScanFile[]) => Promise<ScanReport>
 
 /** Tries a batch of every object in each scan, so the number of scans does not grow with the input. */
 export class Trials {
-  /** Only ever replaced by files that were scanned and found to be no worse. */
+  /** The state is replaced only by files that were scanned and found to be no worse. */
   state: State
   readonly #scan: Scan
   #scans = 0
@@ -26,7 +26,7 @@ export class Trials {
     this.#scan = scan
   }
 
-  /** A fix to a Namespace or a param can harm other objects. It is found by dividing the objects. */
+  /** A fix to a Namespace or a param can break other objects. Such a fix is found by bisection. */
   async run(repairs: readonly Repair[]): Promise<void> {
     const groups = [repairs]
     for (const group of groups) {
@@ -49,7 +49,7 @@ export class Trials {
     return []
   }
 
-  /** Keeps or takes back each batch. If harm remains without the bad ones, returns it and decides nothing. */
+  /** Keeps or reverts each batch. If a regression remains without the bad ones, only returns it. */
   async #round(open: readonly Repair[]): Promise<string | undefined> {
     const trial = await this.#attempt(open)
     const tried = open.filter(({ batch }) => batch.length > 0)

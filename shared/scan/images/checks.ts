@@ -12,7 +12,10 @@ import { findImagesRead, getSource, mayCompareDigests } from './sources.ts'
 import type { ImageCheck, ScanRun } from './types.ts'
 import { isAboutImage, type ScanCallCache, type UnknownReason, type Watched } from './unknown.ts'
 
-/** Distinct images of one object that are tried singly to find those at fault: the work is quadratic. */
+/**
+ * The most images of one object that are tried singly to find the failing ones. The work is
+ * quadratic.
+ */
 const MAX_PROBED_IMAGES = 24
 
 /** One call of the validating webhook. */
@@ -27,7 +30,7 @@ export interface AppliedImagePolicy {
   exemption: PartialExemption | undefined
 }
 
-/** Has the engine evaluate one policy. */
+/** Evaluates one policy with the engine. */
 export function evaluateChecks(
   { prepared, exemption }: AppliedImagePolicy,
   { view, callCache, resolver }: Examination,
@@ -40,7 +43,7 @@ export function evaluateChecks(
   })
 }
 
-/** The check that an evaluation amounts to; none if it passed for certain. */
+/** Converts an evaluation to checks. There are none if it certainly passed. */
 export function toChecks(check: string, { value, unknownReasons }: Watched<Finding>): ImageCheck[] {
   const open =
     value.status === 'error' ? unknownReasons : unknownReasons.filter(({ isGuess }) => isGuess)
@@ -61,7 +64,7 @@ export function toUnknownChecks(
   })
 }
 
-/** A doubt for each of these images that has a stand-in digest. */
+/** Returns an unknown reason for each of these images that has a placeholder digest. */
 export function findUnknownDigests(
   images: readonly string[],
   { callCache }: Examination,
@@ -89,7 +92,7 @@ export async function runAllChecks(
   for (const [index, validation] of applied.prepared.validations.entries()) {
     const alone = { ...applied, prepared: { ...bare, policy, validations: [validation] } }
     const result = await evaluateChecks(alone, exam)
-    // An image that does not exist stops every validation that asks about it, and is one failure.
+    // A missing image fails every validation that uses it, but is reported once.
     const missing = getMissingImages(result, exam)
     if (missing.length > 0 && missing.every((image) => reported.has(image))) continue
     for (const image of missing) reported.add(image)
@@ -152,7 +155,7 @@ async function validationChecks(
   ]
   const isOpen = unknownReasons.length > 0 && mayCompareDigests(source, exam.view, given)
   const certain = isOpen ? images.filter((image) => !exam.callCache.unresolved.has(image)) : images
-  // The engine's default message counts the validations that it was given.
+  // The engine's default message has an index into the validations that it was given.
   const message = failed.message.replace(
     /(?<=^CEL expression validation failed at index )0$/,
     `${index}`,
@@ -164,7 +167,7 @@ async function validationChecks(
     : [found, ...toUnknownChecks(check, unknownReasons)]
 }
 
-/** The images with which the validation also fails when the object has no other; else all. */
+/** Finds the images that fail the validation on their own. If there are none, returns all. */
 async function findFailingImages(
   alone: AppliedImagePolicy,
   result: Watched<Finding>,
@@ -185,7 +188,7 @@ async function findFailingImages(
   return failing.length > 0 ? failing : images
 }
 
-/** Why the signatures that this validation asked for did not verify. */
+/** Formats why the signatures that this validation checked did not verify. */
 function formatReasons({ value, calls }: Watched<Finding>, images: readonly string[]): string {
   const wasCalled = ({ attestor, attestation }: Finding['reasons'][number]) =>
     calls.some(

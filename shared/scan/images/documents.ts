@@ -53,7 +53,7 @@ function exemptsImages(input: InputObject): boolean {
   )
 }
 
-/** Copies count once. Of different documents with one name none counts, and `errors` says so. */
+/** Identical copies are merged. Different documents with one name are dropped and reported. */
 function withoutDuplicates(
   inputs: readonly InputObject[],
   namespace: string | undefined,
@@ -78,7 +78,7 @@ function withoutDuplicates(
   return new Map([...byKey].filter(([key]) => !contested.has(key)))
 }
 
-/** Annotations count, because some of them change how signatures are verified. */
+/** Annotations are compared too, because some of them change how signatures are verified. */
 function getContent({ object }: InputObject): string {
   const annotations = objectAt(object, 'metadata', 'annotations')
   return canonicalJson([

@@ -27,7 +27,7 @@ interface Evaluated extends AppliedImagePolicy {
   result: Watched<Finding>
 }
 
-/** What each policy might have verified, had the scan known more. */
+/** The evidence that each policy might have verified with more input. */
 type OpenEvidence = Map<PreparedPolicy, readonly UnknownReason[]>
 
 /** The steps of the validate phase, with an outcome for each policy whose constraints match. */
@@ -47,7 +47,7 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   )
   const open: OpenEvidence = new Map()
   const all: Evaluated[] = []
-  // Policies that do not judge this request may still supply evidence that others require.
+  // Policies that do not apply to this request may still supply evidence that others require.
   for (const prepared of concerned.some(({ policy }) => policy.required) ? selected : concerned) {
     const match = await matchPolicy(prepared, exam)
     if ('prepared' in match) {
@@ -59,7 +59,7 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
     if ('checks' in match) open.set(prepared, match.checks.filter(isUnknown))
     if (concerned.includes(prepared)) outcomes.set(prepared.policy, match)
   }
-  // Before the single checks, which verify images that a cluster would not get to.
+  // This runs before the single checks, which verify images that a cluster would never reach.
   const required = all.map(({ result }) => requiredChecks(result.value, open, exam))
   for (const [index, each] of all.entries()) {
     const checks = await getChecks(each, required[index] ?? [], exam)

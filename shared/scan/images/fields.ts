@@ -4,7 +4,9 @@ import { type JsonObject, mapStrings } from '../../json.ts'
 import { viewOf } from '../../policy/request-view.ts'
 import type { FailingField, FieldSteps } from '../report.ts'
 
-/** Where images stand: in containers or, for a policy's own extractors, wherever their text is. */
+/**
+ * Finds the fields that hold these images: in containers, or anywhere for a policy's extractors.
+ */
 export function findImageFields(
   images: readonly string[],
   request: AdmissionRequest,

@@ -15,7 +15,7 @@ const JSON_MODE =
   'evaluation.mode is JSON, so it applies to no admission request; countersign test runs it'
 const UNMATCHED = 'its matchConstraints do not cover the request'
 
-/** Judges requests as the functions would if they were deployed with these policies and exceptions. */
+/** Evaluates requests as the functions would if deployed with these policies and exceptions. */
 export async function createImageJudge(
   documents: readonly InputObject[],
   settings: ImageSettings,

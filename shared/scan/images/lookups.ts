@@ -8,7 +8,7 @@ import { resourceText } from '../../apiserver/status.ts'
 import type { ClusterSession, Collection } from '../../cluster/types.ts'
 import { AdmissionError } from '../../errors.ts'
 
-/** Answers the lookups of image policies from the input, and throws where that does not tell. */
+/** Serves the lookups of image policies from the input, and throws if the input is insufficient. */
 export function createLookups(cluster: ClusterState): ClusterSession {
   const { catalog, isComplete } = cluster
   const unserved = (what: string) =>

@@ -6,7 +6,10 @@ import type { AppliedImagePolicy, Examination } from './checks.ts'
 import type { ImageCheck, ImageOutcome } from './types.ts'
 import { describeMissingNamespace } from './unknown.ts'
 
-/** Applies namespace selector, match conditions and exceptions. An outcome if they settle the matter. */
+/**
+ * Applies the namespace selector, match conditions and exceptions. Returns an outcome if they
+ * decide.
+ */
 export async function matchPolicy(
   prepared: PreparedPolicy,
   exam: Examination,
@@ -50,7 +53,7 @@ export function getOutcome(
   return { checks: [{ check, status, message, images: [] }] }
 }
 
-/** One condition that is false for certain outweighs all that is unknown. */
+/** One condition that is certainly false overrides any unknown ones. */
 async function falseCondition(
   prepared: PreparedPolicy,
   { view, callCache }: Examination,

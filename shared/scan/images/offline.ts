@@ -2,7 +2,7 @@ import type { InputObject } from '../../apiserver/source.ts'
 import { STAND_IN_SETTINGS } from '../../policy/document/stand-in.ts'
 import type { ImageJudge } from '../ports.ts'
 
-/** Judges without a config and without the network. Undefined if there is no image policy. */
+/** Evaluates without a config or the network. Returns undefined if there is no image policy. */
 export async function createOfflineImages(
   documents: readonly InputObject[],
   now: number,

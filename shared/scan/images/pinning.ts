@@ -24,13 +24,16 @@ import type { CompiledPolicy } from '../../policy/types.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
 import { NO_REGISTRY } from './unknown.ts'
 
-/** Validate never sees a tag that mutate pins, so a tag that cannot be resolved here gets this. */
+/**
+ * The placeholder digest for a tag that cannot be resolved, because validate only sees pinned
+ * images.
+ */
 const STAND_IN_DIGEST = `sha256:${'5ca9'.repeat(16)}`
 
 export interface PinnedRequest {
-  /** With the digests that are known and get written. */
+  /** The request with the digests that are known and get written. */
   known: AdmissionRequest
-  /** With all digests that are judged, and stand-ins for those that are not known. */
+  /** The request with all evaluated digests, and placeholders for the unknown ones. */
   judged: AdmissionRequest
   /** The same without the digests that are not written; absent if all are. */
   stored?: AdmissionRequest

@@ -32,7 +32,7 @@ interface RequestOutcomes {
   pinned?: JsonObject
 }
 
-/** Takes a request through mutate and validate. Policies whose constraints do not match say nothing. */
+/** Runs a request through mutate and validate. Policies that do not match give no outcome. */
 export async function admitImages(
   asked: JudgedRequest,
   deployment: ImageDeployment,
@@ -81,7 +81,10 @@ async function examineStored(exam: Examination): Promise<Map<CompiledPolicy, Ima
   return new Map([...(await examine(exam))].filter(([policy]) => demanding.includes(policy)))
 }
 
-/** The request in another version. `guess` is the outcome if only a conversion webhook could tell. */
+/**
+ * Converts the request to another version. `guess` is the outcome if that needs a conversion
+ * webhook.
+ */
 function convert(
   resource: ServedResource,
   attributes: RequestAttributes,

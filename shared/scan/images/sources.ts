@@ -47,8 +47,8 @@ export function findImagesRead(
 }
 
 /**
- * True if a validation has a digest within reach to compare an image's with: in its source, in the
- * objects that it names or among the values that it was `given`.
+ * True if a validation could compare an image's digest with one in its source, in the objects that
+ * it names or among the `given` values.
  */
 export function mayCompareDigests(
   source: string,

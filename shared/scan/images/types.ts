@@ -9,7 +9,7 @@ import type { JudgedRequest } from '../ports.ts'
 export interface JudgedCluster {
   mode?: string
   pin?: string
-  /** Keys of those that apply; all if absent. */
+  /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]
   webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'excludeBootstrap'>
@@ -28,7 +28,7 @@ export interface ImageSettings {
   /** Epoch milliseconds. */
   now: number
   cluster?: JudgedCluster | undefined
-  /** Without them nothing is asked. */
+  /** Without services, no call is made. */
   services?: ImageServices | undefined
 }
 
@@ -38,7 +38,7 @@ export interface ScanRun extends EngineRun {
   settings: ImageSettings
 }
 
-/** Images that carry a stand-in digest, and why the real one is not known. */
+/** Images that have a placeholder digest, and why the real one is unknown. */
 export type UnresolvedImages = ReadonlyMap<string, string>
 
 /** The result of one check that did not pass. */
@@ -51,5 +51,5 @@ export interface ImageCheck {
   images: readonly string[]
 }
 
-/** What a policy says about a request. It passed if `checks` is empty. */
+/** A policy's outcome for a request. It passed if `checks` is empty. */
 export type ImageOutcome = { skipped: string } | { checks: readonly ImageCheck[] }

@@ -18,8 +18,8 @@ export interface UnknownReason {
   message: string
   image?: string | undefined
   /**
-   * Evaluation went on with a made-up value. Other doubts enter it as errors, which CEL drops only
-   * where they cannot change the result.
+   * True if evaluation continued with a placeholder. Other unknowns enter it as errors, which CEL
+   * drops only where they cannot change the result.
    */
   isGuess?: boolean
 }
@@ -40,7 +40,9 @@ export function describeMissingNamespace(name = ''): string {
   return `it depends on namespace ${name}; give its Namespace`
 }
 
-/** A call cache that tells the gaps in a scan's knowledge from the errors that a cluster would meet too. */
+/**
+ * A call cache that separates gaps in the scan's input from errors that a cluster would get too.
+ */
 export class ScanCallCache extends CallCache {
   readonly #run: ScanRun
   readonly unresolved: UnresolvedImages
@@ -60,7 +62,9 @@ export class ScanCallCache extends CallCache {
     return watched
   }
 
-  /** A view on which reading a stand-in or an unknown Namespace raises a doubt. */
+  /**
+   * Returns a view that records an unknown reason when a placeholder or unknown Namespace is read.
+   */
   viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
     const view = viewOf(request, before)
     const activation = { ...view.activation, ...this.#watched(view) }
@@ -73,7 +77,7 @@ export class ScanCallCache extends CallCache {
     return { ...view, activation }
   }
 
-  /** Only expressions get these, since the engine itself reads all over the request. */
+  /** Only expressions get the watched values, because the engine itself reads the whole request. */
   #watched({ request, activation }: RequestView): RequestView['activation'] {
     const { asked } = this.#run
     const stored = asked.isOldKnown === false ? asked.request.oldObject : request.oldObject

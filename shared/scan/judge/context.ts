@@ -5,11 +5,13 @@ import { StatusError } from '../../apiserver/status.ts'
 import { MAX_REQUEST_CEL_COST } from '../../limits/api-server.ts'
 import { describeUnknownNamespace } from './guesses.ts'
 
-/** The context of one request. It traces nothing, and turns every guess into a doubt. */
+/**
+ * The context of one request. It traces nothing, and records each assumption as an unknown reason.
+ */
 export interface TrackingContext extends ChainContext {
-  /** Keeps the first reason to distrust what is being evaluated. */
+  /** Records why the current evaluation is unknown. The first reason is kept. */
   markUnknown(text: string): void
-  /** That reason, if there was one since the last call. */
+  /** Returns and clears that reason. */
   takeUnknownReason(): string | undefined
 }
 

@@ -76,7 +76,10 @@ const DEPENDENCIES: readonly Dependency[] = [
   },
 ]
 
-/** The fields of a new object that the chain had to make up, or left empty for want of an object. */
+/**
+ * Finds the fields of a new object that the chain had to guess, or left empty for lack of an
+ * object.
+ */
 export function findGuessedFields(
   request: RequestAttributes,
   written: JsonObject,

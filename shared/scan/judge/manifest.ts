@@ -37,7 +37,7 @@ interface JudgeSettings {
   isForBaseline: boolean
 }
 
-/** Asks every policy about a manifest, and about the objects that controllers make of it. */
+/** Evaluates every policy on a manifest, and on the objects that controllers create from it. */
 export class ManifestJudge {
   readonly #cluster: ScanCluster
   readonly #server: ScanServer
@@ -64,13 +64,16 @@ export class ManifestJudge {
     }
     const asks = (policy: string) =>
       this.#names.has(policy) && (this.#settings.isForBaseline || !verdicts.refusing.has(policy))
-    // Even if the workload is refused: that finding may be waived, and must not hide its Pod's.
+    // Follow a refused workload too: its finding may be suppressed, and must not hide its Pod's.
     const deadEnd = await this.#follow(asked.request.object, served.written, asks, hear)
     if (served.afresh) await this.#askAfresh(served, served.afresh, verdicts)
     return { verdicts, asked, deadEnd }
   }
 
-  /** Helm and server-side apply remove what they once wrote. A policy that would mind is unknown. */
+  /**
+   * Helm and server-side apply remove fields they once wrote. A policy that this affects is
+   * unknown.
+   */
   async #askAfresh(
     served: ServedRequest,
     sent: ChainRequest,

@@ -4,7 +4,7 @@ import type { ScanInput } from '../input.ts'
 import { isFailing, type ScanReport } from '../report.ts'
 import { hasMatched, type ScanTally } from './tally.ts'
 
-/** The report, with everything that would otherwise make an empty scan look like a pass. */
+/** Builds the report, with errors that keep an empty scan from looking like a pass. */
 export function buildReport(
   input: ScanInput,
   cluster: ScanCluster,

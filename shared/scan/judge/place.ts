@@ -6,7 +6,7 @@ import { isAbsent } from './absent.ts'
 import { createSecretMask } from './secret.ts'
 import type { FollowedFinding } from './verdicts.ts'
 
-/** What a report calls a manifest, and where it stands. */
+/** Returns a manifest's name and location for the report. */
 export function identify(
   manifest: ScanManifest,
   namespace: string,

@@ -69,7 +69,9 @@ export class PolicyJudge {
     return new Evaluator(this.#context, policy.places, policy.programs.variables)
   }
 
-  /** The checks that read a guess. Each runs alone, as a variable is evaluated for the first only. */
+  /**
+   * Finds the checks that read a guess. Each runs alone, because variables are evaluated only once.
+   */
   #undecided(invocation: PolicyInvocation, input: ExpressionInput): UnplacedFinding[] {
     const { label, policy } = invocation
     const alone = (check: string, validations: PolicyPrograms['validations']) => {

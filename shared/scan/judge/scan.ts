@@ -13,10 +13,10 @@ import { ScanClient } from './requests.ts'
 import { ScanServer, type ServedRequest } from './server.ts'
 import { ScanTally } from './tally.ts'
 
-/** Objects whose images are checked side by side: enough to hide latency, too few to be throttled. */
+/** How many objects are checked concurrently: enough to hide latency, too few to be throttled. */
 const OBJECTS_AT_ONCE = 8
 
-/** Judges every manifest of the files. Bad input is part of the report, and is never thrown. */
+/** Checks every manifest of the files. Bad input is part of the report, and is never thrown. */
 export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<ScanReport> {
   const { now } = ports
   const diagnostics = new ScanDiagnostics()
@@ -53,7 +53,7 @@ interface Waiting {
   served: ServedRequest
 }
 
-/** Side by side, since images may need a registry, but counted in the order of the input. */
+/** Checks run concurrently, because images may need a registry, but are counted in input order. */
 async function judgeAll(
   waiting: readonly Waiting[],
   judge: ManifestJudge,
@@ -77,7 +77,7 @@ async function judgeAll(
   }
 }
 
-/** The manifests to judge, each with the number of files that are done. */
+/** Yields the manifests to check, each with the number of finished files. */
 function* getManifests(input: ScanInput, diagnostics: ScanDiagnostics) {
   const skipped = new Map<string, number>()
   for (const [files, file] of input.files.entries()) {

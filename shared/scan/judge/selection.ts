@@ -11,10 +11,12 @@ import type { PolicyJudgement } from '../ports.ts'
 import type { TrackingContext } from './context.ts'
 import { createFinding } from './finding.ts'
 
-/** Kinds of request whose matching policies are remembered. A repository has a few per namespace. */
+/** How many policy selections are cached. A repository needs a few per namespace. */
 const MAX_REMEMBERED_SELECTIONS = 1024
 
-/** The policies to evaluate for a request, and what matching alone says of the others. */
+/**
+ * The policies to evaluate for a request, and the outcomes of those that matching alone decides.
+ */
 export interface SelectedPolicies {
   invocations: PolicyInvocation[]
   settled: PolicyJudgement[]

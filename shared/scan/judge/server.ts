@@ -27,7 +27,7 @@ import { withWatches } from './watched-request.ts'
 /** A request, and how much of it the input has given. */
 export interface ScanRequest {
   sent: ChainRequest
-  /** The manifest as a new object, if nothing tells which stored fields its UPDATE removes. */
+  /** The manifest as a new object, if it is unknown which stored fields its UPDATE removes. */
   afresh?: ChainRequest | undefined
   written: JsonObject
   isUserKnown: boolean
@@ -35,9 +35,9 @@ export interface ScanRequest {
   isOldKnown: boolean
 }
 
-/** What the API server makes of a request before it asks any validating policy. */
+/** A request as it is just before the validating policies run. */
 export interface ServedRequest extends ScanRequest {
-  /** Undefined if no policy would get to see it. */
+  /** Undefined if the request never reaches the policies. */
   seen: RequestAttributes | undefined
   findings: UnplacedFinding[]
 }
@@ -50,7 +50,7 @@ export class ScanServer {
   readonly #now: number
   readonly #diagnostics: ScanDiagnostics
   readonly #answer = createScriptedClient({})
-  /** Scanned objects that leave less for later ones, by resource and storage key. */
+  /** Scanned objects that use up quota or node ports, by resource and storage key. */
   readonly #rivals = new Map<string, Map<string, JsonObject>>()
 
   constructor(chain: AdmissionChain, now: number, diagnostics: ScanDiagnostics) {
@@ -134,7 +134,7 @@ export class ScanServer {
       this.#diagnostics.notice('assumed', namespaceAssumption(namespace))
   }
 
-  /** The cluster may hold the very object that is scanned, which must not stand in its own way. */
+  /** The cluster may already contain the scanned object, which must not conflict with itself. */
   #without({ resource: own, namespace = '', name, object }: ChainRequest): ClusterState {
     const { cluster } = this.#chain
     const key = `${namespace}/${name ?? getName(object)}`

@@ -8,7 +8,7 @@ import {
   WORST_FIRST,
 } from '../report.ts'
 
-/** Findings and objects in one report, which take up to about 150 MB. Further ones are only counted. */
+/** The most findings and objects in one report, about 150 MB. Further ones are only counted. */
 const MAX_LISTED_RESULTS = 250_000
 
 type Standing = keyof VerdictCounts
@@ -24,7 +24,7 @@ export class ScanTally {
   readonly #policies: ReadonlyMap<string, ScanReport['policies'][number]>
   readonly #counts = createCounts()
   readonly #objects: ScannedObject[] = []
-  /** Whether a policy had anything to say about each file, and its first object. */
+  /** Whether any policy applied to each file, and the file's first object. */
   readonly #files = new Map<string, ScannedObject['place'] | 'covered'>()
   #listed = 0
   #unlisted = 0
@@ -39,7 +39,7 @@ export class ScanTally {
     return this.#objects.length + this.#unlisted
   }
 
-  /** The first object of each file that no policy is about. */
+  /** The first object of each file that no policy applies to. */
   get uncovered(): ScannedObject['place'][] {
     return [...this.#files.values()].filter((each) => each !== 'covered')
   }

@@ -1,13 +1,13 @@
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
 import { API_SERVER, type FieldSteps, type SkippedPolicy } from '../report.ts'
 
-/** A finding about a manifest, or about what a controller makes of it. */
+/** A finding about a manifest, or about an object that a controller creates from it. */
 export interface FollowedFinding {
   finding: UnplacedFinding
   via: string | undefined
 }
 
-/** What the policies say about one manifest, under all their bindings and down to its Pods. */
+/** Collects the policies' verdicts on one manifest, under all bindings and down to its Pods. */
 export class ObjectVerdicts {
   readonly findings: FollowedFinding[] = []
   readonly #policies = new Map<string, 'found' | 'passed' | SkippedPolicy>()
@@ -44,9 +44,9 @@ export class ObjectVerdicts {
   }
 
   /**
-   * A Pod has the errors of its template, which a policy often finds with one validation for each
-   * kind. For a baseline any other error is kept, since the known one must not hide it. And nobody
-   * reads the warnings that a controller gets.
+   * A Pod repeats the errors of its template, often through another validation of the same policy.
+   * For a baseline, any other error is kept, because the known one must not hide it. Warnings to a
+   * controller are dropped, because no user sees them.
    */
   #repeats({ policy, verdict, check, message, fields }: UnplacedFinding, via: string): boolean {
     if (policy === API_SERVER) return verdict === 'warn'

@@ -4,8 +4,8 @@ import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import type { FieldSteps } from '../report.ts'
 
 /**
- * The same members, but `onRead` is told when one that `isGuessed` is read or tested for, and when
- * all are listed. Searching an expression's text instead would also find the branches it never took.
+ * Returns a proxy that calls `onRead` when a member that `isGuessed` is read or tested for, or when
+ * all are listed. Searching an expression's text instead would also find branches it never took.
  */
 export function watchReads<Value extends object>(
   value: Value,
@@ -31,18 +31,18 @@ export function watchReads<Value extends object>(
 export interface GuessedFields {
   parent: FieldSteps
   keys: readonly string[]
-  /** What a check that reads one of them is told. */
+  /** The reason that a check gets when it reads one of them. */
   unknownReason: string
 }
 
-/** A copy of an object that tells when a guessed field is read. */
+/** Returns a copy of an object that reports reads of guessed fields. */
 export function withWatchedFields(
   object: JsonObject,
   guesses: readonly GuessedFields[],
   onRead: (unknownReason: string) => void,
 ): JsonObject {
   let copy = object
-  // Every read pays for each proxy that it passes, so guesses of one parent share theirs.
+  // Each proxy slows every read through it, so guesses with the same parent share one.
   for (const siblings of groupsOf(guesses, ({ parent }) => parent.join())) {
     const guessOf = (key: string | undefined) =>
       siblings.findLast(({ keys }) => key === undefined || keys.includes(key))

@@ -4,7 +4,7 @@ import type { TrackingContext } from './context.ts'
 import { findGuessedFields, UNKNOWN_CLIENT, UNKNOWN_OLD_OBJECT, UNKNOWN_USER } from './guesses.ts'
 import { watchReads, withWatchedFields } from './watch.ts'
 
-/** The same request, which raises a doubt whenever a part is read that the input did not give. */
+/** Wraps a request so that reading a part that the input did not give marks the check unknown. */
 export function withWatches(
   request: RequestAttributes,
   {

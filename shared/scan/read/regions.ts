@@ -9,7 +9,7 @@ const BEFORE_DIRECTIVE = /#[ \t]*(?=countersign)/y
 /** People write `# Source:` too, so the path has to be that of a chart. */
 const HELM_SOURCE = /# Source: ((?:[^\s/]+\/)?(?:templates|charts|crds)\/.*\S)/y
 
-/** What `ScanManifest.locate` answers. */
+/** Implements `ScanManifest.locate`. */
 export function findFieldRegion(file: string, written: WrittenValue, path: FieldSteps): ScanRegion {
   const root = written.outline()
   const { node } = descend(root, path)
@@ -29,7 +29,7 @@ function ownKind(root: SourceNode): SourceNode {
 function getEnd({ start, end, keyEnd, children }: SourceNode, lineEnd: number): number {
   if (keyEnd >= 0) return end > start && end <= lineEnd ? end : keyEnd
   if (end > start) return end
-  // An item of a list has no key, so its first entry stands for it.
+  // A list item has no key, so its first entry is used.
   const first = children?.values().next().value
   return first === undefined ? start : getEnd(first, lineEnd)
 }

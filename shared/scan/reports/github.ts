@@ -20,7 +20,10 @@ interface Annotation {
   details?: readonly string[]
 }
 
-/** Workflow commands for GitHub Actions. It annotates only a step's first few, so the gravest lead. */
+/**
+ * Renders workflow commands for GitHub Actions, which shows only a few, so the most severe come
+ * first.
+ */
 export function renderGithub(report: ScanReport): Iterable<string> {
   return toChunks(renderLines(report), (commands) => commands)
 }

@@ -24,10 +24,10 @@ import {
   summarize,
 } from './common/summary.ts'
 
-/** A Markdown report, characters: GitHub refuses a comment of more than 65,536. */
+/** The longest report, in characters. GitHub refuses a comment of more than 65,536. */
 export const MAX_MARKDOWN_CHARS = 60_000
 
-/** One message or name in Markdown, characters: no single finding may use up a section. */
+/** The longest message or name, in characters, so that one finding cannot fill a section. */
 const MAX_MARKDOWN_SPAN_CHARS = 400
 
 interface Section {
@@ -64,7 +64,7 @@ function* getBlocks(report: ScanReport): Generator<string> {
   let room = MAX_MARKDOWN_CHARS - head.length
   const sections = getSections(report, titleOf).filter(({ count }) => count > 0)
   for (const [index, section] of sections.entries()) {
-    // The gravest get the most room, but leave some for each that follows.
+    // The most severe sections get the most room, but leave some for each that follows.
     const reserved = ((sections.length - index - 1) * MAX_MARKDOWN_CHARS) / 10
     const text = formatSection(section, room - reserved, index === 0)
     room -= text.length + 1
@@ -151,7 +151,7 @@ function formatPlaces(same: NonEmpty<InputError>): string {
   return `<br>at ${shown.join(', ')}${rest > 0 ? ` and ${numberText(rest)} more` : ''}`
 }
 
-/** Only in a code span does text mention nobody, link nowhere and load no image. */
+/** Formats text as a code span, the only place where it cannot create mentions, links or images. */
 function code(raw: string): string {
   // Spelling out control characters makes the text longer again.
   const text = printable(withoutCommands(printable(raw)), MAX_MARKDOWN_SPAN_CHARS)

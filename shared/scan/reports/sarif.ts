@@ -22,7 +22,7 @@ import type { ReportSettings } from './common/settings.ts'
 import { summarize } from './common/summary.ts'
 import { getWebUrl } from './common/urls.ts'
 
-/** Further locations of one SARIF result: GitHub shows no more. */
+/** The most related locations of one result. GitHub shows no more. */
 const MAX_RELATED_LOCATIONS = 100
 
 /** Scores that GitHub turns back into these words. */

@@ -23,7 +23,7 @@ const FORMAT = 'countersign.dev/baseline/v1'
 /** A finding without its place, which moves, and without its message, which can quote a secret. */
 export interface BaselineEntry
   extends Pick<ScanFinding, 'policy' | 'check' | 'binding' | 'param' | 'via' | 'verdict'> {
-  /** Without list indices, so a path occurs once for each item at fault. */
+  /** The paths have no list indices, so a path occurs once for each failing item. */
   fields: string[]
 }
 
@@ -49,7 +49,7 @@ export function toEntry(finding: ScanFinding): BaselineEntry {
   return { policy, check, binding, param, via, verdict, fields: fields.sort() }
 }
 
-/** The same on every operating system. */
+/** Returns a key that is the same on every operating system. */
 export function toFileKey(name: string): string {
   return name.replaceAll('\\', '/').replace(/^(\.\/)+/, '')
 }

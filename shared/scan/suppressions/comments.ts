@@ -4,7 +4,7 @@ import { readDirective } from './directive.ts'
 import { Grant } from './grant.ts'
 import type { SuppressionScope, SuppressionSource } from './source.ts'
 
-/** The `countersign-ignore` comments, each for the object that it stands in. */
+/** Reads the `countersign-ignore` comments. Each applies to the object that contains it. */
 export function createCommentSuppressions(scope: SuppressionScope): SuppressionSource {
   const errors: InputError[] = []
   // By place, because the items of a List can share a comment.

@@ -8,7 +8,9 @@ const KEYWORD = 'countersign-ignore'
 const UNTIL = 'until='
 const USAGE = `# ${KEYWORD} POLICY[,POLICY] ${UNTIL}YYYY-MM-DD REASON`
 
-/** Tells an attempt at a waiver, however misspelt, from prose that starts with our name. */
+/**
+ * Distinguishes a suppression comment, even a misspelled one, from prose that starts with our name.
+ */
 const ATTEMPT = /^countersign(?:[-_:] ?ignore| ignore\b)|\suntil=/i
 
 /** The terms of a comment, or what is wrong with it. Undefined for an ordinary comment. */

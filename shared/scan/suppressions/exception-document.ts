@@ -64,7 +64,7 @@ function checkTerms(spec: ExceptionSpec, errors: Diagnostics): void {
   const needs = `Required value: an exception to a ${EXCEPTED_KIND} needs`
   if (spec.expiresAt === undefined) errors.add(['spec', 'expiresAt'], `${needs} an end`)
   if (getReason(spec) === '') errors.add(['spec', 'properties', 'reason'], `${needs} a reason`)
-  // These narrow an exception, so ignoring them would waive more than was meant.
+  // These fields narrow an exception, so ignoring them would suppress more than was meant.
   const narrowing = {
     images: spec.images.length > 0,
     allowedValues: spec.allowedValues.length > 0,

@@ -78,7 +78,10 @@ function getMatch(
   return guesses.length === 0 || `it matches only if ${guesses[0]}`
 }
 
-/** The API server does not evaluate exceptions, so the request bears neither their cost nor their guesses. */
+/**
+ * The API server does not evaluate exceptions, so their cost and guesses must not affect the
+ * request.
+ */
 function detach(context: ChainContext, guesses: string[]): ChainContext {
   return {
     cluster: context.cluster,

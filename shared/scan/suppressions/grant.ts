@@ -1,9 +1,9 @@
 import { API_SERVER, type ScanNotice, type ScanPolicy, type Suppression } from '../report.ts'
 import { createStaleNotice, type SuppressionScope } from './source.ts'
 
-/** What a comment or a PolicyException says. */
+/** The terms of a comment or a PolicyException. */
 export interface GrantTerms {
-  /** What a notice calls it. */
+  /** Its name in notices. */
   title: string
   names: readonly string[]
   waiver: Suppression
@@ -11,7 +11,7 @@ export interface GrantTerms {
   expiresAt: number
 }
 
-/** A waiver for some policies, which keeps track of those it was needed for. */
+/** A suppression for some policies, which tracks the ones that it was used for. */
 export class Grant {
   readonly #terms: GrantTerms
   readonly #scope: SuppressionScope

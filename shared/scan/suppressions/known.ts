@@ -50,7 +50,7 @@ export function createBaselineSuppressions(
   }
 }
 
-/** Entries that this scan cannot meet must not be called stale. */
+/** Entries outside the scope of this scan must not be reported as stale. */
 function* withinScope(
   entries: BaselineEntries,
   scope: SuppressionScope,
@@ -74,7 +74,7 @@ function createUnjudgedNotice(object: SuppressionTarget): ScanNotice {
   return { type: 'uncovered-file', message, place: object.place }
 }
 
-/** The entries of one object. Each listed field excuses one field of one finding. */
+/** The entries of one object. Each listed field suppresses one field of one finding. */
 class KnownFindings {
   /** How often each field may still occur, by policy. */
   readonly #left = new Map<string, Map<string, number>>()

@@ -10,9 +10,11 @@ import type {
   SuppressionTarget,
 } from './source.ts'
 
-/** Everything that keeps findings of one scan from counting. */
+/** All suppressions of one scan. */
 export interface Suppressions {
-  /** The findings with their waivers. Call it once for every object, even one without findings. */
+  /**
+   * Adds suppressions to the findings. Call it once for every object, even one without findings.
+   */
   apply(
     manifest: ScanManifest,
     object: SuppressionTarget,
@@ -35,7 +37,7 @@ export async function loadSuppressions(options: Options): Promise<Suppressions> 
       const lookups = sources.flatMap((source) => source.open(manifest, object, asked) ?? [])
       if (lookups.length === 0) return findings
       return findings.map((finding) => {
-        // Every source is asked, so that none is called unused because another came first.
+        // Every source is consulted, so that none is reported as unused because another came first.
         const waiver = lookups.map((lookup) => lookup(finding)).find(Boolean)
         return waiver === undefined ? finding : { ...finding, waiver }
       })

@@ -8,7 +8,7 @@ export type SuppressionTarget = Pick<
   'apiVersion' | 'kind' | 'name' | 'namespace' | 'place'
 >
 
-/** The scan that waivers are applied to. */
+/** The scan that suppressions are applied to. */
 export interface SuppressionScope {
   /** All that are known, including those that are switched off. */
   policies: readonly ScanPolicy[]

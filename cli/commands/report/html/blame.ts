@@ -1,8 +1,8 @@
 import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
 
 /**
- * The images that a finding is about: those with a reason, else those that its message names, else
- * those that nobody verified. If all were verified, the finding is about them all.
+ * Finds the images that caused a finding: those with a reason, else those that its message names,
+ * else the unverified ones, else all of them.
  */
 export function findFailingImages({
   images,

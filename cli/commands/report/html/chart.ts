@@ -11,7 +11,9 @@ interface Bar {
 
 const FINDINGS = OUTCOMES.filter((outcome) => outcome !== 'admitted')
 
-/** Verdicts over time. Denials are few beside admissions, so they get a second plot of their own. */
+/**
+ * Renders verdicts over time. Denials are much rarer than admissions, so they get a second plot.
+ */
 export function renderChart(timeline: Timeline): Markup {
   const { widthMs } = timeline
   const to = widthMs < MINUTE_MS ? 'second' : widthMs < DAY_MS ? 'minute' : 'day'
@@ -55,7 +57,7 @@ function renderPlot(
   </figure>`
 }
 
-/** A round and even number at or above this one, for the top of a scale. */
+/** Rounds up to a round, even number for the top of a scale. */
 function roundUp(most: number): number {
   const step = Math.max(2, 2 * 10 ** Math.floor(Math.log10(Math.max(1, most) / 4)))
   return Math.ceil(most / step) * step

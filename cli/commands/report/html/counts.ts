@@ -1,7 +1,7 @@
 import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 
-/** What became of a review, worst first. */
+/** The outcomes of a review, worst first. */
 export const OUTCOMES = ['denied', 'undecided', 'warned', 'admitted'] as const
 export type ReviewOutcome = (typeof OUTCOMES)[number]
 export type OutcomeCounts = Record<ReviewOutcome, number>
@@ -14,10 +14,10 @@ export function sumCounts({ denied, undecided, warned, admitted }: OutcomeCounts
   return denied + undecided + warned + admitted
 }
 
-/** What one policy made of a review, whatever other policies did. */
+/** Returns one policy's outcome for a review, regardless of other policies. */
 export function getOutcome({ status, action, verdict }: PolicyEvent): ReviewOutcome {
   if (status === 'pass' || status === 'skip') return 'admitted'
-  // A violation that an update did not bring has the action `deny`, and is admitted.
+  // A violation that predates an update has the action `deny`, but is admitted.
   if (action !== 'deny' || verdict === 'allow') return 'warned'
   return status === 'fail' ? 'denied' : 'undecided'
 }
@@ -26,13 +26,13 @@ export function pickWorse(a: ReviewOutcome, b: ReviewOutcome): ReviewOutcome {
   return OUTCOMES.indexOf(a) <= OUTCOMES.indexOf(b) ? a : b
 }
 
-/** Rows by name, up to a bound. */
+/** A bounded map of rows by name. */
 export class Rows<Row> {
   readonly named = new Map<string, Row>()
-  /** True once a name found no room. */
+  /** True once a name was dropped because the map was full. */
   isFull = false
 
-  /** The row of a name, made if there is room for it. */
+  /** Returns the row of a name, and creates it unless the map is full. */
   at(name: string, make: () => Row, room = MAX_TALLIED_NAMES): Row | undefined {
     const known = this.named.get(name)
     if (known !== undefined) return known

@@ -11,7 +11,7 @@ import { renderAudit, renderCounts, renderDenied, renderRegistries } from './tab
 import type { Tally } from './tally.ts'
 import type { Timeline } from './timeline.ts'
 
-/** One page without a script, which needs no other file and makes no request. */
+/** Renders a self-contained page without a script. */
 export function renderPage(tally: Tally, filters: FoldOptions, gaps: readonly string[]): string {
   const { total, timeline } = tally
   const reviews = sumCounts(total)

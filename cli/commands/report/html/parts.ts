@@ -4,7 +4,7 @@ import { printable } from '#shared/reports/escape.ts'
 import { html, type Markup } from '#shared/reports/html/template.ts'
 import type { ReviewOutcome } from './counts.ts'
 
-/** `countersign report --html`: rows of one table on the page, worst first: other formats have everything. */
+/** The most rows in one table, worst first. The other formats list everything. */
 const MAX_TALLY_ROWS = 100
 
 export const LABELS: Readonly<Record<ReviewOutcome, string>> = {
@@ -14,9 +14,9 @@ export const LABELS: Readonly<Record<ReviewOutcome, string>> = {
   admitted: 'Admitted',
 }
 
-/** Rows that are seen before the reader asks for more. */
+/** How many rows are visible before the reader expands the table. */
 const FIRST_ROWS = 8
-/** A name or message on the page, characters. */
+/** The longest name or message on the page, in characters. */
 const TEXT_CHARS = 300
 
 /** Text of the log on one line, without characters that reorder or hide what follows. */
@@ -26,7 +26,7 @@ export function shorten(text: string): string {
 
 /** `2026-11-30 10:00`, in UTC. */
 export function formatTime(time: number, to: 'day' | 'minute' | 'second' = 'minute'): string {
-  // The bar of the earliest date there is starts before it.
+  // The bar of the earliest possible date starts before that date, so the time is clamped.
   const [day, clock = ''] = new Date(Math.max(time, -8.64e15)).toISOString().split('T')
   return `${day} ${clock.slice(0, { day: 0, minute: 5, second: 8 }[to])}`.trim()
 }

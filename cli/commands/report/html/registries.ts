@@ -2,7 +2,7 @@ import { isReference, parseReference } from '#shared/image/reference.ts'
 import { REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
 import { Recent, Rows } from './counts.ts'
 
-/** How long the reviews took that asked one registry, milliseconds. */
+/** The durations of the reviews that called one registry, in milliseconds. */
 export interface RegistryTime {
   registry: string
   reviews: number
@@ -12,8 +12,8 @@ export interface RegistryTime {
 }
 
 /**
- * The log has no time for a single call. It has that of a whole review, which can be laid to a
- * registry where all the review's images are in that one.
+ * The log has durations of whole reviews, not of single calls. A review's duration is attributed to
+ * a registry if all of its images are in that registry.
  */
 export class RegistryTimes {
   /** Reviews with images of several registries, or of none. */
@@ -32,7 +32,7 @@ export class RegistryTimes {
     const [registry, ...others] = new Set(images.map(getRegistry))
     const isOne = registry !== undefined && others.length === 0
     const times = isOne ? this.#times.at(registry, () => new Map()) : undefined
-    // Three digits bound the number of different times.
+    // Rounding to three digits bounds the number of distinct durations.
     const rounded = Number(Math.max(0, Math.round(ms)).toPrecision(3))
     if (times === undefined) this.unattributed++
     else times.set(rounded, (times.get(rounded) ?? 0) + 1)

@@ -1,4 +1,4 @@
-/** What the page of a report adds to the theme. */
+/** The CSS that this page adds to the theme. */
 export const STYLE = `
 .masthead p { margin-left: auto; }
 .card > header { padding: 14px 16px 12px; }

@@ -12,7 +12,7 @@ import {
 } from './parts.ts'
 import type { FailingWorkload, Tally } from './tally.ts'
 
-/** Policies above the table of workloads. */
+/** How many policies are listed above the table of workloads. */
 const SOME = 12
 
 /** Outcomes by policy, cluster or image, worst first. */
@@ -44,7 +44,7 @@ export function renderCounts(
   return renderCard(noun.toLowerCase(), `By ${noun.toLowerCase()}`, note, body)
 }
 
-/** Says nothing if no review was denied. */
+/** Returns false if no review was denied. */
 export function renderDenied({ denied }: Tally): Markup | false {
   if (denied.named.size === 0) return false
   const note =

@@ -18,24 +18,24 @@ import { shorten } from './parts.ts'
 import { RegistryTimes } from './registries.ts'
 import { Timeline } from './timeline.ts'
 
-/** A workload that a policy found error with. */
+/** A workload that failed a policy. */
 export interface FailingWorkload {
   workload: string
   reviews: number
   /** Epoch milliseconds of `last`. */
   time: number
   last: Pick<PolicyEvent, 'policy' | 'status' | 'operation' | 'action' | 'mode'>
-  /** As the page shows it: whole messages of so many workloads would not fit into memory. */
+  /** The shortened message: whole messages of so many workloads would not fit into memory. */
   message: string
-  /** The first few of the `imageCount` images at fault, each with its first few reasons. */
+  /** The first few of the `imageCount` failing images, each with its first few reasons. */
   images: { image: string; reasons: string[] }[]
   imageCount: number
 }
 
-/** Images that are named for one workload, and reasons for one image. */
+/** The most images listed per workload, and reasons per image. */
 const FEW = 3
 
-/** How a review is counted so far. Its events come one by one, and a later one may be worse. */
+/** The counts of a review so far. Its events arrive one by one, and a later one may be worse. */
 interface CountedReview {
   policies: string[]
   outcome: ReviewOutcome
@@ -73,13 +73,13 @@ export class Tally {
     const { cluster, phase, uid, verdict } = event
     if (!matchesFilters(this.#filters, event, time) || event.dryRun) return
     if (verdict === 'deny' && this.#filters.admittedOnly) return
-    // The time tells apart reviews that somebody sends by hand with one uid.
+    // The time distinguishes reviews that were sent by hand with the same uid.
     const key = `${cluster} ${phase} ${uid} ${time}`
     if (event.checks.live > 0) {
       const images = event.images.map(({ image }) => image)
       this.registries.verified.add(key, images, event.ms)
     }
-    // Mutate refuses nothing, and validate judges the same object again.
+    // Mutate denies nothing, and validate evaluates the same object again.
     if (phase === 'mutate') return
     const review = this.#reviews.get(key) ?? this.#begin(key, event, time)
     const variant = `${event.policy} ${event.autogen}`
@@ -140,9 +140,9 @@ export class Tally {
     review.outcome = worse
   }
 
-  /** Counts an image once for a review, with the worst that any policy made of it. */
+  /** Counts an image once per review, with its worst outcome under any policy. */
   #countImage(image: string, outcome: ReviewOutcome, review: CountedReview): void {
-    // Images that pass must not use up the room of those that do not.
+    // Passing images must not crowd out failing ones.
     const room = outcome === 'admitted' ? MAX_TALLIED_NAMES / 2 : MAX_TALLIED_NAMES
     const counts = this.images.at(shortenImage(image), createCounts, room)
     if (counts === undefined) return
@@ -203,7 +203,7 @@ function countIn(counts: OutcomeCounts | undefined, review: CountedReview): void
   review.rows.push(counts)
 }
 
-/** An image by its tag, or else by the start of its digest. */
+/** Shortens an image to its tag, or else to the start of its digest. */
 function shortenImage(image: string): string {
   const at = image.indexOf('@')
   if (at < 0) return image

@@ -1,6 +1,6 @@
 import { createCounts, OUTCOMES, type OutcomeCounts } from './counts.ts'
 
-/** `countersign report --html`: bars of the timeline, so that each is still visible on a phone. */
+/** The most bars in the timeline, so that each is still visible on a phone. */
 const MAX_TIMELINE_BARS = 100
 
 export const MINUTE_MS = 60_000

@@ -12,7 +12,7 @@ import { createImageJudge } from '#shared/scan/images/judge.ts'
 import { createBareConfig, withGrants } from '../../simulate/own/settings.ts'
 import type { OpenedImages, ScanImageOptions } from './types.ts'
 
-/** The image policies of a scan that has a config, registries or both. */
+/** Loads the image policies of a scan that has a config, registries or both. */
 export async function loadConfiguredImages(
   io: Io,
   options: ScanImageOptions,
@@ -65,7 +65,7 @@ function nameIn(input: InputObject, namespace: string): string {
   return `${input.object.kind} ${imagePolicyKey(input, namespace)}`
 }
 
-/** A misspelt name in the config would otherwise switch a policy off in silence. */
+/** A misspelled name in the config would otherwise disable a policy silently. */
 function findAbsentPolicies(
   { name, policies = [] }: ClusterConfig,
   documents: readonly InputObject[],

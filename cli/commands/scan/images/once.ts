@@ -5,14 +5,14 @@ import { repositoryOf } from '#shared/registry/session.ts'
 import type { CredentialNames, RegistrySession } from '#shared/registry/types.ts'
 import type { Verifier } from '#shared/signature/types.ts'
 
-/** Answers of one kind that a scan remembers: more distinct images than a large cluster runs. */
+/** The most responses of one kind that a scan caches: more images than a large cluster runs. */
 const MAX_REMEMBERED_ANSWERS = 5000
 
 type Answer<F extends (...args: never[]) => unknown> = Awaited<ReturnType<F>>
 
 /**
- * Clients that ask each question once, failures included, so that all objects of a scan see the same
- * registry. The engine alone shares no failure between requests, and a tag only for seconds.
+ * Wraps clients so that each call is made once, failures included, and all objects of a scan see
+ * the same registry. The engine itself caches no failures, and tags only for seconds.
  */
 export function deduplicateCalls({ registry, verifier }: Live): Live {
   const descriptors = memo<Answer<RegistrySession['resolve']>['descriptor']>()
@@ -31,7 +31,7 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
         [credentials, repository, reference.digest ?? reference.tag],
         async () => (await session.resolve(reference)).descriptor,
       )
-      // The next question is about the pinned image.
+      // The next call will be for the pinned image.
       void descriptors([credentials, repository, descriptor.digest], async () => descriptor)
       return { reference, repository, descriptor }
     },
@@ -72,7 +72,7 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
   }
 }
 
-/** A large answer is shared only while it is on its way. */
+/** A large response is shared only while it is in flight. */
 function memo<T>(bytesOf: (answer: T) => number = () => 0) {
   const known = new Cache<Promise<T>>(MAX_REMEMBERED_ANSWERS)
   return (question: readonly unknown[], ask: () => Promise<T>): Promise<T> => {

@@ -4,12 +4,13 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createLayoutFetch } from '../../test/layouts.ts'
 
-/** Where signatures are looked for. The recording of an unsigned image has nothing there. */
+/** Matches the tags that hold signatures. The recording of an unsigned image has none. */
 const SIGNATURE_TAG = /\/manifests\/sha256-[^/]+$/
 
 /**
- * Answers from the layouts in a folder, and from `network` for repositories that have none. An image
- * that a layout lacks may well exist, so that is an outage and not a 404. Throws `CONFIG_INVALID`.
+ * Serves requests from the OCI layouts in a folder, and from `network` for other repositories. An
+ * image that a layout lacks may still exist, so it is an outage, not a 404. Throws
+ * `CONFIG_INVALID`.
  */
 export async function createRecordedFetch(folder: string, network?: FetchPort): Promise<FetchPort> {
   const found = await stat(folder).catch(() => undefined)

@@ -8,7 +8,7 @@ import { deduplicateCalls } from './once.ts'
 import { createRecordedFetch } from './recorded.ts'
 import type { ScanImageOptions } from './types.ts'
 
-/** All outside calls for one object, milliseconds: two webhooks with the longest timeout. */
+/** The deadline for one object's calls, in milliseconds: two webhooks at the longest timeout. */
 const OBJECT_DEADLINE_MS = 60_000
 
 interface OpenServices {
@@ -48,7 +48,7 @@ export async function openServices(
   }
 }
 
-/** `softfail` forgives a revocation service that is down, but offline it was never asked. */
+/** `softfail` tolerates a revocation service that is down, but offline it was never called. */
 function withoutSoftFail(verifier: Verifier): Verifier {
   const strict = (attestor: Attestor): Attestor =>
     attestor.kind === 'notary' && attestor.revocation === 'softfail'

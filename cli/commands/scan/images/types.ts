@@ -20,6 +20,6 @@ export interface OpenedImages {
   /** The project's own files and folders, absolute: they are watched, but are not manifests. */
   paths: string[]
   notices: ScanNotice[]
-  /** Ends the calls that are under way. */
+  /** Aborts the calls in flight. */
   close(): void
 }

@@ -18,10 +18,10 @@ import { type LibraryContents, TOO_LARGE } from './contents.ts'
 import { unpackLayers } from './layers.ts'
 import { namesRegistry } from './source.ts'
 
-/** One request for a part of a library, milliseconds: enough for the largest on a slow line. */
+/** The timeout of one request, in milliseconds: enough for the largest layer on a slow link. */
 const LIBRARY_CALL_TIMEOUT_MS = 30_000
 
-/** Layers of one library: `kyverno oci push` makes one for each policy, and each takes a request. */
+/** The most layers in a library. `kyverno oci push` makes one per policy, and each is a request. */
 const MAX_LIBRARY_LAYERS = 1000
 
 const LOOPBACK = /^(localhost|127\.0\.0\.1)(:\d+)?$/
@@ -47,7 +47,7 @@ export async function pullLibrary(
       notes = dockerConfig.notes
       return dockerConfig.credentials(...asked)
     },
-    // The user named this host, unlike those of the images in a manifest.
+    // This host is trusted because the user named it, unlike the hosts in a manifest.
     allowedHosts: [host],
     plainHttpHosts: LOOPBACK.test(host) ? [host] : [],
     callTimeoutMs: LIBRARY_CALL_TIMEOUT_MS,
@@ -55,7 +55,7 @@ export async function pullLibrary(
   const done = new AbortController()
   const session = client.session(AbortSignal.any([io.signal, done.signal]))
   try {
-    // A recording has to be complete by itself, whatever one machine has cached.
+    // The cache is bypassed, because a recording must be complete by itself.
     return await pull(reference, session, registry === undefined ? io.env : {})
   } catch (thrown) {
     const isRefused = thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED'

@@ -8,7 +8,7 @@ export const TOO_LARGE = `a library has at most ${MAX_LIBRARY_BYTES / MIB} MiB`
 
 export interface LibraryContents {
   files: ScanFile[]
-  /** The layers of an artifact that gave no file. */
+  /** The layers of an artifact that contained no policy file. */
   unread?: readonly string[]
 }
 

@@ -17,8 +17,8 @@ interface PulledLayer {
 }
 
 /**
- * The policy files of an artifact, in memory: their paths serve only as names, below `prefix`. The
- * bytes tell an archive, because `oras push` calls every file a tar. Throws `CONFIG_INVALID`.
+ * Unpacks an artifact's policy files in memory, and names them below `prefix`. Archives are
+ * detected by content, because `oras push` labels every file a tar. Throws `CONFIG_INVALID`.
  */
 export async function unpackLayers(
   layers: readonly PulledLayer[],
@@ -67,7 +67,7 @@ async function readArchive(tar: Uint8Array, layer: string) {
     throw badInput(`${layer} is a damaged tar archive`)
   })
   return entries.map(({ header: { name, type }, data }) => {
-    // Leaving a link out might drop a policy in silence.
+    // Skipping a link might drop a policy silently.
     if (type !== 'file') throw badInput(`${layer}: ${JSON.stringify(name)} is not a regular file`)
     return { name, bytes: data ?? new Uint8Array() }
   })

@@ -13,7 +13,7 @@ import { parseLibrarySource } from './source.ts'
 
 type Options = Pick<ScanImageOptions, 'registry' | 'images'>
 
-/** The files of every `--library`. Throws `CONFIG_INVALID` if one cannot be had as it was named. */
+/** Loads the files of every `--library`. Throws `CONFIG_INVALID` if one cannot be loaded. */
 export async function loadLibraries(
   io: Io,
   references: readonly string[],

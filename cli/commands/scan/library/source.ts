@@ -10,7 +10,7 @@ const HOST = /^(localhost|[a-z0-9-]+(\.[a-z0-9-]+)+|[a-z0-9][a-z0-9.-]*:\d+)(?=\
 /** A last segment without a file extension, then a tag or a digest. */
 const VERSIONED = /\/[a-z0-9_-]+(:\w[\w.-]*(@[^/]+)?|@sha\d+:[^/]*)$/
 
-/** A text that could be a path is one, so that a typo is never sent to a registry. */
+/** Anything that could be a path is treated as one, so that a typo is never sent to a registry. */
 export function parseLibrarySource(text: string): LibrarySource {
   if (text.startsWith(SCHEME)) return { kind: 'artifact', reference: text.slice(SCHEME.length) }
   if (existsSync(text)) return { kind: 'path', path: text }

@@ -8,7 +8,7 @@ import type { ScanDelivery, ScanJob } from '../job.ts'
 import { IGNORE_FILE } from '../sources/exclusions.ts'
 import { printChunks, writeChunks } from './write.ts'
 
-/** Writes every report. Standard output comes last, because its reader may leave at any time. */
+/** Writes every report. Standard output comes last, because its reader may close it at any time. */
 export async function deliver(job: ScanJob, outcome: ScanDelivery): Promise<ExitCode> {
   const { io, flags, targets } = job
   const report = withHint(outcome.report)
@@ -38,7 +38,7 @@ export async function deliver(job: ScanJob, outcome: ScanDelivery): Promise<Exit
   return exitCode
 }
 
-/** Says once how to leave out a file that was never meant as a manifest. */
+/** Adds one hint on how to exclude files that are not manifests. */
 function withHint(report: ScanReport): ScanReport {
   const stray = report.faults.find(
     ({ message, place }) => message.startsWith('not a Kubernetes object') && place?.file !== STDIN,

@@ -4,7 +4,7 @@ import type { Io } from '#cli/common/io.ts'
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
 
-/** How often a busy scan lets signals in, milliseconds. */
+/** How often a busy scan yields so that signals are handled, in milliseconds. */
 const TICK_MS = 100
 
 /** When progress is first shown, and then how often. A log keeps every line, so it gets few. */
@@ -13,7 +13,7 @@ const PACE = {
   log: { firstMs: 10_000, everyMs: 10_000 },
 }
 
-/** Tells on standard error how far a long scan is, and ends one that is interrupted. */
+/** Prints the progress of a long scan on standard error, and stops an interrupted scan. */
 export function createProgressReporter(
   io: Io,
   total: number,

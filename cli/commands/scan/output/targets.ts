@@ -2,7 +2,6 @@ import { badInput } from '#cli/common/errors.ts'
 import { REPORT_FORMATS, type ReportFormat } from '#shared/scan/reports/formats.ts'
 import type { ScanFlags } from '../options.ts'
 
-/** Where the reports go. */
 export interface ReportTargets {
   printed: ReportFormat
   filed: { format: ReportFormat; file: string }[]

@@ -9,7 +9,7 @@ import { isStream, statIfThere } from '../sources/paths.ts'
 /** Each write is a system call, so small chunks are joined up to what a pipe holds. */
 const BATCH_CHARS = 64 * KIB
 
-/** Prints no faster than the reader reads. */
+/** Prints chunks, and waits for backpressure. */
 export function printChunks(io: Io, chunks: Iterable<string>, print = io.out): Promise<void> {
   return io.killable(async () => {
     for (const batch of toBatches(chunks, io)) {

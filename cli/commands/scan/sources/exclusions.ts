@@ -36,7 +36,7 @@ export class Exclusions {
     return false
   }
 
-  /** The nearest first. */
+  /** Lists the rules that apply in a folder, nearest first. */
   #rulesIn(folder: string): Rules[] {
     let rules = this.#filed.get(folder)
     if (rules === undefined) {

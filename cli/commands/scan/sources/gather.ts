@@ -11,12 +11,12 @@ import { SourceReader } from './reader.ts'
 import { getPrecision, parseRoot, type SourceRoot } from './roots.ts'
 import { findSourceFiles } from './walk.ts'
 
-/** Of two roots that name a file equally well, the earlier role gets it. */
+/** If two roots match a file equally well, the earlier role gets it. */
 const ROLES = ['files', 'policies', 'old'] as const
 type Role = (typeof ROLES)[number]
 
 export interface SourceFile extends ScanFile {
-  /** Otherwise its name is a path. */
+  /** If false, its name is a path. */
   isPiped?: true
 }
 
@@ -28,7 +28,7 @@ interface Settings {
   watch: DiskWatch | undefined
 }
 
-/** Turns the paths of the command line into texts. */
+/** Reads the files that the command line names. */
 export class SourceGatherer {
   readonly omissions = new PassedOver()
   readonly #reader: SourceReader
@@ -47,7 +47,7 @@ export class SourceGatherer {
     this.#watch = watch
   }
 
-  /** A file goes to the path that names it most exactly, so `. -p policies` and `app -p .` both work. */
+  /** A file goes to the most specific path, so `. -p policies` and `app -p .` both work. */
   async gather(paths: Record<Role, readonly string[]>): Promise<Record<Role, SourceFile[]>> {
     const parts: { role: Role; root: SourceRoot; found: SourceFile[] }[] = []
     for (const role of ROLES) {
@@ -83,7 +83,7 @@ export class SourceGatherer {
   }
 
   #filesOf(root: SourceRoot, role: Role): DiskPath[] {
-    // A folder that is excluded from being judged can still be given as policies.
+    // A folder that is excluded from the scan can still be given as policies.
     const isExempt = role !== 'files' && this.#exclusions.has(root.absolute, root.type !== 'file')
     let hasExcluded = false
     const isExcluded = ({ absolute, name }: DiskPath, isFolder: boolean) => {
@@ -135,7 +135,7 @@ export class SourceGatherer {
     return true
   }
 
-  /** An output that holds manifests stays an input, and so is not overwritten. */
+  /** An output file that contains manifests stays an input, so it is not overwritten. */
   #isOther({ name, real }: DiskPath, text: string, root: SourceRoot): boolean {
     // A hidden folder that the command line names is a folder like any other.
     const telling = root.type === 'file' ? name : path.posix.basename(name)
@@ -148,7 +148,7 @@ export class SourceGatherer {
     return true
   }
 
-  /** A helm or kubectl that failed prints nothing, and nothing must not pass. */
+  /** A failed helm or kubectl prints nothing, so empty input must not pass. */
   #isEmpty({ name }: DiskPath, text: string): boolean {
     const isEmpty = !/\S/.test(text)
     if (isEmpty) this.omissions.addError(`${name} is empty`)

@@ -37,7 +37,7 @@ export function hasManifests(text: string): boolean {
   return apiVersionsIn(text).some((each) => !REPORT_GROUP.test(each))
 }
 
-/** Those of the objects at the top of a text. It is not parsed as YAML, so a damaged one counts too. */
+/** Finds the top-level apiVersions without parsing YAML, so that damaged files are included. */
 function apiVersionsIn(text: string): string[] {
   if (!text.includes('apiVersion')) return []
   try {

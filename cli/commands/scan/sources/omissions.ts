@@ -2,7 +2,7 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
 
-/** Paths that a notice names for each reason to pass one over. `--verbose` names all. */
+/** How many skipped paths a notice lists per reason. `--verbose` lists all. */
 const MAX_NAMED_PATHS = 3
 
 type Reason =
@@ -13,13 +13,13 @@ type Reason =
   | 'not built: pipe in the output of kustomize build'
   | 'used by the scan'
 
-/** Everything that was met and is not scanned. */
+/** Collects the files that were found but not scanned. */
 export class PassedOver {
   readonly #errors = new Set<string>()
   readonly #unreadable = new Set<string>()
   readonly #passed = new Map<Reason, Set<string>>()
 
-  /** Notes what is left out on purpose. */
+  /** Records a path that is skipped on purpose. */
   pass(reason: Reason, name: string): void {
     this.#passed.set(reason, (this.#passed.get(reason) ?? new Set<string>()).add(name))
   }
@@ -41,7 +41,7 @@ export class PassedOver {
     return [...this.#errors].map((message) => ({ message }))
   }
 
-  /** One notice, or none. */
+  /** Returns at most one notice. */
   notices(isVerbose: boolean): ScanNotice[] {
     const parts = [...this.#passed].map(([reason, names]) => {
       const shown = [...names].slice(0, isVerbose ? undefined : MAX_NAMED_PATHS)

@@ -1,12 +1,11 @@
 import { realpathSync, type Stats, statSync } from 'node:fs'
 import path from 'node:path'
 
-/** A file or a folder. */
 export interface DiskPath {
   /** As reports show it. */
   name: string
   absolute: string
-  /** With links resolved, so it tells one file from all others. */
+  /** The path with links resolved, which identifies the file. */
   real: string
 }
 
@@ -20,7 +19,7 @@ export function toDiskPath(typed: string): DiskPath {
   return { name: withSlashes(near ? path.relative(here, near) || '.' : absolute), absolute, real }
 }
 
-/** Asks nothing of the file system, so `real` is right only if the child is no link. */
+/** Does not touch the file system, so `real` is correct only if the child is not a link. */
 export function joinChild(folder: DiskPath, child: string): DiskPath {
   return {
     name: folder.name === '.' ? child : ended(folder.name, '/') + child,
@@ -39,7 +38,7 @@ export function resolveRealPath(file: string): string {
   }
 }
 
-/** Undefined for a path that cannot be reached. Reading it will tell why. */
+/** Returns undefined for an unreachable path. Reading it will report why. */
 export function statIfThere(file: string): Stats | undefined {
   try {
     return statSync(file, { throwIfNoEntry: false })

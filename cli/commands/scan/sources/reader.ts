@@ -7,7 +7,7 @@ import { MIB } from '#shared/limits/units.ts'
 import type { PassedOver } from './omissions.ts'
 import type { DiskPath } from './paths.ts'
 
-/** Reads texts within one bound for all of them. What cannot be read is an error, and undefined. */
+/** Reads files within one total size limit. An unreadable file gives an error and undefined. */
 export class SourceReader {
   readonly #io: Io
   readonly #omissions: PassedOver
@@ -36,7 +36,10 @@ export class SourceReader {
     }
   }
 
-  /** Most files fit the one buffer, which saves asking for their size. Valid until the next call. */
+  /**
+   * Most files fit the shared buffer, which saves a stat call. The result is valid until the next
+   * call.
+   */
   #bytesOf(file: string): Uint8Array {
     const descriptor = openSync(file, 'r')
     try {

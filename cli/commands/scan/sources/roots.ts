@@ -19,7 +19,7 @@ export async function parseRoot(typed: string): Promise<SourceRoot> {
   const wants = isManifestOrFolder
   if (isStdin(typed)) return { typed, type: 'stream', name: STDIN, absolute: '-', real: '-', wants }
   const stats = statIfThere(typed)
-  // A file that exists is meant, whatever characters its name has.
+  // An existing file is taken literally, even if its name looks like a glob.
   const glob = stats === undefined ? await getGlob(typed) : undefined
   const type = isStream(stats) ? 'stream' : stats?.isDirectory() ? 'folder' : 'file'
   return glob ?? { ...toDiskPath(typed), typed, type, wants }
@@ -36,7 +36,7 @@ async function getGlob(typed: string): Promise<SourceRoot | undefined> {
   const matches = picomatch(glob, { dot: true, nonegate: true, posix: true })
   const depth = glob.includes('**') ? Number.POSITIVE_INFINITY : glob.split('/').length
   const matchesFolder = (name: string) => matches(name) || matches(`${name}/`)
-  // `*.tpl` asks for such files, but `*` does not ask for a README.
+  // `*.tpl` matches such files, but `*` does not match a README.
   const hasExtension = /[^.*]/.test(path.extname(glob))
 
   function wants(steps: readonly string[], isFolder: boolean): boolean {
@@ -50,7 +50,7 @@ async function getGlob(typed: string): Promise<SourceRoot | undefined> {
   return { ...toDiskPath(base.replaceAll(/\\(.)/g, '$1') || '.'), typed, type: 'glob', wants }
 }
 
-/** Higher for a root that names its files more exactly. */
+/** Returns a higher number for a more specific root. */
 export function getPrecision({ type, real }: SourceRoot): number {
   if (type === 'file' || type === 'stream') return Number.MAX_SAFE_INTEGER
   return 2 * real.split(path.sep).length + (type === 'glob' ? 1 : 0)

@@ -1,12 +1,12 @@
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 
-/** A scan without a path waits this long for a pipe to start, milliseconds. Most charts take less. */
+/** How long a scan without a path waits for a pipe, in milliseconds. Most charts render faster. */
 const STDIN_WAIT_MS = 3000
 
 /**
- * Standard input, if something was sent there. CI jobs get a pipe that is empty or that stays idle.
- * An idle one cannot be told from a slow `helm template`, so it throws `CONFIG_INVALID`.
+ * Returns standard input if it has data. CI jobs get an empty or an idle pipe. An idle one looks
+ * like a slow `helm template`, so this throws `CONFIG_INVALID` for it.
  */
 export async function detectPipedInput(io: Io): Promise<Io['input'] | undefined> {
   const chunks = io.input[Symbol.asyncIterator]()

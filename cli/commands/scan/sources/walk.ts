@@ -5,18 +5,18 @@ import type { SourceRoot } from './roots.ts'
 
 interface Guide {
   omissions: PassedOver
-  /** Whether an unread file of this name is worth a notice, beside those with `.yaml.` in it. */
+  /** True if skipping this file needs a notice. Names with `.yaml.` always get one. */
   isMissed(name: string): boolean
   isExcluded(entry: DiskPath, isFolder: boolean): boolean
-  /** Called before a folder is listed, with a test for the names of the files that count. */
+  /** Called before a folder is listed, with a filter for its file names. */
   onFolder(folder: DiskPath, wants: (name: string) => boolean): void
-  /** Called for a link that leads to a folder, which leaves no trace once it is removed. */
+  /** Called for a link to a folder, because watching the folder would miss the link's removal. */
   onLink(link: DiskPath): void
 }
 
 /**
- * The files of a folder or a glob in the order of their names, then those behind links, so that a
- * file is met under its own name first. Synchronous, which costs a fraction of a promise per call.
+ * Lists the files of a folder or a glob by name, then those behind links, so that a file is found
+ * under its own name first. It is synchronous, which is much faster than a promise per call.
  */
 export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
   const { omissions } = guide
@@ -25,7 +25,7 @@ export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
   const links: { link: DiskPath; steps: string[] }[] = []
 
   function enter(folder: DiskPath, steps: string[]): void {
-    // Whether a glob matches depends on the way to a folder, so each link to it counts.
+    // A glob match depends on the path to a folder, so each link to the folder is followed.
     const key = root.type === 'glob' ? `${folder.real}\0${steps.at(-1)}` : folder.real
     if (entered.has(key)) return
     entered.add(key)
@@ -40,7 +40,7 @@ export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
   function visit(entry: DiskPath, steps: string[], type: Dirent | Stats | undefined): void {
     const isFolder = type?.isDirectory() ?? false
     const name = steps.at(-1) ?? ''
-    // Emacs locks a file with a link to nowhere.
+    // Emacs locks a file with a dangling link.
     if (name === '.git' || name.startsWith('.#')) return
     const isWanted = root.wants(steps, isFolder)
     const isMisnamed = root.type === 'folder' && (/\.ya?ml\./i.test(name) || guide.isMissed(name))

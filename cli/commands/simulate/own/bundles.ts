@@ -19,7 +19,6 @@ import type { FetchPort } from '#shared/ports.ts'
 import { functionUrl } from '../../demo/function-url.ts'
 import { patchProcess } from '../../demo/lambda-process.ts'
 
-/** The app of each phase. */
 export type PhaseApps = Record<Phase, App> & { close(): void }
 
 const ENTRY = 'index.mjs'
@@ -65,7 +64,7 @@ export async function startBundles(
   const patched = patchProcess(ports.env)
   const quietly = <T>(work: () => T) => patched.run(() => undefined, work)
   const { fetch } = globalThis
-  // Bundles of earlier releases call the global one, and use as much of it as a FetchPort has.
+  // Bundles of earlier releases call the global `fetch`, and use only what a FetchPort has.
   globalThis.fetch = ports.fetch as typeof fetch
   lendFetch(ports.fetch)
   const close = () => {
@@ -77,7 +76,7 @@ export async function startBundles(
   const start = async (phase: Phase) => {
     const { before, after } = await readEntry(folder, phase)
     const entry = path.join(copies, phase, ENTRY)
-    // Through a copied link, the next line would overwrite the real bundle.
+    // If a link were copied, the next line would overwrite the real bundle through it.
     await cp(path.join(folder, 'lambda', phase), path.dirname(entry), {
       recursive: true,
       dereference: true,

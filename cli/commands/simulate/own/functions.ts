@@ -55,7 +55,7 @@ export async function startFunctions(
   return { answer: offline ? markOfflineUndecided(answer) : answer, lookups, close: apps.close }
 }
 
-/** Among them is every kind that a policy names. */
+/** The result includes every kind that a policy names. */
 function capitalizedWords(deployment: Deployment): string[] {
   return [...new Set(formatDeployment(deployment).match(/\b[A-Z]\w+/g))]
 }

@@ -4,7 +4,7 @@ import { hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { toBase64 } from '#shared/bytes.ts'
 
-/** The functions of a simulation listen nowhere, so their token need not be secret. */
+/** The simulated functions open no port, so their token need not be secret. */
 export const LOCAL_TOKEN = 'token'
 /** Requests to this API server are answered from the given objects. */
 export const LOCAL_SERVER = 'https://simulated-cluster.invalid'
@@ -16,8 +16,8 @@ export function getLocalVariables(): Record<string, string> {
 }
 
 /**
- * A deployment that decides as the real one does, but asks its caller for no credentials, delivers
- * no events and follows no policy bundle.
+ * Returns a deployment that decides like the real one, but authenticates no caller, delivers no
+ * events and loads no policy bundle.
  */
 export async function toLocalDeployment(
   { config, policies }: Deployment,

@@ -2,10 +2,13 @@ import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { parseLeniently } from '#shared/apiserver/webhooks/go-json.ts'
 
-/** What stands in for registries and key services under `--offline` fails with these words. */
+/** The error text of registries and key services under `--offline`. */
 const NOT_CALLED = /offline: (\S+ is not|no key service is) asked/
 
-/** Our functions deny what they cannot verify. If only `--offline` kept them from it, nobody knows. */
+/**
+ * Our functions deny what they cannot verify. If `--offline` was the only cause, the verdict is
+ * undecided.
+ */
 export function markOfflineUndecided(answer: WebhookClient): WebhookClient {
   return async (call) => {
     const reply = await answer(call)

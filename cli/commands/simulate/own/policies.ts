@@ -19,7 +19,7 @@ export function withoutImagePolicies({ manifests, old, cluster }: GivenObjects):
 
 /**
  * Compiles the given policies together with those of the files, so that exceptions apply across
- * both. Of two with one name, the one given last counts. Throws `CONFIG_INVALID`.
+ * both. If two have the same name, the last wins. Throws `CONFIG_INVALID`.
  */
 export async function compileTogether(
   files: readonly TextFile[],
@@ -35,7 +35,7 @@ export async function compileTogether(
   return policies
 }
 
-/** Generated webhooks stand in no file, so their steps point at the policy that they speak for. */
+/** Generated webhooks have no source file, so their steps point at their policy instead. */
 export function withPolicyPlaces(
   simulation: Simulation,
   policies: readonly CompiledPolicy[],

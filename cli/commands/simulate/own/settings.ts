@@ -8,7 +8,7 @@ import { imagePolicyKey, isException } from '#shared/apiserver/input/image-polic
 import type { InputObject } from '#shared/apiserver/source.ts'
 import { readKmsSettings } from '../../test/live.ts'
 
-/** Without a config, keys are found through the environment, and any login may be named. */
+/** Without a config, keys come from the environment, and policies may name any credentials. */
 export async function createBareConfig(
   env: Io['env'],
 ): Promise<Pick<ConfigFiles, 'config' | 'policyOptions'>> {

@@ -22,7 +22,7 @@ export function writeObject(printer: Printer, { request, result }: Simulation): 
     MAX_LINES,
     '  ',
     ({ sign, text }) => {
-      // A digest is worth copying, so an image stays whole.
+      // Images are never cut, so that their digests can be copied.
       const isWhole = printer.isVerbose || /^[ -]*image: /.test(text)
       printer.line('  ', [
         STYLES[sign],
@@ -32,12 +32,12 @@ export function writeObject(printer: Printer, { request, result }: Simulation): 
   )
 }
 
-/** The changed lines, and the keys and list items that they stand under. */
+/** Keeps the changed lines, and their parent keys and list items. */
 function keepChangesWithParents(lines: readonly ObjectDiffLine[]): ObjectDiffLine[] {
   let depth = 0
   const kept = lines.toReversed().filter(({ sign, text }) => {
     const indent = text.search(/\S/)
-    // The dash of an item stands in the column of its key.
+    // A list item's dash has the same indentation as its key.
     const own = text.startsWith('- ', indent) ? indent + 1 : indent
     if (sign === ' ' && own >= depth) return false
     depth = own

@@ -72,7 +72,10 @@ function getSettings({ stage, parent, param, call }: TraceStep): string {
     .join(', ')
 }
 
-/** Earlier steps that may be to blame: those that used up the time, or that changed the object. */
+/**
+ * Describes earlier steps that may have caused the refusal, by using up time or changing the
+ * object.
+ */
 function describeContributions({ steps, status }: ChainResult, cause: TraceStep): string[] {
   const mutators = steps.filter(
     (step) => step !== cause && /^mutating-(webhook|policy)/.test(step.stage),

@@ -9,13 +9,15 @@ import { findSkippedByAssumption, findSuspects, writeGuesses, writeSuspects } fr
 import { formatPlace, writeTrace } from './trace.ts'
 
 const STYLES = { admitted: 'green', refused: 'red', undecided: 'yellow' } as const
-/** Requests whose trace and object are printed. */
+/** How many requests get their trace and object printed. */
 const MAX_TRACED = 3
 const MAX_LISTED = 30
 const MIN_COLUMNS = 60
 const MAX_COLUMNS = 120
 
-/** The verdicts first, then their reasons, and the conclusion again where a terminal stops scrolling. */
+/**
+ * Formats the verdicts, then their reasons, then the conclusion, which stays visible at the end.
+ */
 export function formatSimulation(
   simulations: readonly Simulation[],
   notes: readonly string[],
@@ -77,7 +79,7 @@ function writeVerdict(
 function writeDetails(printer: Printer, simulation: Simulation): void {
   writeTrace(printer, simulation.result)
   writeObject(printer, simulation)
-  // Those of the API server repeat the trace. Those of a webhook can be all that it has to say.
+  // The API server's annotations repeat the trace, but a webhook's may be its only output.
   const annotations = Object.entries(simulation.result.auditAnnotations).filter(
     ([key]) => printer.isVerbose || !key.includes('.admission.k8s.io/'),
   )
@@ -133,7 +135,7 @@ function formatConclusion(worst: readonly Simulation[], total: number): string {
   return `Refused: ${what} by ${cause ? describeActor(cause) : 'the API server'}.`
 }
 
-/** What a reader of the last line should not miss about requests that were admitted. */
+/** Lists the caveats about admitted requests that belong in the last line. */
 function listCaveats(simulations: readonly Simulation[]): string[] {
   const results = simulations.map(({ result }) => result)
   const keys = results.flatMap(({ auditAnnotations }) => Object.keys(auditAnnotations))

@@ -48,7 +48,9 @@ export function writeSuspects(printer: Printer, simulations: readonly Simulation
   writeNextSteps(printer, first.step)
 }
 
-/** What was skipped only because a Namespace that was not given is taken to have no labels. */
+/**
+ * Finds the steps that were skipped only because a missing Namespace is assumed to have no labels.
+ */
 export function findSkippedByAssumption(simulations: readonly Simulation[]): TraceStep[] {
   const steps = simulations.flatMap(({ request: { namespace }, result }) => {
     const isGuessed = result.assumptions.some((text) =>

@@ -26,7 +26,7 @@ const STYLES: Readonly<Record<StepOutcome, Style>> = {
 }
 
 const INDENT = ' '.repeat(13)
-/** Of the steps of a stage that have one outcome, so many are listed. The rest is counted. */
+/** How many steps with the same stage and outcome are listed. The rest are counted. */
 const MAX_ALIKE = 8
 const MAX_CHANGES = 6
 const MAX_REASON_CHARS = 400
@@ -69,7 +69,7 @@ interface Fold {
   label: string
 }
 
-/** Most webhooks of a cluster are about other resources. They go first, so that near misses stay. */
+/** Most webhooks of a cluster cover other resources. They are folded first, so near misses stay. */
 function findFolds(steps: readonly TraceStep[]): Fold[] {
   const isUnrelated = ({ outcome, reason }: TraceStep) =>
     outcome === 'skipped' && /^no rule covers \S+ \S+$/.test(reason)
@@ -89,7 +89,7 @@ function findFolds(steps: readonly TraceStep[]): Fold[] {
 function writeStep(printer: Printer, step: TraceStep): void {
   const { stage, name, outcome, changes = [], expressions = [] } = step
   const lead = ['    ', [STYLES[outcome], outcome.padEnd(9)], name] as const
-  // What the API server itself fills in is in the diff, and would bury what webhooks do.
+  // The API server's own defaults are in the diff, and would bury the changes of webhooks.
   const isBrief = !printer.isVerbose && outcome === 'changed' && !/webhook|policy/.test(stage)
   const room = printer.columns - INDENT.length - name.length - 2
   const note = describeCall(step)

@@ -10,7 +10,9 @@ import { planAssignment } from './set.ts'
 import { applySplices, EditedSource, getStart } from './source.ts'
 import { hasAction } from './templates.ts'
 
-/** A document that is edited, characters: its syntax tree takes about a hundred times as much memory. */
+/**
+ * The largest document that is edited, in characters. Its syntax tree is about 100 times larger.
+ */
 const MAX_EDITED_CHARS = 2_000_000
 
 /** Edits, none inside another, for the object that a scan placed at this line and column. */

@@ -2,7 +2,6 @@ import { grouped } from '../../../grouped.ts'
 import { editDocument, type ObjectEdits } from './document.ts'
 import { applySplices } from './source.ts'
 
-/** Where a document starts. */
 interface Start {
   offset: number
   line: number

@@ -9,7 +9,7 @@ const SHARED = 'it is shared with another place through an anchor, an alias or a
 const VARIABLE = 'its value contains a variable'
 const UNUSUAL = 'it is not written as a plain or quoted scalar'
 
-/** Why a field must not be edited, if anything speaks against it. `root` is the node of `object`. */
+/** Returns why a field must not be edited, if there is a reason. `root` is the node of `object`. */
 export function findObstacle(
   edit: FieldEdit,
   source: EditedSource,

@@ -54,7 +54,7 @@ export function isBlockScalar(node: unknown): boolean {
   return isScalar(node) && (node.type === 'BLOCK_LITERAL' || node.type === 'BLOCK_FOLDED')
 }
 
-/** One YAML or JSON document, its syntax tree and its author's habits. */
+/** One YAML or JSON document, with its syntax tree and its formatting style. */
 export class EditedSource {
   readonly text: string
   readonly root: Node | null

@@ -15,7 +15,7 @@ export function isTemplateFile(text: string): boolean {
   return FILE_MARKS.some((mark) => mark.test(text))
 }
 
-/** Alerting rules and the like hold actions as data, so one says nothing about other objects of the file. */
+/** Alerting rules contain template actions as data, so an action affects only its own object. */
 export function hasAction(text: string): boolean {
   return ACTION.test(text)
 }

@@ -10,7 +10,7 @@ const MAX_EXCERPT_CHARS = 100
 /** Enclosing keys above an excerpt: enough to reach a container's name from its securityContext. */
 const MAX_EXCERPT_PARENTS = 2
 
-/** Lines searched for those keys: keeps a long list of faulty items linear. */
+/** How many lines are searched for those keys, which keeps a long list of failing items linear. */
 const MAX_PARENT_DISTANCE = 100
 
 /**
@@ -32,14 +32,14 @@ const KEY = /^(?:"([^"]*)"\s*:\s*|'([^']*)'\s*:\s*|([\w./-]+)\s*:(?:\s+|$))/
 const PARENT =
   /^[ \t]*(?:(?:- +)?"?\w[\w./-]*"?:(?: *[{[])?|- +name: ["']?[\w.-]+["']?)(?=\s*$|\s+#)/
 
-/** Cuts excerpts from files. It keeps the lines of one file, so it is best asked file by file. */
+/** Cuts excerpts from files. It caches the lines of one file, so call it file by file. */
 export class Excerpts {
   readonly #texts = new Map<string, string>()
   #file: string | undefined
   #lines: readonly string[] = []
 
   constructor(files: readonly ScanFile[]) {
-    // Of two files with one name, the wrong one could show anything.
+    // If two files have the same name, an excerpt from the wrong one could reveal anything.
     for (const { name, text } of files)
       this.#texts.set(name, (this.#texts.get(name) ?? text) === text ? text : '')
   }

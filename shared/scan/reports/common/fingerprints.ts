@@ -2,7 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex, utf8 } from '../../../bytes.ts'
 import type { ScannedObject } from '../../report.ts'
 
-/** Identifiers that stay the same when lines move. Twins are told apart by their order. */
+/** Creates identifiers that stay the same when lines move. Duplicates are numbered in order. */
 export class Fingerprints {
   readonly #seen = new Map<string, number>()
 

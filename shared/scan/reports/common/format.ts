@@ -57,7 +57,7 @@ export function formatSuppression({ by, reason, until, place }: Suppression): st
   return `waived by ${source}${until ? ` until ${until}` : ''}${reason && `: ${reason}`}`
 }
 
-/** The fields of a finding with their fixes, and its waiver. */
+/** Formats the fields of a finding with their fixes, and its suppression. */
 export function formatDetails({ fields, waiver }: ScanFinding): string[] {
   const details = takeFirstFew(fields).map(formatAdvice)
   if (details.length < fields.length)

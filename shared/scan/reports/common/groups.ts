@@ -7,7 +7,7 @@ export interface ObjectFinding {
   finding: ScanFinding
 }
 
-/** The findings that are not waived, or those that `isWanted` picks, each with its object. */
+/** Lists the unsuppressed findings, or those that `isWanted` picks, each with its object. */
 export function listFindings(
   { objects }: Pick<ScanReport, 'objects'>,
   isWanted = (finding: ScanFinding) => !finding.waiver,

@@ -1,6 +1,6 @@
 import { Branches } from '../../branches.ts'
 
-/** Remembered texts under one key: messages that name their object never come again. */
+/** The most texts cached under one key, because messages that name their object never repeat. */
 const MAX_MEMO_BRANCHES = 1000
 
 /**

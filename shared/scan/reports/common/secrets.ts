@@ -6,7 +6,7 @@ const FREE_FORM =
 const CREDENTIAL =
   /secret|passw|passphrase|pwd|token|credential|sensitive|bearer|(api|access|private|license)[-_ ]?key/i
 const CREDENTIAL_KEY = /(key|pass|auth|authorization|dsn|connectionstring)$/i
-/** A URL with a login or a query, a PEM block, or a JWT. */
+/** Matches a URL with credentials or a query, a PEM block, or a JWT. */
 const CREDENTIAL_VALUE = /:\/\/[^\s@?]{0,500}[@?]|-----BEGIN|\beyJ/
 const IDENTIFIERS: ReadonlySet<string> = new Set([
   'apiVersion',
@@ -21,7 +21,7 @@ const IDENTIFIERS: ReadonlySet<string> = new Set([
 
 /**
  * True if the value that these findings point at could be a credential. Reports end up in CI logs
- * and pull requests, so a doubt is enough. `key` is empty for an item of a list.
+ * and pull requests, so a suspicion is enough. `key` is empty for an item of a list.
  */
 export function isConfidential(
   { key, value }: { key: string; value: string },

@@ -3,7 +3,7 @@ import type { ScanFile } from '../../input.ts'
 export interface ReportSettings {
   /** The scanned files, for excerpts. */
   files: readonly ScanFile[]
-  /** Countersign's own. */
+  /** Countersign's version. */
   version: string
   /** Epoch milliseconds. */
   now: number

@@ -8,7 +8,7 @@ import {
   WORST_FIRST,
 } from '../../report.ts'
 
-/** How a finding counts. */
+/** A finding's verdict, or `waived` if it is suppressed. */
 export type FindingStatus = ScanFinding['verdict'] | 'waived'
 
 export type ScanOutcome = 'passed' | 'nothing-judged' | 'failed' | 'incomplete'
@@ -22,7 +22,7 @@ export interface ScanSummary {
   reason: string
   /** Title, reason and exit code. */
   sentence: string
-  /** Of the listed objects. */
+  /** The findings of the listed objects. */
   findings: FindingTally
   /** The policies with failures or warnings, the commonest first. */
   causes: { policy: string; findings: number; fixable: number }[]
@@ -74,7 +74,7 @@ function getOutcome({ exitCode, policies }: ScanReport): ScanOutcome {
   return isJudged ? 'passed' : 'nothing-judged'
 }
 
-/** Everything that counts, in the order in which it decides the exit code. */
+/** Describes the outcome's causes, in the order in which they decide the exit code. */
 function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTally): string {
   const { counts, unlisted, faults: errors, notices, failsOnWarnings } = report
   const some = (number: number, noun: string, tail = '') =>

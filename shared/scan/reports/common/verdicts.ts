@@ -8,13 +8,13 @@ import {
 import { formatSuppression } from './format.ts'
 import { getStatus } from './summary.ts'
 
-/** What one policy said about one object: the unit of a report's `counts`. */
+/** One policy's verdict on one object: the unit of a report's `counts`. */
 export interface PolicyVerdict {
   policy: string
   status: keyof VerdictCounts
   /** Empty for a pass. */
   message: string
-  /** The gravest first. */
+  /** The most severe comes first. */
   findings: readonly ScanFinding[]
 }
 

@@ -1,4 +1,4 @@
-/** What the page of a scan adds to the theme. */
+/** The CSS that this page adds to the theme. */
 export const STYLE = `
 [hidden], [data-cell]:empty, pre:has(mark:empty), .source:has(span:empty) > i {
   display: none !important;

@@ -15,7 +15,7 @@ import {
 } from '../common/summary.ts'
 import { getWebUrl } from '../common/urls.ts'
 
-/** The theme's classes, with the gravest verdict first. */
+/** The theme's classes, with the most severe verdict first. */
 const TONES: Readonly<Record<keyof VerdictCounts, string>> = {
   fail: 'failed',
   unknown: 'unknown',
@@ -32,7 +32,7 @@ const OUTCOME_TONES: Readonly<Record<ScanOutcome, string>> = {
   incomplete: 'undecided',
 }
 
-/** What the script copies and fills in. */
+/** The templates that the script copies and fills in. */
 export const TEMPLATES = html`<template id="group"><details class="card"><summary><b></b></summary></details></template>
   <template id="more"><button class="more" type="button"></button></template>
   <template id="row"><article class="row" tabindex="-1">

@@ -21,7 +21,7 @@ const NOTICE_NOUNS: Readonly<Record<ScanNotice['type'], string>> = {
   info: 'notes',
 }
 
-/** Each thing that is missing once, with the policies and objects that need it. */
+/** Renders each missing input once, with the policies and objects that need it. */
 export function* renderUnknown(
   report: ScanReport,
   printer: Printer,
@@ -47,7 +47,7 @@ export function* renderUnknown(
   }
 }
 
-/** Every error, without an excerpt: there is no telling what a line holds that could not be read. */
+/** Renders every error without an excerpt, because an unreadable line could contain a secret. */
 export function* renderErrors({ faults: errors }: ScanReport, printer: Printer): Generator<string> {
   if (errors.length === 0) return
   yield `${printer.paint('bold', '== Input errors')}\n`

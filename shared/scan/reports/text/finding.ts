@@ -13,7 +13,7 @@ import { TextMemo } from '../common/memo.ts'
 import { getStatus } from '../common/summary.ts'
 import { formatEntry, formatList, INDENT, paintPlace, wrapMessage } from './margin.ts'
 
-/** Writes what stands below an excerpt: the message, the fields and the policy of each finding. */
+/** Formats the text below an excerpt: the message, the fields and the policy of each finding. */
 export class FindingWriter {
   readonly #printer: Printer
   readonly #titleOf: PolicyTitles

@@ -28,7 +28,7 @@ const OUTCOME_LABELS: Readonly<Record<ScanOutcome, Label>> = {
   incomplete: 'error',
 }
 
-/** The report for a terminal, which is read from its end: what matters most comes last. */
+/** Renders the report for a terminal. The summary comes last, where it stays visible. */
 export function renderText(report: ScanReport, settings: ReportSettings): Iterable<string> {
   return toChunks(settings.detail === 'quiet' ? renderQuiet(report) : renderFull(report, settings))
 }
