@@ -1,7 +1,7 @@
 import { buildReportDocuments } from '#cli/commands/report/documents.ts'
 import { isEvent } from '#cli/commands/report/event-guard.ts'
 import { Fold } from '#cli/commands/report/fold.ts'
-import { tryParseJson } from '#cli/commands/report/json-extent.ts'
+import { tryParseJson } from '#cli/commands/report/scanner.ts'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { hashToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'

@@ -1,6 +1,14 @@
-import { REPORT_MAX_RECORD_CHARS } from '#shared/limits/events.ts'
-import { findExtent, findStringEnd, tryParseJson } from './json-extent.ts'
+import { REPORT_MAX_NESTING, REPORT_MAX_RECORD_CHARS } from '#shared/limits/events.ts'
 import { NO_TEXT } from './text-stream.ts'
+
+/** Where a JSON value ends: at its last bracket, at an invalid character, or past the text. */
+interface Extent {
+  kind: 'closed' | 'broken' | 'open'
+  end: number
+}
+
+const [QUOTE, BACKSLASH, SPACE] = [0x22, 0x5c, 0x20]
+const BETWEEN_STRINGS = /[\w\s.+:,-]/
 
 /** Why a part of a log could not be read. */
 export type LogError = 'cut' | 'encoding' | 'dev'
@@ -178,4 +186,45 @@ function unescapeText(written: string): string {
 
 function undouble(written: string): string {
   return written.replaceAll('""', '"')
+}
+
+/** Finds the end of the object at `start` by its strings and brackets. It does not validate it. */
+function findExtent(text: string, start: number): Extent {
+  let depth = 0
+  let last = ','
+  for (let at = start; at < text.length; at++) {
+    const character = text.charAt(at)
+    if (character === ' ' || character === '\n') continue
+    if (character === '"') {
+      at = findStringEnd(text, at + 1)
+      if (at < text.length && text.charCodeAt(at) !== QUOTE) return { kind: 'broken', end: at }
+    } else if (character === '{' || character === '[') {
+      if (!':,['.includes(last) || ++depth > REPORT_MAX_NESTING) return { kind: 'broken', end: at }
+    } else if (character === '}' || character === ']') {
+      if (--depth === 0) return { kind: 'closed', end: at + 1 }
+    } else if (!BETWEEN_STRINGS.test(character)) {
+      return { kind: 'broken', end: at }
+    }
+    if (character !== '\t') last = character
+  }
+  return { kind: 'open', end: text.length }
+}
+
+/** The position of the quote that ends a string, of a control character, or of the text's end. */
+function findStringEnd(text: string, from: number): number {
+  for (let at = from; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE || code < SPACE) return at
+    if (code === BACKSLASH && text.charCodeAt(at + 1) >= SPACE) at++
+  }
+  return text.length
+}
+
+/** Returns undefined for invalid JSON. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
 }

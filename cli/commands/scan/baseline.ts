@@ -3,7 +3,7 @@ import type { ScanInput } from '#shared/scan/input.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
 import { formatBaseline } from '#shared/scan/suppressions/baseline.ts'
 import type { ScanDelivery } from './job.ts'
-import { writeChunks } from './output/write.ts'
+import { writeChunks } from './output/deliver.ts'
 import { toDiskPath } from './sources/paths.ts'
 
 /** Writes the baseline, and returns the report that a scan with it would give. */

@@ -3,12 +3,19 @@ import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
+import { REPORT_FORMATS, type ReportFormat } from '#shared/scan/reports/formats.ts'
 import { type ScanFlags, toScanSettings } from './options.ts'
-import { parseTargets, type ReportTargets } from './output/targets.ts'
 import type { SourceFile } from './sources/gather.ts'
 import { isStream, statIfThere } from './sources/paths.ts'
-import { isStdin } from './sources/roots.ts'
-import { detectPipedInput } from './sources/stdin.ts'
+import { isStdin } from './sources/walk.ts'
+
+/** How long a scan without a path waits for a pipe, in milliseconds. Most charts render faster. */
+const STDIN_WAIT_MS = 3000
+
+interface ReportTargets {
+  printed: ReportFormat
+  filed: { format: ReportFormat; file: string }[]
+}
 
 /** A validated command line. */
 export interface ScanJob {
@@ -64,4 +71,62 @@ async function withPipe(job: ScanJob): Promise<ScanJob> {
 
 function unwatchable(): Error {
   return badInput('--watch needs files: a pipe can be read only once')
+}
+
+/** Reads every `-o FORMAT[=FILE]`. Throws `CONFIG_INVALID`. */
+function parseTargets({ output = [], outputFile, dryRun }: ScanFlags): ReportTargets {
+  const named = [...new Set(output)].map(parseTarget)
+  const targets = outputFile === undefined ? named : redirect(named, outputFile)
+  const [printed = 'text', second] = targets.filter(isPrinted).map(({ format }) => format)
+  if (second !== undefined) throw createConflictError(second, `the ${printed} report`)
+  if (dryRun && printed !== 'text') throw createConflictError(printed, 'the diff')
+  return { printed, filed: targets.filter((target) => !isPrinted(target)) }
+}
+
+/** `--output-file FILE` is `-o FORMAT=FILE` for the report that would be printed. */
+function redirect(targets: ReportTargets['filed'], file: string): ReportTargets['filed'] {
+  const [format = 'text', second] = targets.filter(isPrinted).map((each) => each.format)
+  if (second !== undefined) throw badInput(`--output-file holds one report; use -o ${second}=FILE`)
+  return [...targets.filter((each) => !isPrinted(each)), parseTarget(`${format}=${file}`)]
+}
+
+function parseTarget(typed: string): ReportTargets['filed'][number] {
+  const [name, file = '-'] = typed.split(/=(.*)/s)
+  const format = REPORT_FORMATS.find((each) => each === name?.toLowerCase())
+  if (format !== undefined && file !== '') return { format, file }
+  throw badInput(
+    `-o ${typed}: expected FORMAT or FORMAT=FILE, with one of ${REPORT_FORMATS.join(', ')}`,
+  )
+}
+
+function isPrinted({ file }: { file: string }): boolean {
+  return file === '-' || file === '/dev/stdout'
+}
+
+function createConflictError(format: ReportFormat, by: string): Error {
+  return badInput(`-o ${format}: standard output is already used for ${by}; use -o ${format}=FILE`)
+}
+
+/**
+ * Returns standard input if it has data. CI jobs get an empty or an idle pipe. An idle one looks
+ * like a slow `helm template`, so this throws `CONFIG_INVALID` for it.
+ */
+async function detectPipedInput(io: Io): Promise<Io['input'] | undefined> {
+  const chunks = io.input[Symbol.asyncIterator]()
+  let timer: NodeJS.Timeout | undefined
+  const patience = new Promise<undefined>((resolve) => {
+    timer = setTimeout(() => resolve(undefined), STDIN_WAIT_MS)
+  })
+  const first = await Promise.race([chunks.next(), patience]).finally(() => clearTimeout(timer))
+  if (first === undefined) {
+    throw badInput(
+      'no path was given, and standard input has sent nothing yet: use "scan -" to wait for it, or "scan ." for this folder',
+    )
+  }
+  return first.done ? undefined : resumed(first.value, chunks)
+}
+
+async function* resumed(first: Uint8Array, rest: AsyncIterator<Uint8Array>): Io['input'] {
+  yield first
+  yield* { [Symbol.asyncIterator]: () => rest }
 }

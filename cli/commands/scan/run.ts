@@ -1,17 +1,21 @@
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
-import type { ScanInput } from '#shared/scan/input.ts'
+import { configIn } from '#cli/config/default-path.ts'
+import type { ScanFile, ScanInput } from '#shared/scan/input.ts'
 import { scanFiles } from '#shared/scan/judge/scan.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
-import { openImages } from './images/project.ts'
 import { readScanInput } from './input.ts'
 import { createJob, type GatheredInput, type ScanDelivery, type ScanJob } from './job.ts'
-import { limitInlining } from './optimizer.ts'
-import type { ScanFlags } from './options.ts'
+import type { OpenedImages, ScanFlags, ScanImageOptions } from './options.ts'
 import { deliver } from './output/deliver.ts'
 import { createProgressReporter } from './output/progress.ts'
+
+/**
+ * A smaller scan ends before V8 optimizes much, and changing a flag invalidates Node's code cache.
+ */
+const MIN_CHARS = 200_000
 
 export async function runScan(
   io: Io,
@@ -65,4 +69,25 @@ async function judge(
   } finally {
     io.status?.('')
   }
+}
+
+/** Finds the project, if any. Throws `CONFIG_INVALID`, and `POLICY_INVALID` for an unreadable folder. */
+async function openImages(io: Io, options: ScanImageOptions): Promise<OpenedImages> {
+  // Under --watch, a config can be made after the start.
+  const config = options.config ?? (options.project ? configIn('.')?.file : undefined)
+  if (config === undefined && !options.images && options.registry === undefined) {
+    return { images: undefined, policies: [], paths: [], notices: [], close: () => undefined }
+  }
+  const { loadConfiguredImages } = await import('./images/configured.ts')
+  return loadConfiguredImages(io, { ...options, config })
+}
+
+/**
+ * A scan has hundreds of warm functions and no hot one. With V8's default inlining, compiling them
+ * takes a third of the CPU time, which is more than the faster code saves.
+ */
+async function limitInlining(files: readonly ScanFile[]): Promise<void> {
+  if (files.reduce((sum, { text }) => sum + text.length, 0) < MIN_CHARS) return
+  const { setFlagsFromString } = await import('node:v8')
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=150')
 }

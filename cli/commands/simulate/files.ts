@@ -1,13 +1,15 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { TextFile } from '#cli/files/read.ts'
-import { stringAt } from '#shared/apiserver/fields.ts'
-import { readObjects } from '#shared/apiserver/input/objects.ts'
+import { CONFIGURING_GROUPS } from '#shared/apiserver/api-version.ts'
+import { getName, stringAt } from '#shared/apiserver/fields.ts'
+import { isImagePolicy, readObjects } from '#shared/apiserver/input/objects.ts'
 import type { InputError, InputObject } from '#shared/apiserver/source.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
 import { PathReader } from './paths.ts'
-import { describeUnsubmitted, findUnsubmitted } from './unsubmitted.ts'
+
+const MAX_NAMED = 3
 
 export type GivenObjects = Record<'manifests' | 'old' | 'cluster', InputObject[]>
 
@@ -64,4 +66,29 @@ async function getObjects(
 /** The parser quotes what it cannot read, such as an unquoted password that starts with `*` or `!`. */
 function withoutQuote({ message, place }: InputError): InputError {
   return { message: message.replace(/[*!&|>]\S+|(?<=: )".*/g, HIDDEN), place }
+}
+
+/**
+ * Finds the objects in path arguments that may have been meant for `-f`, as in `-f *.yaml`. They
+ * are recognized by having no uid, which objects from a cluster always have.
+ */
+function findUnsubmitted(objects: readonly InputObject[]): InputObject[] {
+  return objects.filter(
+    (each) => !stringAt(each.object, 'metadata', 'uid') && !configuresAdmission(each),
+  )
+}
+
+function configuresAdmission(input: InputObject): boolean {
+  const [group = ''] = stringAt(input.object, 'apiVersion').split('/')
+  return (
+    CONFIGURING_GROUPS.includes(group) || input.object.kind === 'Namespace' || isImagePolicy(input)
+  )
+}
+
+function describeUnsubmitted(objects: readonly InputObject[]): string {
+  const named = objects
+    .slice(0, MAX_NAMED)
+    .map(({ object, locate }) => `${object.kind} ${getName(object)} (${locate?.('').file})`)
+  const more = objects.length > MAX_NAMED ? ` and ${objects.length - MAX_NAMED} more` : ''
+  return `not submitted, but assumed to exist in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --with if the cluster does hold them`
 }

@@ -1,5 +1,5 @@
+import { pickMostRelevant } from '#shared/apiserver/display/data.ts'
 import { diffObjects } from '#shared/apiserver/display/diff.ts'
-import { pickMostRelevant } from '#shared/apiserver/display/focus.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'
 import type { ChainResult, Simulation } from '#shared/apiserver/types.ts'

@@ -1,6 +1,6 @@
 import { JsonDouble } from '../../json.ts'
 import { admittedAs } from '../input/request.ts'
-import type { TraceStep } from '../trace.ts'
+import type { StepOutcome, TraceStep } from '../trace.ts'
 import type { ChainResult, Simulation } from '../types.ts'
 
 /** The worst verdict of all requests. */
@@ -42,4 +42,23 @@ export function mapScalars(value: unknown, replace: (scalar: unknown) => unknown
   if (Array.isArray(value)) return value.map((item) => mapScalars(item, replace))
   const members = Object.entries(value).filter(([, member]) => member !== undefined)
   return Object.fromEntries(members.map(([key, member]) => [key, mapScalars(member, replace)]))
+}
+
+/**
+ * Picks the requests that a webhook or policy acted on, else those that matched one, else the
+ * submitted ones.
+ */
+export function pickMostRelevant(simulations: readonly Simulation[]): Simulation[] {
+  const beyond = (...quiet: StepOutcome[]) =>
+    simulations.filter(({ result }) =>
+      result.steps.some(
+        ({ stage, outcome }) => /webhook|policy/.test(stage) && !quiet.includes(outcome),
+      ),
+    )
+  const telling =
+    [beyond('skipped', 'passed'), beyond('skipped')].find(({ length }) => length > 0) ??
+    simulations.filter(({ owner }) => !owner)
+  // The ReplicaSet between a Deployment and its Pod adds no information.
+  const owners = new Set(telling.map(({ owner }) => owner))
+  return telling.filter(({ title, owner }) => !owner || !owners.has(title))
 }

@@ -1,6 +1,5 @@
 import { CelError } from '../../cel/values.ts'
-import { oneOf } from './alternatives.ts'
-import { allOf, attributeTo, BLOCKED, markUndecided } from './demands.ts'
+import { allOf, attributeTo, BLOCKED, markUndecided, oneOf } from './demands.ts'
 import type { FieldEvaluator } from './evaluator.ts'
 import { type Attribution, getSources } from './origin.ts'
 import { attributeItems, attributeTest, attributeValue } from './predicates.ts'

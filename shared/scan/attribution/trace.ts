@@ -1,5 +1,5 @@
 import { CelError, type CelResult, Optional } from '../../cel/values.ts'
-import { oneOf } from './alternatives.ts'
+import { oneOf } from './demands.ts'
 import type { FieldEvaluator } from './evaluator.ts'
 import {
   type Attribution,

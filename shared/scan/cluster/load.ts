@@ -1,19 +1,20 @@
+import { parseGroupVersion } from '../../apiserver/api-version.ts'
 import { getName, stringAt } from '../../apiserver/fields.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { ClusterEntry } from '../../apiserver/server/cluster.ts'
 import { loadUsable } from '../../apiserver/server/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { AdmissionChain } from '../../apiserver/types.ts'
+import type { JsonObject } from '../../json.ts'
 import { describePolicy } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
 import type { ImageJudge, ScanPorts } from '../ports.ts'
 import type { ScanPolicy } from '../report.ts'
 import { applyPolicies, type PolicyInForce } from './bindings.ts'
-import { choosePolicies } from './choice.ts'
-import { assumeDefinitions } from './definitions.ts'
-import { type GivenObject, gatherCluster } from './gather.ts'
+import { type GivenObject, gatherCluster, getParamKinds } from './gather.ts'
 import {
+  DEFINITION,
   getGroup,
   getKind,
   isAdmissionRule,
@@ -23,8 +24,7 @@ import {
   RBAC_KINDS,
   WEBHOOK_KINDS,
 } from './kinds.ts'
-import { withoutNameConflicts } from './name-conflicts.ts'
-import { isLive } from './reapplied.ts'
+import { isLive, withoutNameConflicts } from './name-conflicts.ts'
 
 /** The cluster that the input of a scan describes. */
 export interface ScanCluster {
@@ -154,5 +154,68 @@ function checkFields(input: ClusterEntry, diagnostics: ScanDiagnostics): void {
       `${getKind(input)} ${JSON.stringify(getName(object))}: unknown field "${path}"`,
       locate?.(path),
     )
+  }
+}
+
+/** The policies that `only` and `skip` leave. A misspelled name is an error. */
+function choosePolicies(
+  policies: readonly ScanPolicy[],
+  { only = [], skip = [] }: ScanInput,
+  diagnostics: ScanDiagnostics,
+): ScanPolicy[] {
+  const isNamed = ({ name, control }: ScanPolicy, names: readonly string[]) =>
+    names.some((each) => each === name || each.toLowerCase() === control?.toLowerCase())
+  for (const name of [...only, ...skip]) {
+    if (policies.some((each) => isNamed(each, [name]))) continue
+    diagnostics.addError(`no policy has the name or the control id ${JSON.stringify(name)}`)
+  }
+  const chosen = policies.filter(
+    (each) => (only.length === 0 || isNamed(each, only)) && !isNamed(each, skip),
+  )
+  const left = policies.length - chosen.length
+  if (left > 0)
+    diagnostics.notice('info', `--only and --skip leave out ${left} of ${policies.length} policies`)
+  return chosen
+}
+
+/** Stand-ins for the CRDs of params that were given without one, as libraries often are. */
+function assumeDefinitions(
+  given: readonly InputObject[],
+  diagnostics: ScanDiagnostics,
+): InputObject[] {
+  const definitions = given.filter((each) => getKind(each) === DEFINITION)
+  const known = definitions.length
+  for (const { apiVersion, kind } of getParamKinds(given.filter(isAdmissionRule))) {
+    const { group } = parseGroupVersion(apiVersion)
+    const defines = ({ object: { spec } }: InputObject) =>
+      stringAt(spec, 'group') === group && stringAt(spec, 'names', 'kind') === kind
+    if (!isCustomGroup(group) || definitions.some(defines)) continue
+    const params = given.filter(
+      ({ object }) => object.apiVersion === apiVersion && object.kind === kind,
+    )
+    if (params.length === 0) continue
+    const isNamespaced = params.some(
+      ({ object }) => stringAt(object, 'metadata', 'namespace') !== '',
+    )
+    const scope = isNamespaced ? 'Namespaced' : 'Cluster'
+    definitions.push({ object: getDefinition(apiVersion, kind, scope) })
+    diagnostics.notice(
+      'assumed',
+      `the params of kind ${kind} have the scope ${scope} and are stored as written; give their CustomResourceDefinition to be sure`,
+    )
+  }
+  return definitions.slice(known)
+}
+
+function getDefinition(apiVersion: string, kind: string, scope: string): JsonObject {
+  const { group, version } = parseGroupVersion(apiVersion)
+  const plural = `${kind.toLowerCase()}s`
+  const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
+  const versions = [{ name: version, served: true, storage: true, schema: { openAPIV3Schema } }]
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: DEFINITION,
+    metadata: { name: `${plural}.${group}` },
+    spec: { group, scope, names: { plural, kind }, versions },
   }
 }

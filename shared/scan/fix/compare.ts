@@ -1,8 +1,8 @@
 import { grouped } from '../../grouped.ts'
 import { formatObject } from '../names.ts'
 import { API_SERVER, type ScanFinding, type ScannedObject, type ScanReport } from '../report.ts'
+import type { PlannedEdit } from './edit.ts'
 import { createOverlapTest, toPathKey } from './edit.ts'
-import type { PlannedEdit } from './plan.ts'
 
 function checkKey({ policy, binding, param, check, via, verdict }: ScanFinding): string {
   return `${verdict} ${policy} ${binding} ${param} ${check} ${via}`

@@ -4,11 +4,9 @@ import { MAX_FIX_SCANS } from '../../limits/scan.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
 import { formatField } from '../names.ts'
 import type { ScanReport } from '../report.ts'
-import { toPathKey } from './edit.ts'
-import { collectEdits } from './plan.ts'
+import { collectEdits, toPathKey } from './edit.ts'
 import { Repair } from './repair.ts'
-import { isSopsFile } from './text/sops.ts'
-import { isTemplateFile } from './text/templates.ts'
+import { isSopsFile, isTemplateFile } from './text/templates.ts'
 import { Trials } from './trials.ts'
 
 export interface FixedFiles {

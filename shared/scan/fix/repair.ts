@@ -2,13 +2,14 @@ import { grouped } from '../../grouped.ts'
 import type { ScannedObject } from '../report.ts'
 import { describeRegression, findFutileEdits, findNewFindings } from './compare.ts'
 import {
+  collectEdits,
   createOverlapTest,
   type FieldEdit,
+  type PlannedEdit,
   splitInHalves,
   toPathKey,
   toPatternKey,
 } from './edit.ts'
-import { collectEdits, type PlannedEdit } from './plan.ts'
 
 /** Why a batch of edits is reverted, and which of them the scan points at. */
 export interface FixSetback {

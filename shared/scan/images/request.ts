@@ -1,20 +1,24 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import type { ServedResource } from '../../apiserver/catalog.ts'
-import type { RequestAttributes } from '../../apiserver/context.ts'
-import { matchRequest } from '../../apiserver/match.ts'
+import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
+import { fieldAt, objectAt } from '../../apiserver/fields.ts'
+import { getInVersion } from '../../apiserver/input/target.ts'
+import { matchRequest, NAMESPACES } from '../../apiserver/match.ts'
 import { convertRequest } from '../../apiserver/review.ts'
+import { givenNamespace } from '../../apiserver/server/cluster.ts'
+import { resourceText } from '../../apiserver/status.ts'
+import type { ClusterSession, Collection } from '../../cluster/types.ts'
 import { createInstanceState, type InstanceState } from '../../engine/instance.ts'
 import { selectDemandingDigests } from '../../engine/kept-tags.ts'
 import { selectKeepingTags } from '../../engine/pinning.ts'
 import { type EngineCall, pinScopeOf } from '../../engine/types.ts'
+import { AdmissionError } from '../../errors.ts'
 import type { JsonObject } from '../../json.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { Examination } from './checks.ts'
-import { examine } from './examine.ts'
-import { createLookups } from './lookups.ts'
-import { getOutcome } from './matching.ts'
+import { examine, getOutcome } from './examine.ts'
 import { notPinned, pinRequest } from './pinning.ts'
 import type { ImageOutcome, ImageSettings, ScanRun } from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
@@ -142,4 +146,61 @@ function getEngine(
     const call: EngineCall = { ...common, ...enabled, ...route }
     return { asked, settings, instance, call, resolver: instance.createResolver(call) }
   }
+}
+
+/** Serves the lookups of image policies from the input, and throws if the input is insufficient. */
+function createLookups(cluster: ClusterState): ClusterSession {
+  const { catalog, isComplete } = cluster
+  const unserved = (what: string) =>
+    refuse(
+      isComplete
+        ? `the cluster does not serve ${what}`
+        : `${what} is not known: give its CustomResourceDefinition`,
+    )
+  const servedAt = ({ apiVersion, resource }: Collection): ServedResource => {
+    const [version = '', group = ''] = apiVersion.split('/').reverse()
+    return catalog.resource({ group, version, resource }) ?? unserved(`${apiVersion} ${resource}`)
+  }
+  const absent = (what: string) =>
+    isComplete
+      ? null
+      : refuse(`${what} is not given: add it, or use --complete if it does not exist`)
+  const namespace = async (name: string) =>
+    givenNamespace(cluster, name) ?? absent(`Namespace ${name}`)
+  return {
+    namespace,
+    async get(collection, name) {
+      const served = servedAt(collection)
+      if (resourceText(served.gvr) === NAMESPACES.resource) return namespace(name)
+      const found = cluster.get(served.gvr, collection.namespace, name)
+      if (found !== undefined) return getInVersion(served, found, catalog)
+      return absent(
+        `${served.kind.gvk.kind} ${collection.namespace && `${collection.namespace}/`}${name}`,
+      )
+    },
+    async list(collection, labels) {
+      const served = servedAt(collection)
+      if (!isComplete)
+        refuse(`there may be more ${resourceText(served.gvr)}: give all of them and use --complete`)
+      const wanted = Object.entries(objectAt(labels))
+      const items = cluster
+        .list(served.gvr, collection.namespace || undefined)
+        .filter((each) =>
+          wanted.every(([key, value]) => fieldAt(each, 'metadata', 'labels', key) === value),
+        )
+        .map((each) => getInVersion(served, each, catalog))
+      return {
+        apiVersion: collection.apiVersion,
+        kind: `${served.kind.gvk.kind}List`,
+        metadata: {},
+        items,
+      }
+    },
+    resourceOf: async (apiVersion, kind) =>
+      catalog.resourceOf(apiVersion, kind)?.gvr.resource ?? unserved(`${apiVersion} ${kind}`),
+  }
+}
+
+function refuse(message: string): never {
+  throw new AdmissionError('CLUSTER_REFUSED', message)
 }

@@ -19,7 +19,7 @@ import { SAFE_NAMESPACES } from '../../webhook/safe-namespaces.ts'
 import { policySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
-import { findUndecidedSelector } from './matching.ts'
+import { findUndecidedSelector } from './examine.ts'
 import type { ImageOutcome, JudgedCluster } from './types.ts'
 
 /** One generated webhook. Only policies that share one can give each other evidence for `required`. */

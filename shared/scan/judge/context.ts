@@ -1,9 +1,14 @@
 import type { ChainContext, ClusterState } from '../../apiserver/context.ts'
+import type { StepLabel } from '../../apiserver/policies/select.ts'
 import { bareNamespace, givenNamespace } from '../../apiserver/server/cluster.ts'
 import { pastContext } from '../../apiserver/server/stored.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import { MAX_REQUEST_CEL_COST } from '../../limits/api-server.ts'
+import type { UnplacedFinding } from '../ports.ts'
+import { API_SERVER } from '../report.ts'
 import { describeUnknownNamespace } from './guesses.ts'
+
+export const SERVER_LABEL: StepLabel = { name: API_SERVER }
 
 /**
  * The context of one request. It traces nothing, and records each assumption as an unknown reason.
@@ -47,4 +52,23 @@ export function createTrackingContext(cluster: ClusterState, now: number): Track
       throw new StatusError({ code: 504, reason: 'Timeout', message })
     },
   })
+}
+
+/** A finding that names no field yet. */
+export function createFinding(
+  { name, parent, param, place }: StepLabel,
+  verdict: UnplacedFinding['verdict'],
+  check: string,
+  message: string,
+): UnplacedFinding {
+  return {
+    verdict,
+    policy: name,
+    binding: parent || undefined,
+    param,
+    check,
+    checkPlace: place,
+    message,
+    fields: [],
+  }
 }

@@ -4,7 +4,8 @@ import { bareNamespace } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
 import type { JsonObject } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
-import { type GuessedFields, watchReads } from './watch.ts'
+import type { TrackingContext } from './context.ts'
+import { type GuessedFields, watchReads, withWatchedFields } from './watch.ts'
 
 export const UNKNOWN_USER = 'it depends on who sends the request; give --user and --group'
 export const UNKNOWN_CLIENT =
@@ -134,4 +135,38 @@ function drawnPorts(
       ? [{ parent: ['spec', 'ports', index], keys: ['nodePort'], unknownReason }]
       : [],
   )
+}
+
+/** Wraps a request so that reading a part that the input did not give marks the check unknown. */
+export function withWatches(
+  request: RequestAttributes,
+  {
+    written,
+    isUserKnown,
+    isOldKnown,
+  }: { written: JsonObject; isUserKnown: boolean; isOldKnown: boolean },
+  { cluster, markUnknown }: Pick<TrackingContext, 'cluster' | 'markUnknown'>,
+): RequestAttributes {
+  const { user, object, oldObject, options } = request
+  const whole = <Value extends object>(value: Value, text: string) =>
+    watchReads(
+      value,
+      () => true,
+      () => markUnknown(text),
+    )
+  return {
+    ...request,
+    user: isUserKnown ? user : whole(user, UNKNOWN_USER),
+    object:
+      object &&
+      withWatchedFields(object, findGuessedFields(request, written, cluster), markUnknown),
+    options:
+      options &&
+      watchReads(
+        options,
+        (key) => key.startsWith('field'),
+        () => markUnknown(UNKNOWN_CLIENT),
+      ),
+    oldObject: isOldKnown ? oldObject : oldObject && whole(oldObject, UNKNOWN_OLD_OBJECT),
+  }
 }

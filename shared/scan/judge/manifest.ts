@@ -9,14 +9,12 @@ import { toWrittenFields } from '../attribution/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import type { FailingField } from '../report.ts'
-import { createTrackingContext } from './context.ts'
-import { createFinding, SERVER_LABEL } from './finding.ts'
-import { UNKNOWN_REMOVAL } from './guesses.ts'
+import { createFinding, createTrackingContext, SERVER_LABEL } from './context.ts'
+import { UNKNOWN_REMOVAL, withWatches } from './guesses.ts'
 import { PolicyJudge } from './policy.ts'
 import { PolicySelector } from './selection.ts'
 import type { ScanServer, ServedRequest } from './server.ts'
 import { ObjectVerdicts } from './verdicts.ts'
-import { withWatches } from './watched-request.ts'
 
 type Hear = (judgement: PolicyJudgement, via?: string) => void
 

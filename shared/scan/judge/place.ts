@@ -1,10 +1,12 @@
-import { getName, stringAt } from '../../apiserver/fields.ts'
-import type { JsonObject } from '../../json.ts'
+import { fieldAt, getName, objectAt, stringAt } from '../../apiserver/fields.ts'
+import { fromBase64, toBase64, utf8 } from '../../bytes.ts'
+import type { JsonObject, JsonValue } from '../../json.ts'
 import type { ScanManifest } from '../input.ts'
-import type { ScanFinding, ScannedObject } from '../report.ts'
-import { isAbsent } from './absent.ts'
-import { createSecretMask } from './secret.ts'
+import type { FieldSteps, ScanFinding, ScannedObject } from '../report.ts'
 import type { FollowedFinding } from './verdicts.ts'
+
+/** Anything shorter turns up in a message by chance. */
+const MIN_HIDDEN_CHARS = 6
 
 /** Returns a manifest's name and location for the report. */
 export function identify(
@@ -41,4 +43,32 @@ export function placeFindings(
     const place = fields[0]?.place ?? manifest.locate([])
     return { verdict, policy, binding, param, check, checkPlace, message, via, place, fields }
   })
+}
+
+/** True if the object, as it was written, does not have this field. */
+function isAbsent(object: JsonObject, path: FieldSteps): boolean {
+  let value: JsonValue | undefined = object
+  for (const step of path) {
+    value = Array.isArray(value) ? value[Number(step)] : fieldAt(value, String(step))
+  }
+  return value === undefined
+}
+
+/** Takes a Secret's values out of the messages about it: a `messageExpression` can quote them. */
+function createSecretMask(
+  ...versions: readonly (JsonObject | undefined)[]
+): (message: string) => string {
+  const textsAt = (field: string) =>
+    versions
+      .flatMap((each) => Object.values(objectAt(each, field)))
+      .filter((each) => typeof each === 'string')
+  // CEL sees base64 alone, in its canonical form.
+  const encoded = [
+    ...textsAt('data').flatMap((each) => fromBase64(each.replace(/\s/g, '')) ?? []),
+    ...textsAt('stringData').map(utf8),
+  ]
+    .map(toBase64)
+    .filter(({ length }) => length >= MIN_HIDDEN_CHARS)
+    .sort((a, b) => b.length - a.length)
+  return (message) => encoded.reduce((rest, value) => rest.replaceAll(value, '(hidden)'), message)
 }

@@ -18,7 +18,7 @@ import { findFailingFields } from '../attribution/fields.ts'
 import { toWrittenFields } from '../attribution/written.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
 import type { TrackingContext } from './context.ts'
-import { createFinding } from './finding.ts'
+import { createFinding } from './context.ts'
 import { describeUnknownNamespace, guessNamespace } from './guesses.ts'
 
 /** Evaluates ValidatingAdmissionPolicies on one request, whose guessed parts are watched. */

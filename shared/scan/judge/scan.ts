@@ -4,14 +4,13 @@ import { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
 import type { ScanPorts } from '../ports.ts'
 import { readManifests } from '../read/manifests.ts'
-import type { ScanReport } from '../report.ts'
+import { isFailing, type ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { ManifestJudge } from './manifest.ts'
-import { buildReport } from './outcome.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import { ScanServer, type ServedRequest } from './server.ts'
-import { ScanTally } from './tally.ts'
+import { hasMatched, ScanTally } from './tally.ts'
 
 /** How many objects are checked concurrently: enough to hide latency, too few to be throttled. */
 const OBJECTS_AT_ONCE = 8
@@ -109,4 +108,53 @@ function getSuppressions(
     now,
     minor: cluster.chain.cluster.minor,
   })
+}
+
+/** Builds the report, with errors that keep an empty scan from looking like a pass. */
+function buildReport(
+  input: ScanInput,
+  cluster: ScanCluster,
+  tally: ScanTally,
+  diagnostics: ScanDiagnostics,
+): ScanReport {
+  const result = tally.result()
+  const hasPolicies = cluster.policies.length > 0
+  if (cluster.knownPolicies.length === 0 && !cluster.images?.errors.length)
+    diagnostics.addError(
+      'no policies were found: give them with --policies or --library, or put them among the files',
+    )
+  else if (!hasPolicies) diagnostics.addError('no policy is left to evaluate')
+  if (tally.size === 0) diagnostics.addError('no objects were found to scan')
+  else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics)
+  const { errors, notices } = diagnostics
+  const report = { files: input.files.map(({ name }) => name), ...result, faults: errors, notices }
+  const { isStrict, failsOnWarnings } = input
+  return { exitCode: getExitCode(report, input), isStrict, failsOnWarnings, ...report }
+}
+
+function reportUnmatched(
+  { libraryPolicies, sourceFiles }: ScanCluster,
+  tally: ScanTally,
+  diagnostics: ScanDiagnostics,
+): void {
+  const unused = tally.result().policies.filter(({ counts }) => !hasMatched(counts))
+  const own = unused.filter(({ name }) => !libraryPolicies.has(name))
+  for (const { name, place } of own)
+    diagnostics.notice('unused-policy', `policy ${name} matched no object`, place)
+  const others = unused.length - own.length
+  if (others > 0)
+    diagnostics.notice('info', `${others} of the libraries' policies matched no object`)
+  for (const place of tally.uncovered.filter(({ file }) => !sourceFiles.has(file)))
+    diagnostics.notice('uncovered-file', 'no policy applies to this file', place)
+}
+
+function getExitCode(
+  { faults: errors, notices, counts }: Omit<ScanReport, 'exitCode'>,
+  { isStrict, failsOnWarnings }: ScanInput,
+): ScanReport['exitCode'] {
+  if (errors.length > 0) return 2
+  if (counts.fail > 0) return 1
+  if (counts.unknown > 0) return 2
+  if (notices.some((notice) => isFailing(notice, { isStrict }))) return 1
+  return failsOnWarnings && counts.warn > 0 ? 1 : 0
 }

@@ -9,7 +9,7 @@ import {
 import type { PolicyInForce } from '../cluster/bindings.ts'
 import type { PolicyJudgement } from '../ports.ts'
 import type { TrackingContext } from './context.ts'
-import { createFinding } from './finding.ts'
+import { createFinding } from './context.ts'
 
 /** How many policy selections are cached. A repository needs a few per namespace. */
 const MAX_REMEMBERED_SELECTIONS = 1024

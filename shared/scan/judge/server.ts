@@ -20,9 +20,8 @@ import type {
 import type { JsonObject } from '../../json.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { UnplacedFinding } from '../ports.ts'
-import { describeAssumption } from './context.ts'
-import { createFinding, SERVER_LABEL } from './finding.ts'
-import { withWatches } from './watched-request.ts'
+import { createFinding, describeAssumption, SERVER_LABEL } from './context.ts'
+import { withWatches } from './guesses.ts'
 
 /** A request, and how much of it the input has given. */
 export interface ScanRequest {

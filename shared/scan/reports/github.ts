@@ -10,8 +10,14 @@ import {
   formatSubject,
 } from './common/format.ts'
 import { listFindings } from './common/groups.ts'
-import { isBlocking, listPlainNotices, listProblems } from './common/problems.ts'
-import { formatFigures, getStatus, summarize } from './common/summary.ts'
+import {
+  formatFigures,
+  getStatus,
+  isBlocking,
+  listPlainNotices,
+  listProblems,
+  summarize,
+} from './common/summary.ts'
 
 interface Annotation {
   message: string

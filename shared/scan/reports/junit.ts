@@ -10,9 +10,8 @@ import {
   formatInputError,
   formatPlace,
 } from './common/format.ts'
-import { listPlainNotices, listProblems } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
-import { getStatus, summarize } from './common/summary.ts'
+import { getStatus, listPlainNotices, listProblems, summarize } from './common/summary.ts'
 import { listVerdicts, type PolicyVerdict } from './common/verdicts.ts'
 
 const SCAN = 'countersign scan'

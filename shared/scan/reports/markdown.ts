@@ -14,11 +14,12 @@ import {
   type PolicyTitles,
 } from './common/format.ts'
 import { listFindings, type ObjectFinding, takeFirstFew } from './common/groups.ts'
-import { listPlainNotices, listProblems } from './common/problems.ts'
 import {
   type FindingStatus,
   formatFigures,
   getStatus,
+  listPlainNotices,
+  listProblems,
   type ScanOutcome,
   type ScanSummary,
   summarize,

@@ -7,12 +7,10 @@ import {
 } from '../../reports/policy-report.ts'
 import { formatField } from '../names.ts'
 import type { ScannedObject, ScanPolicy, ScanReport } from '../report.ts'
-import { Fingerprints } from './common/fingerprints.ts'
 import { formatInputError, formatPlace } from './common/format.ts'
-import { listProblems } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
-import { summarize } from './common/summary.ts'
-import { listVerdicts, type PolicyVerdict } from './common/verdicts.ts'
+import { listProblems, summarize } from './common/summary.ts'
+import { Fingerprints, listVerdicts, type PolicyVerdict } from './common/verdicts.ts'
 
 const SOURCE = 'countersign'
 const RESULTS = {

@@ -14,13 +14,17 @@ import {
 } from '../../reports/sarif.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScanPolicy, ScanReport, Suppression } from '../report.ts'
-import { Fingerprints } from './common/fingerprints.ts'
-import { formatAdvice, formatDetails, formatSubject, formatSuppression } from './common/format.ts'
+import {
+  formatAdvice,
+  formatDetails,
+  formatSubject,
+  formatSuppression,
+  getWebUrl,
+} from './common/format.ts'
 import { listFindings } from './common/groups.ts'
-import { isBlocking, listPlainNotices, listProblems } from './common/problems.ts'
 import type { ReportSettings } from './common/settings.ts'
-import { summarize } from './common/summary.ts'
-import { getWebUrl } from './common/urls.ts'
+import { isBlocking, listPlainNotices, listProblems, summarize } from './common/summary.ts'
+import { Fingerprints } from './common/verdicts.ts'
 
 /** The most related locations of one result. GitHub shows no more. */
 const MAX_RELATED_LOCATIONS = 100

@@ -1,8 +1,18 @@
 import type { InputError } from '../../apiserver/source.ts'
+import { parseTimestamp } from '../../cel/library/time.ts'
+import { Timestamp } from '../../cel/values.ts'
 import type { ScanPolicy, ScanRegion } from '../report.ts'
-import { readDirective } from './directive.ts'
-import { Grant } from './grant.ts'
 import type { SuppressionScope, SuppressionSource } from './source.ts'
+import { Grant, type GrantTerms } from './source.ts'
+
+const KEYWORD = 'countersign-ignore'
+const UNTIL = 'until='
+const USAGE = `# ${KEYWORD} POLICY[,POLICY] ${UNTIL}YYYY-MM-DD REASON`
+
+/**
+ * Distinguishes a suppression comment, even a misspelled one, from prose that starts with our name.
+ */
+const ATTEMPT = /^countersign(?:[-_:] ?ignore| ignore\b)|\suntil=/i
 
 /** Reads the `countersign-ignore` comments. Each applies to the object that contains it. */
 export function createCommentSuppressions(scope: SuppressionScope): SuppressionSource {
@@ -36,4 +46,30 @@ export function createCommentSuppressions(scope: SuppressionScope): SuppressionS
 
 function isNamed(policy: ScanPolicy, name: string): boolean {
   return policy.name === name || policy.control === name
+}
+
+/** The terms of a comment, or what is wrong with it. Undefined for an ordinary comment. */
+function readDirective(text: string, place: ScanRegion): GrantTerms | InputError | undefined {
+  if (!ATTEMPT.test(text.trim())) return undefined
+  const fault = (why: string) => ({ message: `the comment ${why}; write "${USAGE}"`, place })
+  const [keyword, ...words] = text.trim().split(/\s+/)
+  if (keyword !== KEYWORD) return fault(`does not start with the word ${KEYWORD}`)
+  const at = words.findIndex((word) => word.startsWith(UNTIL))
+  const until = words[at]?.slice(UNTIL.length)
+  if (until === undefined) return fault('has no end date')
+  const names = words.slice(0, at).join(' ').split(/ ?, ?/)
+  if (names.some((name) => !/^[^ *?]+$/.test(name))) {
+    return fault('must list policies or control IDs, separated by commas and without wildcards')
+  }
+  const expiresAt = lastInstant(until)
+  if (expiresAt === undefined) return fault('has an invalid end date')
+  const reason = words.slice(at + 1).join(' ')
+  if (!/[\p{L}\p{N}]/u.test(reason)) return fault('gives no reason')
+  return { title: KEYWORD, names, expiresAt, waiver: { by: 'comment', reason, until, place } }
+}
+
+/** A date lasts to the end of its day in UTC. */
+function lastInstant(until: string): number | undefined {
+  const time = parseTimestamp(until.includes('T') ? until : `${until}T23:59:59.999Z`)
+  return time instanceof Timestamp ? Number(time.ns / 1_000_000n) : undefined
 }

@@ -1,7 +1,81 @@
 import type { InputError, InputPlace } from '../../apiserver/source.ts'
 import type { ScanManifest } from '../input.ts'
 import type { JudgedRequest } from '../ports.ts'
-import type { ScanFinding, ScanNotice, ScannedObject, ScanPolicy, Suppression } from '../report.ts'
+import {
+  API_SERVER,
+  type ScanFinding,
+  type ScanNotice,
+  type ScannedObject,
+  type ScanPolicy,
+  type Suppression,
+} from '../report.ts'
+
+/** The terms of a comment or a PolicyException. */
+export interface GrantTerms {
+  /** Its name in notices. */
+  title: string
+  names: readonly string[]
+  waiver: Suppression
+  /** Epoch milliseconds: the last instant at which it applies. */
+  expiresAt: number
+}
+
+/** A suppression for some policies, which tracks the ones that it was used for. */
+export class Grant {
+  readonly #terms: GrantTerms
+  readonly #scope: SuppressionScope
+  /** The policies that each name stands for. */
+  readonly #named = new Map<string, string[]>()
+  readonly #covered: ReadonlySet<string>
+  readonly #used = new Set<string>()
+
+  constructor(
+    terms: GrantTerms,
+    scope: SuppressionScope,
+    isNamed: (policy: ScanPolicy, name: string) => boolean,
+  ) {
+    this.#terms = terms
+    this.#scope = scope
+    for (const name of terms.names) {
+      const policies = scope.policies.filter(
+        (each) => each.name !== API_SERVER && isNamed(each, name),
+      )
+      this.#named.set(
+        name,
+        policies.map((each) => each.name),
+      )
+    }
+    this.#covered = new Set(this.#isExpired() ? [] : [...this.#named.values()].flat())
+  }
+
+  covers(policy: string): boolean {
+    return this.#covered.has(policy)
+  }
+
+  use(policy: string): Suppression {
+    this.#used.add(policy)
+    return this.#terms.waiver
+  }
+
+  notices(): ScanNotice[] {
+    const { title, waiver } = this.#terms
+    return this.#whyStale().map((why) => createStaleNotice(`${title} ${why}`, waiver.place))
+  }
+
+  #isExpired(): boolean {
+    return this.#scope.now > this.#terms.expiresAt
+  }
+
+  #whyStale(): string[] {
+    if (this.#isExpired())
+      return [`expired on ${this.#terms.waiver.until}, so it suppresses nothing`]
+    const mayBeNeeded = (policy: string) => this.#used.has(policy) || !this.#scope.isApplied(policy)
+    return [...this.#named].flatMap(([name, policies]) => {
+      if (policies.length === 0) return `names ${name}, but there is no such policy`
+      return policies.some(mayBeNeeded) ? [] : `is unused: it matches no finding of ${name}`
+    })
+  }
+}
 
 export type SuppressionTarget = Pick<
   ScannedObject,

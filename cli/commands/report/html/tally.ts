@@ -4,7 +4,6 @@ import { MAX_TALLIED_NAMES, REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
 import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
 import { type FoldOptions, getResourceName, matchesFilters } from '../fold.ts'
 import { findReasons } from '../reasons.ts'
-import { findFailingImages } from './blame.ts'
 import {
   createCounts,
   getOutcome,
@@ -214,4 +213,18 @@ function shortenImage(image: string): string {
 function getTexts(list: unknown, member: string): string[] {
   const values = Array.isArray(list) ? list.map((item) => isRecord(item) && item[member]) : []
   return values.filter((value) => typeof value === 'string')
+}
+
+/**
+ * Finds the images that caused a finding: those with a reason, else those that its message names,
+ * else the unverified ones, else all of them.
+ */
+function findFailingImages({ images, reasons = [], message = '' }: PolicyEvent): EventImage[] {
+  const words = new Set(message.split(/[.:]?(?:[\s,;"'()[\]]|$)/))
+  const candidates = [
+    images.filter(({ image }) => reasons.some((each) => each.image === image)),
+    images.filter(({ image }) => words.has(image)),
+    images.filter(({ verifiedBy }) => verifiedBy.length === 0),
+  ]
+  return candidates.find((some) => some.length > 0) ?? images
 }

@@ -9,8 +9,8 @@ import { imagePolicyKey, isException } from '#shared/apiserver/input/image-polic
 import type { InputError, InputObject } from '#shared/apiserver/source.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import { createImageJudge } from '#shared/scan/images/judge.ts'
-import { createBareConfig, withGrants } from '../../simulate/own/settings.ts'
-import type { OpenedImages, ScanImageOptions } from './types.ts'
+import { createBareConfig, withGrants } from '../../simulate/own/project.ts'
+import type { OpenedImages, ScanImageOptions } from '../options.ts'
 
 /** Loads the image policies of a scan that has a config, registries or both. */
 export async function loadConfiguredImages(

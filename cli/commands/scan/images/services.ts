@@ -4,9 +4,9 @@ import type { ImageServices } from '#shared/scan/images/types.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
 import { getLocalVariables, toLocalDeployment } from '../../simulate/own/local.ts'
 import { createProjectClients } from '../../test/live.ts'
+import type { ScanImageOptions } from '../options.ts'
 import { deduplicateCalls } from './once.ts'
 import { createRecordedFetch } from './recorded.ts'
-import type { ScanImageOptions } from './types.ts'
 
 /** The deadline for one object's calls, in milliseconds: two webhooks at the longest timeout. */
 const OBJECT_DEADLINE_MS = 60_000

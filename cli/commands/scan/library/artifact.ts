@@ -1,7 +1,11 @@
+import { readFile, stat } from 'node:fs/promises'
+import path from 'node:path'
+import { getCacheFolder } from '#cli/common/cache-folder.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import type { Bytes } from '#shared/bytes.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import { type Bytes, sha256Digest } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
@@ -12,11 +16,9 @@ import { descriptorsOf } from '#shared/registry/manifest.ts'
 import { repositoryOf } from '#shared/registry/session.ts'
 import type { Descriptor, RegistrySession } from '#shared/registry/types.ts'
 import { createRecordedFetch } from '../images/recorded.ts'
-import type { ScanImageOptions } from '../images/types.ts'
-import { readThroughCache } from './cache.ts'
-import { type LibraryContents, TOO_LARGE } from './contents.ts'
+import type { ScanImageOptions } from '../options.ts'
 import { unpackLayers } from './layers.ts'
-import { namesRegistry } from './source.ts'
+import { type LibraryContents, namesRegistry, TOO_LARGE } from './source.ts'
 
 /** The timeout of one request, in milliseconds: enough for the largest layer on a slow link. */
 const LIBRARY_CALL_TIMEOUT_MS = 30_000
@@ -113,4 +115,31 @@ function getLayers(manifest: Bytes): readonly Descriptor[] {
   if (descriptors.reduce((sum, { size }) => sum + size, 0) > MAX_LIBRARY_BYTES)
     throw badInput(TOO_LARGE)
   return descriptors
+}
+
+/**
+ * The content of a valid digest, from the user's cache or else from `download`, which must verify it.
+ * A cache that is damaged or cannot be written only costs a download.
+ */
+async function readThroughCache(
+  env: Io['env'],
+  digest: string,
+  download: () => Promise<Bytes>,
+): Promise<Bytes> {
+  const base = getCacheFolder(env)
+  if (base === undefined) return download()
+  const file = path.join(base, 'libraries', digest.replace(':', '-'))
+  const kept = await intact(file, digest).catch(() => undefined)
+  if (kept !== undefined) return kept
+  const content = await download()
+  // A library may be private.
+  await writeWhole([{ file, content, mode: 0o600 }], { folderMode: 0o700 }).catch(() => undefined)
+  return content
+}
+
+async function intact(file: string, digest: string): Promise<Bytes | undefined> {
+  const found = await stat(file)
+  if (!found.isFile() || found.size > MAX_LIBRARY_BYTES) return undefined
+  const bytes = new Uint8Array(await readFile(file))
+  return (await sha256Digest(bytes)) === digest ? bytes : undefined
 }

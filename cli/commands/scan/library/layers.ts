@@ -5,7 +5,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
-import { isLibraryFile, type LibraryContents, TOO_LARGE, toLibraryFile } from './contents.ts'
+import { isLibraryFile, type LibraryContents, TOO_LARGE, toLibraryFile } from './source.ts'
 
 const TITLE = 'org.opencontainers.image.title'
 const KYVERNO_NAME = 'io.kyverno.image.name'

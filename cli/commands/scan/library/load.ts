@@ -1,15 +1,24 @@
+import { createReadStream } from 'node:fs'
+import { readdir, readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
+import { readBoundedBytes, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
+import { isDigest, sha256Digest } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
-import type { ScanImageOptions } from '../images/types.ts'
+import type { ScanImageOptions } from '../options.ts'
 import { isToolFile } from '../sources/known.ts'
-import type { LibraryContents } from './contents.ts'
-import { readLocalLibrary } from './local.ts'
-import { parseLibrarySource } from './source.ts'
+import {
+  isLibraryFile,
+  type LibraryContents,
+  parseLibrarySource,
+  TOO_LARGE,
+  toLibraryFile,
+} from './source.ts'
 
 type Options = Pick<ScanImageOptions, 'registry' | 'images'>
 
@@ -49,4 +58,39 @@ async function getFiles(io: Io, reference: string, options: Options): Promise<Li
     return { files: await readLocalLibrary(io, source.path, source.digest) }
   const { pullLibrary } = await import('./artifact.ts')
   return pullLibrary(io, source.reference, options)
+}
+
+/** The files of a library on disk or on standard input. Throws if they cannot be read or have another digest. */
+async function readLocalLibrary(
+  io: Io,
+  where: string,
+  pin: string | undefined,
+): Promise<ScanFile[]> {
+  if (pin !== undefined && !isDigest(pin.toLowerCase()))
+    throw badInput('a digest is sha256: and 64 hexadecimal digits')
+  if (where !== '-' && (await stat(where)).isDirectory()) {
+    if (pin !== undefined) throw badInput('a folder has no digest: pin a file or an OCI artifact')
+    return folderFiles(where)
+  }
+  const bytes = await readBoundedBytes(
+    where === '-' ? io.input : createReadStream(where),
+    MAX_LIBRARY_BYTES,
+  )
+  const digest = pin && (await sha256Digest(bytes))
+  if (digest !== pin?.toLowerCase()) throw badInput(`the file has another digest, ${digest}`)
+  return [toLibraryFile(where === '-' ? STDIN : where, bytes)]
+}
+
+async function folderFiles(folder: string): Promise<ScanFile[]> {
+  const files: ScanFile[] = []
+  let size = 0
+  for (const name of (await readdir(folder, { recursive: true })).filter(isLibraryFile).sort()) {
+    const file = path.join(folder, name)
+    const found = await stat(file)
+    if (!found.isFile()) continue
+    size += found.size
+    if (size > MAX_LIBRARY_BYTES) throw badInput(TOO_LARGE)
+    files.push(toLibraryFile(file, await readFile(file)))
+  }
+  return files
 }

@@ -1,12 +1,20 @@
+import { writeFile } from 'node:fs/promises'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import { STDIN } from '#cli/common/input.ts'
-import type { ExitCode } from '#cli/common/io.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
 import { printError } from '#cli/common/output.ts'
 import { packageVersion } from '#cli/common/package.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import { KIB } from '#shared/limits/units.ts'
 import type { ScanReport } from '#shared/scan/report.ts'
 import { type ReportSettings, renderReport } from '#shared/scan/reports/formats.ts'
 import type { ScanDelivery, ScanJob } from '../job.ts'
 import { IGNORE_FILE } from '../sources/exclusions.ts'
-import { printChunks, writeChunks } from './write.ts'
+import { isStream, statIfThere } from '../sources/paths.ts'
+
+/** Each write is a system call, so small chunks are joined up to what a pipe holds. */
+const BATCH_CHARS = 64 * KIB
 
 /** Writes every report. Standard output comes last, because its reader may close it at any time. */
 export async function deliver(job: ScanJob, outcome: ScanDelivery): Promise<ExitCode> {
@@ -49,4 +57,39 @@ function withHint(report: ScanReport): ScanReport {
     ...report,
     faults: report.faults.map((each) => (each === stray ? { ...stray, message } : each)),
   }
+}
+
+/** Prints chunks, and waits for backpressure. */
+function printChunks(io: Io, chunks: Iterable<string>, print = io.out): Promise<void> {
+  return io.killable(async () => {
+    for (const batch of toBatches(chunks, io)) {
+      print(batch)
+      await io.drained()
+    }
+  })
+}
+
+/** Replaces a file atomically, or writes into a pipe or a device. Throws `CONFIG_INVALID`. */
+export async function writeChunks(io: Io, file: string, chunks: Iterable<string>): Promise<void> {
+  const content = toBatches(chunks, io)
+  const isOpenAlready = /^\/dev\/(std|fd\/)/.test(file)
+  if (!isOpenAlready && !isStream(statIfThere(file))) return writeWhole([{ file, content }])
+  try {
+    await io.killable(() => writeFile(file, content, { flag: 'a' }))
+  } catch (thrown) {
+    const hasReaderLeft = (thrown as NodeJS.ErrnoException).code === 'EPIPE'
+    if (!hasReaderLeft) throw badInput(`cannot write ${file}: ${fileReason(thrown)}`)
+  }
+}
+
+function* toBatches(chunks: Iterable<string>, { signal }: Io): Generator<string> {
+  let batch = ''
+  for (const chunk of chunks) {
+    batch += chunk
+    if (batch.length < BATCH_CHARS) continue
+    refuseInterrupted(signal)
+    yield batch
+    batch = ''
+  }
+  if (batch !== '') yield batch
 }

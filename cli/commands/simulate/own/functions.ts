@@ -7,7 +7,9 @@ import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
+import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
+import { parseLeniently } from '#shared/apiserver/webhooks/go-json.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
@@ -18,8 +20,10 @@ import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
 import { getLocalVariables, LOCAL_SERVER, LOCAL_TOKEN, toLocalDeployment } from './local.ts'
 import { ClusterLookups } from './lookups.ts'
-import { markOfflineUndecided } from './offline.ts'
 import type { SimulatedProject } from './project.ts'
+
+/** The error text of registries and key services under `--offline`. */
+const NOT_CALLED = /offline: (\S+ is not|no key service is) asked/
 
 interface OwnFunctions {
   answer: WebhookClient
@@ -107,4 +111,24 @@ function createWebhookClient(apps: PhaseApps, base: string, by: string): Webhook
     const reply = await apps[phase].fetch(request, { body: stringifyJson(review) })
     return { by, type: 'response', ...reply, ms: performance.now() - started }
   }
+}
+
+/**
+ * Our functions deny what they cannot verify. If `--offline` was the only cause, the verdict is
+ * undecided.
+ */
+function markOfflineUndecided(answer: WebhookClient): WebhookClient {
+  return async (call) => {
+    const reply = await answer(call)
+    if (reply.type !== 'response' || !isDeniedOffline(reply.body)) return reply
+    const reason = 'its verdict needs a registry or key service, which --offline forbids calling'
+    return { by: reply.by, type: 'unknown', reason }
+  }
+}
+
+function isDeniedOffline(body: string): boolean {
+  const parsed = parseLeniently(body)
+  if ('error' in parsed) return false
+  const causes = objectsAt(parsed.value, 'response', 'status', 'details', 'causes')
+  return causes.length > 0 && causes.every((cause) => NOT_CALLED.test(stringAt(cause, 'message')))
 }

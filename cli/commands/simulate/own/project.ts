@@ -1,16 +1,22 @@
 import { findCluster, loadDeployment } from '#cli/common/deployment.ts'
 import { badInput, CommandError } from '#cli/common/errors.ts'
+import type { Io } from '#cli/common/io.ts'
 import { hashToken, isGeneratedToken } from '#cli/common/token.ts'
-import { readConfig } from '#cli/config/files.ts'
+import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
+import { parseConfig } from '#cli/config/parse.ts'
 import { readPolicyFiles, type TellNote } from '#cli/config/policy-files.ts'
+import { policyOptionsOf, STAND_IN } from '#cli/config/policy-settings.ts'
+import { loadTrust } from '#cli/config/trust/store.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { hashed } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
+import { imagePolicyKey, isException } from '#shared/apiserver/input/image-policies.ts'
 import { isImagePolicy } from '#shared/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
 import { parseJson } from '#shared/json.ts'
+import { readKmsSettings } from '../../test/live.ts'
 import { defaultWebhooks } from '../../webhooks/setup.ts'
 import { targetOf } from '../../webhooks/target.ts'
 import { minorOf } from '../../webhooks/version.ts'
@@ -19,7 +25,6 @@ import type { SimulateSession } from '../options.ts'
 import { loadBuiltDeployment } from './bundles.ts'
 import { LOCAL_TOKEN } from './local.ts'
 import { compileTogether } from './policies.ts'
-import { createBareConfig, withGrants } from './settings.ts'
 
 /** Countersign's part in a simulation. */
 export interface SimulatedProject {
@@ -137,4 +142,33 @@ async function generated(
   return [mutating, validating].map((configuration) => ({
     object: objectAt(parseJson(JSON.stringify(configuration))),
   }))
+}
+
+/** Without a config, keys come from the environment, and policies may name any credentials. */
+export async function createBareConfig(
+  env: Io['env'],
+): Promise<Pick<ConfigFiles, 'config' | 'policyOptions'>> {
+  const { region } = readKmsSettings(env)
+  const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
+  const trust = await loadTrust([], '.', Date.now())
+  const { registries: _, ...policyOptions } = policyOptionsOf(config, trust, Date.now())
+  return { config, policyOptions }
+}
+
+/** A cluster that lists its policies or exceptions gets the given ones too. */
+export function withGrants(
+  given: readonly InputObject[],
+  cluster: ClusterConfig,
+  namespace?: string,
+): ClusterConfig {
+  const keysOf = (ofExceptions: boolean) =>
+    given
+      .filter((each) => isException(each) === ofExceptions)
+      .map((each) => imagePolicyKey(each, namespace))
+  const { policies, exceptions } = cluster
+  return {
+    ...cluster,
+    ...(policies && { policies: [...policies, ...keysOf(false)] }),
+    ...(exceptions && { exceptions: [...exceptions, ...keysOf(true)] }),
+  }
 }

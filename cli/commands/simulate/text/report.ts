@@ -1,5 +1,4 @@
-import { getOverallVerdict } from '#shared/apiserver/display/data.ts'
-import { pickMostRelevant } from '#shared/apiserver/display/focus.ts'
+import { getOverallVerdict, pickMostRelevant } from '#shared/apiserver/display/data.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import type { Simulation } from '#shared/apiserver/types.ts'
 import { Printer, type PrinterOptions, type Style } from '#shared/reports/terminal/printer.ts'

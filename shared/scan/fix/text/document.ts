@@ -1,14 +1,23 @@
-import { isSeq } from 'yaml'
-import { isJsonEqual, type JsonValue } from '../../../json.ts'
+import { isAlias, isCollection, isMap, isNode, isPair, isScalar, isSeq } from 'yaml'
+import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import { readManifests } from '../../read/manifests.ts'
 import type { FieldSteps } from '../../report.ts'
 import type { FieldEdit, RefuseEdit } from '../edit.ts'
-import { withEdits } from './expected.ts'
-import { findObstacle } from './obstacles.ts'
 import { planRemoval } from './remove.ts'
 import { planAssignment } from './set.ts'
-import { applySplices, EditedSource, getStart } from './source.ts'
-import { hasAction } from './templates.ts'
+import {
+  applySplices,
+  EditedSource,
+  getMember,
+  getStart,
+  isBlockScalar,
+  withEdits,
+} from './source.ts'
+import { hasAction, hasVariable } from './templates.ts'
+
+const SHARED = 'it is shared with another place through an anchor, an alias or a merge key'
+const VARIABLE = 'its value contains a variable'
+const UNUSUAL = 'it is not written as a plain or quoted scalar'
 
 /**
  * The largest document that is edited, in characters. Its syntax tree is about 100 times larger.
@@ -99,5 +108,53 @@ function readsAs(text: string, expected: JsonValue[]): boolean {
   return isJsonEqual(
     read.map(({ object }) => object),
     expected,
+  )
+}
+
+/** Returns why a field must not be edited, if there is a reason. `root` is the node of `object`. */
+function findObstacle(
+  edit: FieldEdit,
+  source: EditedSource,
+  root: unknown,
+  object: JsonObject,
+): string | undefined {
+  let [node, parent] = [root, root]
+  let value: JsonValue | undefined = object
+  for (const step of edit.path) {
+    if (isShared(source, node)) return SHARED
+    if (typeof value === 'string' && hasVariable(value)) return VARIABLE
+    if (!hasRoomFor(value, step)) return 'its parent in the manifest is missing or has another type'
+    parent = node
+    node = source.child(parent, step)
+    value = getMember(value, step)
+    if (node === undefined && value !== undefined) return SHARED
+    // A key without a colon has no node, and a tag would apply to the new value.
+    if (node === null || (isScalar(node) && node.tag !== undefined)) return UNUSUAL
+  }
+  if (holdsShared(source, node)) return SHARED
+  if (hasVariable(source.textOf(node))) return VARIABLE
+  if (edit.fix.type === 'set')
+    return isCollection(node) || isBlockScalar(node) ? UNUSUAL : undefined
+  if (node === undefined) return 'the manifest does not have it'
+  // A merged value could take the place of the removed one.
+  return isMap(parent) && source.pair(parent, '<<') ? SHARED : undefined
+}
+
+/** Missing mappings can be created, but missing list items cannot. */
+function hasRoomFor(holder: JsonValue | undefined, step: string | number): boolean {
+  return typeof step === 'number'
+    ? getMember(holder, step) !== undefined
+    : isJsonObject(holder ?? {})
+}
+
+function isShared(source: EditedSource, node: unknown): boolean {
+  return isAlias(node) || (isNode(node) && source.aliased.has(node.anchor ?? ''))
+}
+
+function holdsShared(source: EditedSource, node: unknown): boolean {
+  if (isPair(node)) return holdsShared(source, node.key) || holdsShared(source, node.value)
+  return (
+    isShared(source, node) ||
+    (isCollection(node) && node.items.some((item) => holdsShared(source, item)))
   )
 }

@@ -1,12 +1,6 @@
-import { isCollection, isMap, isScalar, type YAMLMap, type YAMLSeq } from 'yaml'
+import { isCollection, isMap, isScalar, Scalar, type YAMLMap, type YAMLSeq } from 'yaml'
+import { resolve } from '../../../yaml/scalars.ts'
 import type { FieldEdit } from '../edit.ts'
-import {
-  formatBlock,
-  formatFlow,
-  formatFlowEntries,
-  formatScalar,
-  type PlannedFields,
-} from './format.ts'
 import {
   createInsertion,
   type EditedSource,
@@ -15,6 +9,13 @@ import {
   isBlockScalar,
   type TextSplice,
 } from './source.ts'
+
+type Value = string | number | boolean
+
+/** The values to set below one node. */
+type PlannedFields = Map<string | number, PlannedFields | Value>
+
+const UNPRINTABLE = /[\p{Cc}\p{Bidi_Control}\u2028\u2029\ufeff\ufffe\uffff]/gu
 
 /** The splices that set fields and create their parents. Paths start at the document's root. */
 export function planAssignment(source: EditedSource, edits: readonly FieldEdit[]): TextSplice[] {
@@ -115,4 +116,59 @@ function addToBlock(source: EditedSource, map: YAMLMap, fields: PlannedFields): 
   // Comments that are indented further belong to the last entry.
   const comments = new RegExp(`(?:(?:\r\n?|\n)${indent} +#[^\r\n]*)*`, 'y')
   return createInsertion(source.after(comments, end), lines)
+}
+
+/** A scalar that is safe in block and flow style. `replaced` is the text whose quotes it takes over. */
+function formatScalar(value: Value, { isJson }: EditedSource, replaced = ''): string {
+  if (typeof value !== 'string') return String(value)
+  if (replaced.startsWith("'") && value.search(UNPRINTABLE) < 0)
+    return `'${value.replaceAll("'", "''")}'`
+  if (!isJson && !replaced.startsWith('"') && isPlain(value)) return value
+  return JSON.stringify(value).replace(
+    UNPRINTABLE,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}
+
+function isPlain(text: string): boolean {
+  // Other YAML readers take `2027-01-31` for a date and `12:30` for a number.
+  if (!/^[\w/][\w./:@+-]*$/.test(text) || /^\d+[-:]\d|:$/.test(text)) return false
+  return resolve(Object.assign(new Scalar(text), { source: text })) === text
+}
+
+/** Block style, with a line end before each line. */
+function formatBlock(fields: PlannedFields, indent: string, source: EditedSource): string {
+  const entries = [...fields].map(([key, value]) => {
+    const rest =
+      value instanceof Map
+        ? formatBlock(value, indent + source.unit, source)
+        : ` ${formatScalar(value, source)}`
+    return `${source.newline}${indent}${formatScalar(key, source)}:${rest}`
+  })
+  return entries.join('')
+}
+
+/** The entries of a flow mapping: each on a new line, or all on one if `indent` is undefined. */
+function formatFlowEntries(
+  fields: PlannedFields,
+  indent: string | undefined,
+  source: EditedSource,
+): string {
+  const lead = indent === undefined ? '' : source.newline + indent
+  const entries = [...fields].map(([key, value]) => {
+    const rest =
+      value instanceof Map ? formatFlow(value, indent, source) : formatScalar(value, source)
+    return `${lead}${formatScalar(key, source)}: ${rest}`
+  })
+  return entries.join(lead === '' ? ', ' : ',')
+}
+
+/** A flow mapping that opens on a line with this indentation. */
+function formatFlow(
+  fields: PlannedFields,
+  indent: string | undefined,
+  source: EditedSource,
+): string {
+  if (indent === undefined) return `{${formatFlowEntries(fields, undefined, source)}}`
+  return `{${formatFlowEntries(fields, indent + source.unit, source)}${source.newline}${indent}}`
 }

@@ -1,3 +1,8 @@
+import { fieldAt } from '../../../apiserver/fields.ts'
+import { readPart } from '../../../apiserver/input/documents.ts'
+import { splitDocuments } from '../../../yaml/split.ts'
+import type { ScanFile } from '../../input.ts'
+
 /** A Go or Jinja action on one line, or the start of a longer one. */
 const ACTION = /\{\{|\{%[-+ ]/
 
@@ -23,4 +28,18 @@ export function hasAction(text: string): boolean {
 /** A variable of envsubst, Flux or Kustomize, with or without brackets. */
 export function hasVariable(text: string): boolean {
   return /\$[{(A-Z_]/.test(text)
+}
+
+/**
+ * True if any document of the file has the metadata of SOPS. One MAC covers all documents, values
+ * in clear text included, so after any edit the file no longer decrypts.
+ */
+export function isSopsFile({ name, text }: ScanFile): boolean {
+  if (!text.includes('sops')) return false
+  for (const part of splitDocuments(text)) {
+    if (!part.text.includes('sops')) continue
+    const read = readPart(name, part)
+    if (!Array.isArray(read) && typeof fieldAt(read.value, 'sops', 'mac') === 'string') return true
+  }
+  return false
 }

@@ -4,6 +4,7 @@ import type {
   PlacedField,
   ScanFinding,
   ScannedObject,
+  ScanPolicy,
   ScanReport,
   Suppression,
 } from '../../report.ts'
@@ -72,4 +73,16 @@ export function formatFindingLine(
 ): string {
   const { place, verdict, message, policy } = finding
   return `${formatPlace(place)}: ${verdict}: ${formatSubject(object)}: ${message} [${titleOf(policy)}]`
+}
+
+/** A policy's link as a strictly valid URI, if it leads to a web page. */
+export function getWebUrl({ url }: ScanPolicy): string | undefined {
+  if (url === undefined || !/^https?:\/\//i.test(url) || !URL.canParse(url)) return undefined
+  const { origin, pathname, search, hash } = new URL(url)
+  const strict = (text: string) =>
+    text.replaceAll(
+      /[^\w%/?:@&=+,;.~!-]|%(?![\da-f]{2})/gi,
+      (found) => `%${found.charCodeAt(0).toString(16)}`,
+    )
+  return strict(origin + pathname + search) + (hash && `#${strict(hash.slice(1))}`)
 }

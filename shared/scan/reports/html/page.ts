@@ -1,13 +1,57 @@
+import { numberText } from '../../../apiserver/display/numbers.ts'
+import type { InputError } from '../../../apiserver/source.ts'
+import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { formatJsonItems, toChunks } from '../../../reports/chunks.ts'
+import { printable } from '../../../reports/escape.ts'
 import { renderHead, renderMasthead } from '../../../reports/html/page.ts'
-import { html } from '../../../reports/html/template.ts'
-import type { ScanReport } from '../../report.ts'
+import { html, type Markup, renderList } from '../../../reports/html/template.ts'
+import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
+import { createPolicyTitles, formatFindingLine, formatPlace, getWebUrl } from '../common/format.ts'
+import { listFindings } from '../common/groups.ts'
 import type { ReportSettings } from '../common/settings.ts'
-import { summarize } from '../common/summary.ts'
+import {
+  formatCounts,
+  formatFigures,
+  listPlainNotices,
+  listProblems,
+  type ScanOutcome,
+  type ScanSummary,
+  summarize,
+} from '../common/summary.ts'
 import { COLUMNS, packRows } from './data.ts'
 import { runPage } from './script.ts'
 import { STYLE } from './style.ts'
-import { renderMain, TEMPLATES } from './views.ts'
+
+/** The theme's classes, with the most severe verdict first. */
+const TONES: Readonly<Record<keyof VerdictCounts, string>> = {
+  fail: 'failed',
+  unknown: 'unknown',
+  warn: 'warned',
+  waived: 'changed',
+  pass: 'passed',
+  skip: 'skipped',
+}
+
+const OUTCOME_TONES: Readonly<Record<ScanOutcome, string>> = {
+  passed: 'passed',
+  'nothing-judged': 'warned',
+  failed: 'failed',
+  incomplete: 'undecided',
+}
+
+/** The templates that the script copies and fills in. */
+const TEMPLATES = html`<template id="group"><details class="card"><summary><b></b></summary></details></template>
+  <template id="more"><button class="more" type="button"></button></template>
+  <template id="row"><article class="row" tabindex="-1">
+    <header>
+      <span class="badge" data-cell="status"></span> <b data-cell="object"></b>
+      <code class="muted"><span data-cell="file"></span><span data-cell="at"></span></code>
+    </header>
+    <p data-cell="message"></p>
+    <pre><span data-cell="before"></span><mark data-cell="marked"></mark><span data-cell="after"></span></pre>
+    <code data-cell="details"></code>
+    <p class="source muted"><span data-cell="policy"></span><i> · </i><span data-cell="check"></span></p>
+  </article></template>`
 
 const SCRIPT = `(${runPage})(${JSON.stringify(COLUMNS)})`
 
@@ -27,4 +71,77 @@ function* renderLines(report: ScanReport, settings: ReportSettings): Generator<s
   for (const line of formatJsonItems(packRows(report, settings)))
     yield line.replaceAll('<', '\\u003c')
   yield `]</script>\n<script>${SCRIPT}</script>\n</body>\n</html>`
+}
+
+/** The part of the page that needs no script, which some CI systems block. */
+function renderMain(report: ScanReport, summary: ScanSummary): Markup {
+  const titleOf = createPolicyTitles(report)
+  const policies = report.policies.filter(({ name }) => name !== API_SERVER)
+  const found = listFindings(report)
+  const plain = renderList('lines', found, (each) => printable(formatFindingLine(each, titleOf)))
+  return html`<main class="report">
+    <section class="verdict ${OUTCOME_TONES[summary.outcome]}">
+      <header><h2>${summary.title}</h2><p>${summary.reason} (exit code ${report.exitCode})</p></header>
+      <p class="muted">${formatFigures(report, summary).join(' ')}</p>
+    </section>
+    ${renderDiagnostics('Errors', 'failed', listProblems(report))}
+    ${renderDiagnostics('Notices', 'skipped', listPlainNotices(report))}
+    ${renderCard('Policies', 'skipped', policies.length, renderList('lines', policies, renderPolicy))}
+    <div id="plain">${renderCard('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain)}</div>
+    ${renderFilters(found.length > 0 ? ['fail', 'unknown', 'warn'] : ['waived', 'pass'])}
+    <div id="groups"></div>
+  </main>`
+}
+
+function renderCard(title: string, tone: string, count: number, list: Markup | undefined) {
+  return (
+    list &&
+    html`<details class="card" ${tone === 'failed' && 'open'}>
+    <summary><b>${title}</b><span class="badge ${tone}">${numberText(count)}</span></summary>${list}
+  </details>`
+  )
+}
+
+function renderDiagnostics(title: string, tone: string, diagnostics: readonly InputError[]) {
+  const groups = groupsOf(diagnostics, ({ message }) => message)
+  return renderCard(title, tone, diagnostics.length, renderList('lines', groups, renderDiagnostic))
+}
+
+function renderDiagnostic(same: NonEmpty<InputError>): Markup {
+  const places = same.flatMap(({ place }) => (place ? printable(formatPlace(place)) : []))
+  return html`<p>${printable(same[0].message)}</p><code class="muted">${places.join(', ')}</code>`
+}
+
+function renderPolicy(policy: ScanReport['policies'][number]): Markup {
+  const { name, control, severity, description, place, counts } = policy
+  const url = getWebUrl(policy)
+  const title = html`<b>${printable(name)}</b>`
+  const facts = [
+    control,
+    severity,
+    place && formatPlace(place),
+    `verdicts: ${formatCounts(counts)}`,
+  ]
+  return html`<p>${url ? html`<a href="${url}" rel="noreferrer">${title}</a>` : title}</p>
+    ${description && html`<p>${printable(description)}</p>`}
+    <p class="muted">${printable(facts.filter(Boolean).join(' · '))}</p>`
+}
+
+function renderFilters(checked: readonly string[]): Markup {
+  const radios = ['policy', 'file', 'namespace'].map(
+    (by, index) =>
+      html`<label><input type="radio" name="by" value="${by}" ${index === 0 && 'checked'}>By ${by}</label>`,
+  )
+  const boxes = Object.entries(TONES).map(
+    ([status, tone]) => html`<label class="${tone}">
+      <input type="checkbox" name="status" value="${status}" data-tone="${tone}" ${checked.includes(status) && 'checked'}>
+      ${status} <b></b>
+    </label>`,
+  )
+  return html`<form id="filters" role="search" autocomplete="off" hidden>
+    <input type="search" name="search" aria-label="Search" aria-keyshortcuts="/" placeholder="Search (press /)">
+    <fieldset aria-label="Grouping">${radios}</fieldset>
+    <fieldset aria-label="Verdicts">${boxes}</fieldset>
+    <p id="shown" class="muted" role="status"></p>
+  </form>`
 }

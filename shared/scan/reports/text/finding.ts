@@ -1,6 +1,7 @@
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import { printable } from '../../../reports/escape.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
+import { Branches } from '../../branches.ts'
 import type { PlacedField, ScanFinding, ScanRegion } from '../../report.ts'
 import {
   formatAdvice,
@@ -9,9 +10,34 @@ import {
   formatSuppression,
   type PolicyTitles,
 } from '../common/format.ts'
-import { TextMemo } from '../common/memo.ts'
 import { getStatus } from '../common/summary.ts'
 import { formatEntry, formatList, INDENT, paintPlace, wrapMessage } from './margin.ts'
+
+/** The most texts cached under one key, because messages that name their object never repeat. */
+const MAX_MEMO_BRANCHES = 1000
+
+/**
+ * Finished texts by the values that they are made of. Thousands of findings share a few hundred
+ * messages and fields, and looking one up is far cheaper than joining, escaping and wrapping it.
+ */
+class TextMemo {
+  text: string | undefined
+  #branches: Branches<unknown, TextMemo> | undefined
+
+  /** Unlike `+`, `join` makes a flat string, which is then copied in one piece. */
+  keep(...parts: string[]): string {
+    this.text = parts.join('')
+    return this.text
+  }
+
+  at(key: unknown): TextMemo {
+    const known = this.#branches?.get(key)
+    if (known !== undefined) return known
+    if (this.#branches === undefined || this.#branches.size >= MAX_MEMO_BRANCHES)
+      this.#branches = new Branches()
+    return this.#branches.set(key, new TextMemo())
+  }
+}
 
 /** Formats the text below an excerpt: the message, the fields and the policy of each finding. */
 export class FindingWriter {

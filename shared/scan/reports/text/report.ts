@@ -1,23 +1,47 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
+import type { InputError } from '../../../apiserver/source.ts'
+import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { toChunks } from '../../../reports/chunks.ts'
 import { printable } from '../../../reports/escape.ts'
 import { Printer } from '../../../reports/terminal/printer.ts'
-import type { ScanReport } from '../../report.ts'
+import { isFailing, type ScanNotice, type ScanReport } from '../../report.ts'
 import { Excerpts } from '../common/excerpt.ts'
 import {
   createPolicyTitles,
   formatFindingLine,
   formatInputError,
+  formatPlace,
+  formatSubject,
   type PolicyTitles,
 } from '../common/format.ts'
 import { listFindings } from '../common/groups.ts'
-import { listProblems } from '../common/problems.ts'
 import type { ReportSettings } from '../common/settings.ts'
-import { formatFigures, type ScanOutcome, summarize } from '../common/summary.ts'
-import { renderErrors, renderNotices, renderUnknown } from './diagnostics.ts'
+import {
+  formatFigures,
+  getStatus,
+  listProblems,
+  type ScanOutcome,
+  summarize,
+} from '../common/summary.ts'
 import { renderFileSections } from './files.ts'
 import { FindingWriter } from './finding.ts'
-import { formatList, LABELS, type Label, MARGIN } from './margin.ts'
+import {
+  formatEntry,
+  formatList,
+  INDENT,
+  LABELS,
+  type Label,
+  MARGIN,
+  paintPlace,
+} from './margin.ts'
+
+const NOTICE_NOUNS: Readonly<Record<ScanNotice['type'], string>> = {
+  'unused-policy': 'policies that matched nothing',
+  'uncovered-file': 'files that no policy applies to',
+  'stale-waiver': 'stale suppressions',
+  assumed: 'assumptions',
+  info: 'notes',
+}
 
 const MIN_COLUMNS = 40
 
@@ -81,4 +105,68 @@ function* renderQuiet(report: ScanReport): Generator<string> {
   for (const { place, status, message } of listProblems(report)) {
     yield printable(formatInputError({ place, message: `${status}: ${message}` }))
   }
+}
+
+/** Renders each missing input once, with the policies and objects that need it. */
+function* renderUnknown(
+  report: ScanReport,
+  printer: Printer,
+  titleOf: PolicyTitles,
+): Generator<string> {
+  const unknown = listFindings(report, (finding) => getStatus(finding) === 'unknown')
+  if (unknown.length > 0) yield `${printer.paint('bold', '== Undecided')}\n`
+  for (const same of groupsOf(unknown, ({ finding }) => finding.message)) {
+    yield formatEntry(printer, 'unknown', same[0].finding.message)
+    const policies = [...new Set(same.map(({ finding }) => finding.policy))]
+    yield* formatList(
+      printer,
+      policies,
+      (name) => INDENT + printer.quote('dim', `policy: ${titleOf(name)}`),
+    )
+    yield* formatList(
+      printer,
+      groupsOf(same, ({ finding }) => formatPlace(finding.place)),
+      ([{ object, finding }]) =>
+        `${INDENT}${paintPlace(printer, finding.place)}: ${printable(formatSubject(object))}`,
+    )
+    yield ''
+  }
+}
+
+/** Renders every error without an excerpt, because an unreadable line could contain a secret. */
+function* renderErrors({ faults: errors }: ScanReport, printer: Printer): Generator<string> {
+  if (errors.length === 0) return
+  yield `${printer.paint('bold', '== Input errors')}\n`
+  for (const same of groupByMessage(errors)) yield renderDiagnostic(printer, 'error', same)
+  yield ''
+}
+
+/** A few notices of each type, and all that fail the scan. */
+function* renderNotices(report: ScanReport, printer: Printer): Generator<string> {
+  if (report.notices.length === 0) return
+  yield `${printer.paint('bold', '== Notices')}\n`
+  for (const ofType of groupsOf(report.notices, ({ type }) => type)) {
+    const [{ type }] = ofType
+    const groups = groupByMessage(ofType)
+    yield* isFailing(ofType[0], report)
+      ? groups.map((same) => renderDiagnostic(printer, 'fail', same))
+      : formatList(
+          printer,
+          groups,
+          (same) => renderDiagnostic(printer, type === 'assumed' ? type : 'note', same),
+          `more ${NOTICE_NOUNS[type]}`,
+        )
+  }
+  yield ''
+}
+
+function groupByMessage(errors: readonly InputError[]): NonEmpty<InputError>[] {
+  return groupsOf(errors, ({ message }) => message)
+}
+
+function renderDiagnostic(printer: Printer, label: Label, same: NonEmpty<InputError>): string {
+  if (same.length === 1) return formatEntry(printer, label, formatInputError(same[0]))
+  const places = same.flatMap(({ place }) => place ?? [])
+  const lines = formatList(printer, places, (place) => INDENT + paintPlace(printer, place))
+  return [formatEntry(printer, label, same[0].message), ...lines].join('\n')
 }
