@@ -4,7 +4,6 @@ import { bareNamespace } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
 import type { JsonObject } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
-import type { TrackingContext } from './context.ts'
 import { type GuessedFields, watchReads, withWatchedFields } from './watch.ts'
 
 export const UNKNOWN_USER = 'it depends on who sends the request; give --user and --group'
@@ -145,7 +144,7 @@ export function withWatches(
     isUserKnown,
     isOldKnown,
   }: { written: JsonObject; isUserKnown: boolean; isOldKnown: boolean },
-  { cluster, markUnknown }: Pick<TrackingContext, 'cluster' | 'markUnknown'>,
+  { cluster, markUnknown }: { cluster: ClusterState; markUnknown: (reason: string) => void },
 ): RequestAttributes {
   const { user, object, oldObject, options } = request
   const whole = <Value extends object>(value: Value, text: string) =>

@@ -90,14 +90,14 @@ describe('events are read', () => {
 
 describe('what cannot be read is told', () => {
   test.each<[string, string | Uint8Array, RegExp]>([
-    ['an event without its time', json({ ...events[0], time: undefined }), /^1: a member/],
-    ['a time that is none', json({ ...events[0], time: 'soon' }), /^1: a member/],
-    ['another status', json({ ...events[0], status: 'fine' }), /^1: a member/],
-    ['images of another shape', json({ ...events[0], images: [{}] }), /^1: a member/],
-    ['members by inheritance', `{"event":"policy","__proto__":${first}}`, /^1: a member/],
-    ['a line without its start', `\r\n\r\n${second.slice(200)}`, /^3: the record is cut/],
-    ['a cut line in an envelope', pretty([logged(second.slice(0, 90))]), /^2: the record is cut/],
-    ['indented JSON that ends early', pretty(records[1]).slice(0, 50), /^3: the record is cut/],
+    ['an event without its time', json({ ...events[0], time: undefined }), /^1: a field/],
+    ['a time that is none', json({ ...events[0], time: 'soon' }), /^1: a field/],
+    ['another status', json({ ...events[0], status: 'fine' }), /^1: a field/],
+    ['images of another shape', json({ ...events[0], images: [{}] }), /^1: a field/],
+    ['members by inheritance', `{"event":"policy","__proto__":${first}}`, /^1: a field/],
+    ['a line without its start', `\r\n\r\n${second.slice(200)}`, /^3: the record is truncated/],
+    ['a cut line in an envelope', pretty([logged(second.slice(0, 90))]), /^2: the record is truncated/],
+    ['indented JSON that ends early', pretty(records[1]).slice(0, 50), /^3: the record is truncated/],
     ['a cut batch', json({ awslogs: { data: packed.slice(0, 100) } }), /^1: the compressed/],
     ['Windows-1252', Buffer.from(json(eventWith({ message: 'café' })), 'latin1'), /not UTF-8/],
     ["dev's text", '10:00:00 validate deny CREATE prod/Pod/a  3 ms\n', /dev -o json/],
@@ -114,14 +114,14 @@ describe('what cannot be read is told', () => {
       const cut = second.slice(0, length)
       expect(await readBytes(`${first}\n${cut}\n${log}`), cut).toMatchObject({
         events: [events[0], ...events],
-        errors: [expect.stringMatching(/^[23]: the record is cut/)],
+        errors: [expect.stringMatching(/^[23]: the record is truncated/)],
       })
       expect((await readBytes(`${first}\n${cut}`)).errors, cut).toHaveLength(1)
     }
   })
 
   test.each([
-    ['a cut line', `${log}${second.slice(0, -9)}`, 'STDIN:3: the record is cut'],
+    ['a cut line', `${log}${second.slice(0, -9)}`, 'STDIN:3: the record is truncated'],
     ['a cut gzip', gzipSync(log).subarray(0, -9), 'cannot read STDIN: the gzip data is truncated'],
   ])('%s fails --fail-on', async (_, content, says) => {
     const ran = await countersign(['report', '--fail-on', 'fail'], { input: streamOf(content) })
