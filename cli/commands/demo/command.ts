@@ -3,6 +3,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
+import { formatTable } from '#shared/reports/terminal/layout.ts'
 import { startEnvironment } from './environment.ts'
 import { type Detail, formatScenario, toScenarioData } from './report.ts'
 import { runScenario, type Scenario, type ScenarioResult } from './scenario.ts'
@@ -101,10 +102,9 @@ Next:
 }
 
 function formatHelp(): string {
-  const width = Math.max(...SCENARIOS.map(({ name }) => name.length))
   return `
 Scenarios:
-${SCENARIOS.map(({ name, title }) => `  ${name.padEnd(width)}  ${title}`).join('\n')}
+${formatTable(SCENARIOS.map(({ name, title }) => ['', name, title])).join('\n')}
 
 Exit codes: 0 all scenarios passed, 1 a scenario failed, 2 bad usage.
 

@@ -8,9 +8,9 @@ import { renderJunit } from '#cli/commands/report/junit.ts'
 import { renderSarif } from '#cli/commands/report/sarif.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { at, fail, folded, rows, web } from './report-events.ts'
 import { readBytes } from './report-logs.ts'
 import { errorsOfReport } from './report-schemas.ts'
-import { at, web, fail, folded, rows } from './report-events.ts'
 
 describe('image reviews, which have neither name nor operation', () => {
   const review = (images: readonly string[], more: Partial<PolicyEvent> = {}): PolicyEvent => ({

@@ -7,9 +7,8 @@ import { renderJunit } from '#cli/commands/report/junit.ts'
 import { renderSarif } from '#cli/commands/report/sarif.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
-import { countersign } from '../harness.ts'
+import { at, fail, folded, HOSTILE, hostile, node, web } from './report-events.ts'
 import { elementsOf, errorsOfReport } from './report-schemas.ts'
-import { at, web, node, fail, folded, HOSTILE, hostile } from './report-events.ts'
 
 describe('PolicyReports and OpenReports', () => {
   const documentsOf = (api: 'policyreport' | 'openreports', events: readonly PolicyEvent[]) => {

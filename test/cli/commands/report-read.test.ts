@@ -96,8 +96,16 @@ describe('what cannot be read is told', () => {
     ['images of another shape', json({ ...events[0], images: [{}] }), /^1: a field/],
     ['members by inheritance', `{"event":"policy","__proto__":${first}}`, /^1: a field/],
     ['a line without its start', `\r\n\r\n${second.slice(200)}`, /^3: the record is truncated/],
-    ['a cut line in an envelope', pretty([logged(second.slice(0, 90))]), /^2: the record is truncated/],
-    ['indented JSON that ends early', pretty(records[1]).slice(0, 50), /^3: the record is truncated/],
+    [
+      'a cut line in an envelope',
+      pretty([logged(second.slice(0, 90))]),
+      /^2: the record is truncated/,
+    ],
+    [
+      'indented JSON that ends early',
+      pretty(records[1]).slice(0, 50),
+      /^3: the record is truncated/,
+    ],
     ['a cut batch', json({ awslogs: { data: packed.slice(0, 100) } }), /^1: the compressed/],
     ['Windows-1252', Buffer.from(json(eventWith({ message: 'café' })), 'latin1'), /not UTF-8/],
     ["dev's text", '10:00:00 validate deny CREATE prod/Pod/a  3 ms\n', /dev -o json/],

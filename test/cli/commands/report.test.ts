@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from '../harness.ts'
-import { at, web, fail } from './report-events.ts'
+import { fail } from './report-events.ts'
 
 describe('countersign report', () => {
   let folder: string
