@@ -56,7 +56,7 @@ export function createImageReviewApp(services: Services) {
         if (refused !== undefined) throw refused
         decision = await deadline.race(decide(review, uid, call))
       } catch (thrown) {
-        error = toAdmissionError(thrown, 'answering an ImageReview')
+        error = toAdmissionError(thrown, 'handling an ImageReview')
         decision = denyUnchecked(error)
       }
       decision = finalizeDecision(decision, cluster, policySet)

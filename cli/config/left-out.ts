@@ -50,7 +50,7 @@ async function leftOutNote(file: string): Promise<PolicyError | undefined> {
   const fix = /\.(rtf|docx?|odt)$/i.test(name) ? 'save it as plain text in' : 'rename it to'
   return fileNote(
     file,
-    `is left out, so nothing in it is deployed: only names that end in .yaml, .yml or .json, in lower case, are read; ${fix} ${stem}.yaml`,
+    `is skipped and will not be deployed: only names that end in .yaml, .yml or .json, in lower case, are read; ${fix} ${stem}.yaml`,
   )
 }
 

@@ -10,7 +10,7 @@ export function configNotes({ clusters }: Config, now: number): Diagnostic[] {
 
 function auditNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {
   return clusters.flatMap(({ name, mode }, index) => {
-    const message = `cluster ${name} is in audit mode: nothing is denied there; what would be is a warning and an audit annotation`
+    const message = `cluster ${name} is in audit mode: denials become warnings and audit annotations`
     return mode === 'audit' ? [{ path: `clusters[${index}].mode`, message }] : []
   })
 }
@@ -18,7 +18,7 @@ function auditNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {
 function expiryNotes(clusters: readonly ClusterConfig[], now: number): Diagnostic[] {
   return clusters.flatMap(({ name, notAfter }, index) => {
     if (notAfter === undefined || Date.parse(notAfter) > now) return []
-    const message = `cluster ${name} is unknown since ${notAfter}: remove it, or give it a later end`
+    const message = `access for cluster ${name} expired at ${notAfter}: remove the cluster, or extend notAfter`
     return [{ path: `clusters[${index}].notAfter`, message }]
   })
 }
@@ -32,7 +32,7 @@ function tokenNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {
       const other = first.get(hash)
       if (other === undefined) first.set(hash, { name, path })
       if (other === undefined || other.name === name) return []
-      const message = `is a token of cluster ${other.name}, too (${other.path}): whoever has it can call as either; \`countersign tokens rotate\` makes one of its own`
+      const message = `is also a token of cluster ${other.name} (${other.path}), so either cluster can impersonate the other; replace it with \`countersign tokens rotate\``
       return [{ path, message }]
     }),
   )

@@ -63,7 +63,7 @@ function checkEndpoints({ clusters, endpoint: common }: Record<string, unknown>)
     const path = own === undefined ? ['endpoint'] : ['clusters', index, 'webhooks', 'endpoint']
     const isMissing = isRecord(endpoint) && !('imageReview' in endpoint)
     if (!valueAt(cluster, 'imageReview') || !isMissing || issues.has(path.join())) continue
-    const message = `has no imageReview, which clusters[${index}].imageReview asks for: add the URL of that function`
+    const message = `has no imageReview, which clusters[${index}].imageReview requires: add the URL of that function`
     issues.set(path.join(), { path, message })
   }
   return [...issues.values()]

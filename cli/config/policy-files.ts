@@ -43,7 +43,7 @@ export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
 /** A failed export or an unsaved editor leaves an empty file where a policy is expected. */
 function withNotes(files: TextFile[], leftOut: readonly PolicyError[]): PolicyFolder {
   const empty = files.filter(({ text }) => text.trim() === '')
-  const notes = empty.map(({ file }) => fileNote(file, 'is empty: it holds no policy'))
+  const notes = empty.map(({ file }) => fileNote(file, 'is empty: it contains no policy'))
   return { files, notes: [...leftOut, ...notes] }
 }
 
@@ -56,7 +56,7 @@ async function readAll(folder: string, names: readonly string[]): Promise<TextFi
     try {
       const found = await stat(file)
       // Reading a FIFO would block until something writes to it.
-      if (!found.isFile() && !found.isDirectory()) throw new Error('is no file')
+      if (!found.isFile() && !found.isDirectory()) throw new Error('is not a file')
       files.push(await readText(file, 'POLICY_INVALID'))
     } catch (thrown) {
       // Unwrap our own error, whose message would repeat the path.

@@ -54,7 +54,7 @@ function fetchTo({ ca }: NonNullable<ClusterConfig['api']>, platform: Platform):
     if (trustingFetch === undefined) {
       throw new AdmissionError(
         'CLUSTER_REFUSED',
-        'this platform trusts public authorities only, and the cluster has one of its own',
+        'this platform trusts only public CAs, but the cluster uses a private CA',
       )
     }
     made ??= trustingFetch(ca)

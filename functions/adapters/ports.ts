@@ -157,7 +157,7 @@ export function keyRingFrom(config: Config, platform: Platform, kms: KmsPort): K
 export function toSecret(kid: string, name: string, env: EnvVars): RingSecret {
   const secret: Bytes | undefined = fromBase64(secretFrom(env, name))
   if (secret === undefined) {
-    throw new AdmissionError('CONFIG_INVALID', `variable ${name} holds no standard base64`)
+    throw new AdmissionError('CONFIG_INVALID', `variable ${name} is not valid standard base64`)
   }
   return { kid, secret }
 }

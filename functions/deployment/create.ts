@@ -54,7 +54,7 @@ function missingPolicies(
       : [
           {
             path: `clusters[${index}].policies[${at}]`,
-            message: `no policy of the folder is named "${name}"; it has ${[...names].join(', ') || 'none'}`,
+            message: `policy "${name}" not found; available policies: ${[...names].join(', ') || 'none'}`,
           },
         ],
   )
@@ -74,7 +74,7 @@ function missingExceptions(
       : [
           {
             path: `clusters[${index}].exceptions[${at}]`,
-            message: `no exception "${name}" refers to a policy of the folder; there are ${[...names].sort().join(', ') || 'none'}`,
+            message: `no exception "${name}" refers to a loaded policy; available exceptions: ${[...names].sort().join(', ') || 'none'}`,
           },
         ],
   )
@@ -91,7 +91,7 @@ function missingClusterApi(
     .filter(({ key }) => cluster.policies?.includes(key) ?? true)
     .map(({ key, source, path, what }) => ({
       path: `clusters[${index}]`,
-      message: `policy ${key} (${source}) needs ${what} in ${path}, which no review carries: give the cluster an api, or list its policies without this one`,
+      message: `policy ${key} (${source}) needs ${what} in ${path}, which is not part of an AdmissionReview: set api for the cluster, or remove the policy from its list`,
     }))
 }
 
@@ -109,7 +109,7 @@ function unselectedReviews(
     .filter(({ key }) => listed?.includes(key) ?? true)
     .map(({ key, source, what, path: where }) => ({
       path,
-      message: `policy ${key} (${source}) needs ${what} in ${where}, which no ImageReview carries: give the cluster an api, or list ${path}.policies without this one`,
+      message: `policy ${key} (${source}) needs ${what} in ${where}, which is not part of an ImageReview: set api for the cluster, or remove the policy from ${path}.policies`,
     }))
 }
 
@@ -117,7 +117,7 @@ function missingHttpAccess({ http }: Config, policies: readonly CompiledPolicy[]
   return needsAmong(policies, 'http').flatMap(({ key, source, path, isNamespaced }) => {
     const where = `policy ${key} (${source}) uses http.* in ${path}`
     if (http === undefined) {
-      const message = `${where}: list the hosts that policies may ask in http.allow`
+      const message = `${where}: list the hosts that policies may call in http.allow`
       return [{ path: 'http', message }]
     }
     if (!isNamespaced || http.namespacedPolicies) return []

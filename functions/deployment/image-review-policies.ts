@@ -30,7 +30,7 @@ export function imageReviewErrors(
   const names = new Set(policies.map(policyKey))
   const missing = (cluster.imageReview.policies ?? []).flatMap((name, at) => {
     const why = !names.has(name)
-      ? `no policy of the folder is named "${name}"; it has ${[...names].join(', ') || 'none'}`
+      ? `policy "${name}" not found; available policies: ${[...names].join(', ') || 'none'}`
       : cluster.policies?.includes(name) === false
         ? `"${name}" is not among the policies of the cluster`
         : undefined
@@ -51,13 +51,13 @@ function undecidable(
     .map((policy) => ({ policy, ...reviewNeeds(policy, counting) }))
   if (!asked.some(({ isAsked }) => isAsked)) {
     const message =
-      'none of its policies is about the creation of Pods: every image would be let in; list one that is, or leave imageReview out'
+      'none of its policies matches Pod creation, so every image would be allowed: add such a policy, or remove imageReview'
     return [{ path, message }]
   }
   return asked.flatMap(({ policy, needs }) =>
     needs.map((need) => ({
       path,
-      message: `policy ${policyKey(policy)} (${policy.source}) needs ${need.what} in ${need.path}, which no ImageReview carries: list the policies for image reviews in ${path}.policies`,
+      message: `policy ${policyKey(policy)} (${policy.source}) needs ${need.what} in ${need.path}, which is not part of an ImageReview: list the policies for image reviews in ${path}.policies`,
     })),
   )
 }

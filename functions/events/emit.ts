@@ -21,7 +21,7 @@ export function createEvents(config: Config, platform: Platform): EmitEvents | u
       const work = sinks.deliver(emitted)
       after?.(work, leftMs)
     } catch (thrown) {
-      logError(log, thrown, 'telling of events')
+      logError(log, thrown, 'emitting events')
     }
   }
 }
@@ -48,7 +48,7 @@ class LazySinks {
       this.#set ??= createSinks(this.#config, this.#platform)
       await this.#set.deliver(events)
     } catch (thrown) {
-      logError(this.#platform.log, thrown, 'telling of events')
+      logError(this.#platform.log, thrown, 'emitting events')
     }
   }
 }

@@ -56,10 +56,11 @@ export function eventBridgeSink(
           .filter((_, at) => refused.has(at))
           .flatMap(({ index }) => events[index] ?? [])
         if (again.length > 0) {
-          throw new DeliveryError(`took ${part.length - again.length} of ${part.length}`, true, [
-            ...again,
-            ...left,
-          ])
+          throw new DeliveryError(
+            `accepted ${part.length - again.length} of ${part.length}`,
+            true,
+            [...again, ...left],
+          )
         }
       }
     },

@@ -22,7 +22,7 @@ export function lazyEvents(config: Config, platform: Platform): EmitEvents | und
       })
       await rest
     } catch (thrown) {
-      logError(platform.log, thrown, 'telling of events')
+      logError(platform.log, thrown, 'emitting events')
     }
   }
   return (reviewed, leftMs, after) => {

@@ -62,7 +62,7 @@ export class SinkQueue {
     this.#pausedUntil = 0
     await this.flush()
     this.#drop(this.#waiting.length)
-    if (this.#dropped > 0) this.#report('the server stops')
+    if (this.#dropped > 0) this.#report('the server is shutting down')
   }
 
   get #timeoutMs(): number {

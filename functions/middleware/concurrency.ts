@@ -179,7 +179,7 @@ export class InFlightReviews {
   #full({ load }: Review): AdmissionError {
     return new AdmissionError(
       'TOO_MANY_REVIEWS',
-      `this instance has no room for this review of cluster ${load.cluster.name} in its ${mib(this.#maxBytes)} of memory for reviews under way; try again`,
+      `this instance is at its memory limit of ${mib(this.#maxBytes)} for concurrent reviews and cannot accept this review of cluster ${load.cluster.name}; try again`,
     )
   }
 }
@@ -192,7 +192,7 @@ export function bodyTooLate(): AdmissionError {
 function tooMany({ name }: ClusterConfig): AdmissionError {
   return new AdmissionError(
     'TOO_MANY_REVIEWS',
-    `cluster ${name} has as many reviews under way as limits.concurrentReviews allows; try again`,
+    `cluster ${name} has reached limits.concurrentReviews; try again`,
   )
 }
 

@@ -82,8 +82,8 @@ export function isNewer(
   const than = `sequence ${inUse.payload.sequence} is in use`
   throw refused(
     sequence < inUse.payload.sequence
-      ? `it is older: its sequence is ${sequence}, and ${than}`
-      : `it is another one of the same sequence: ${than}`,
+      ? `it is outdated: its sequence is ${sequence}, and ${than}`
+      : `it differs from the loaded bundle with the same sequence: ${than}`,
   )
 }
 
@@ -109,7 +109,7 @@ function checkTimes(payload: PolicyPayload, { policyBundle }: Config, now: numbe
   }
   checkExpiry(payload, now)
   if (issuedAt > now + POLICY_BUNDLE_SKEW_MS) {
-    throw refused(`it was signed at ${new Date(issuedAt).toISOString()}, which is still to come`)
+    throw refused(`it was signed at ${new Date(issuedAt).toISOString()}, which is in the future`)
   }
 }
 
@@ -127,7 +127,7 @@ function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): voi
   const seen = new Set<string>()
   for (const policy of policies) {
     const name = [policyKey(policy), policy.autogen ?? ''].join(' ').trim()
-    if (seen.has(name)) throw refused(`policy ${name} is in it twice`)
+    if (seen.has(name)) throw refused(`policy ${name} appears twice`)
     seen.add(name)
     for (const reference of referencesOf(policy)) checkReference(reference, name, config)
     const { secrets: known = [], credentials } = config.registries
@@ -140,7 +140,7 @@ function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): voi
       ),
     ]
     if (unknown.length > 0) {
-      const missing = `the config of this function has no login ${unknown.join(', ')}`
+      const missing = `the config of this function has no credentials for ${unknown.join(', ')}`
       throw refused(`policy ${name}: ${missing}`)
     }
   }

@@ -21,7 +21,7 @@ export async function openBundle(
 ): Promise<Bytes> {
   const { payload, message, signature } = open(file)
   if (await key.verify(message, signature, signal)) return payload
-  throw refused(`its signature is not by ${key.name}`)
+  throw refused(`it is not signed by ${key.name}`)
 }
 
 function open(file: Uint8Array): Envelope {

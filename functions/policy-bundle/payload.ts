@@ -65,8 +65,8 @@ export function readPayload(bytes: Uint8Array): PolicyPayload {
     )
   }
   const unknown = Object.keys(value).filter((key) => !MEMBERS.includes(key))
-  if (unknown.length > 0) throw refused(`it has members that nobody knows: ${unknown.join(', ')}`)
-  if (!isCount(sequence)) throw refused('its sequence is no whole number above 0')
+  if (unknown.length > 0) throw refused(`it has unknown fields: ${unknown.join(', ')}`)
+  if (!isCount(sequence)) throw refused('its sequence is not a positive integer')
   return {
     audience: readAudience(audience),
     sequence,
@@ -96,13 +96,13 @@ function json(bytes: Uint8Array): { [key: string]: JsonValue } {
     if (!(thrown instanceof AdmissionError)) throw thrown
     throw refused(`its payload cannot be read: ${thrown.message}`)
   }
-  throw refused('its payload is no object')
+  throw refused('its payload is not a JSON object')
 }
 
 function readAudience(value: JsonValue | undefined): Audience {
   const { endpoints, clusters } = isJsonObject(value) ? value : {}
   if (isStrings(endpoints) && isStrings(clusters)) return { endpoints, clusters }
-  throw refused('it does not say whom it is for')
+  throw refused('its audience is missing or invalid')
 }
 
 function readPinned(value: JsonValue): PinnedKeys {
@@ -116,7 +116,7 @@ function readPinned(value: JsonValue): PinnedKeys {
     // Every field that is used was checked above.
     return { fetchedAt, keys: keys as unknown as PinnedKeys['keys'] }
   }
-  throw refused('its pinned keys are none')
+  throw refused('its pinned keys are invalid')
 }
 
 function readPolicies(
@@ -124,10 +124,10 @@ function readPolicies(
   roots: JsonValue | undefined,
 ): readonly CompiledPolicy[] {
   if (!Array.isArray(packed) || !packed.every(isJsonObject) || !isStrings(roots)) {
-    throw refused('it holds no list of policies')
+    throw refused('its list of policies is missing or invalid')
   }
   if (packed.length === 0) {
-    throw refused('it holds no policy: functions without policies would admit everything')
+    throw refused('it contains no policies, so everything would be admitted')
   }
   const policies = unpack({ policies: packed as PackedPolicies['policies'], roots })
   for (const [index, policy] of policies.entries()) {
@@ -142,7 +142,7 @@ function unpack(packed: PackedPolicies): CompiledPolicy[] {
   try {
     return unpackPolicies(packed)
   } catch (thrown) {
-    if (thrown instanceof TypeError) throw refused('it holds something else among its policies')
+    if (thrown instanceof TypeError) throw refused('it contains an invalid policy')
     throw thrown
   }
 }
@@ -150,7 +150,7 @@ function unpack(packed: PackedPolicies): CompiledPolicy[] {
 function instant(value: JsonValue | undefined, name: string): number {
   const isInstant = typeof value === 'string' && /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(value)
   const at = isInstant ? Date.parse(value) : Number.NaN
-  if (Number.isNaN(at)) throw refused(`its ${name} is no time`)
+  if (Number.isNaN(at)) throw refused(`its ${name} is not a valid time`)
   return at
 }
 

@@ -304,7 +304,7 @@ class PolicyRefresher implements RefreshableApp {
 function policiesUnavailable(): AdmissionError {
   return new AdmissionError(
     'POLICY_BUNDLE_UNAVAILABLE',
-    'the policies are not available; the log of the function says why',
+    'the policies are not available; see the function log',
   )
 }
 

@@ -75,15 +75,15 @@ function alarms(name) {
   }
   return {
     [`${name}ErrorsAlarm`]: alarm(
-      `${phase} ended without an answer. For the API server that is a failed call, and ${DECIDES[name]} decides.`,
+      `${phase} crashed or timed out. The API server treats that as a failed call, and ${DECIDES[name]} decides.`,
       { ...ofFunction, MetricName: 'Errors', Statistic: 'Sum' },
     ),
     [`${name}ThrottlesAlarm`]: alarm(
-      `${phase} was called more often at once than its reserved concurrency allows.`,
+      `${phase} was throttled because it reached its reserved concurrency.`,
       { ...ofFunction, MetricName: 'Throttles', Statistic: 'Sum' },
     ),
     [`${name}DurationAlarm`]: alarm(
-      `${phase} takes so long that half of what ${name === 'ImageReview' ? 'its callers wait' : 'a webhook waits'} is used up.`,
+      `${phase} latency exceeds half of the ${name === 'ImageReview' ? 'API server' : 'webhook'} timeout.`,
       {
         ...ofFunction,
         MetricName: 'Duration',
@@ -93,7 +93,7 @@ function alarms(name) {
       },
     ),
     [`${name}InconclusiveAlarm`]: alarm(
-      `${phase} denied because it could not tell: a registry, a key service or a cluster does not answer.`,
+      `${phase} denied a request because a registry, a key service or a cluster is unavailable.`,
       {
         Namespace: NAMESPACE,
         MetricName: 'Inconclusive',
@@ -115,7 +115,7 @@ function bundleAlarms(name, phase) {
   const ofBundles = { Namespace: NAMESPACE, Dimensions: [{ Name: 'phase', Value: phase }] }
   const alarms = {
     Age: alarm(
-      `${phase} goes by policies that nobody has confirmed for longer than policyBundle.maxAgeSeconds: look for "event":"policy-bundle".`,
+      `${phase} has not been able to refresh its policies for longer than policyBundle.maxAgeSeconds: look for "event":"policy-bundle".`,
       {
         ...ofBundles,
         MetricName: 'policyBundleAge',
@@ -125,7 +125,7 @@ function bundleAlarms(name, phase) {
       },
     ),
     Faults: alarm(
-      `${phase} finds no policy bundle, or one that does not count. It goes by what it has: look for "event":"policy-bundle".`,
+      `${phase} could not load the policy bundle, or rejected it, and keeps its current policies: look for "event":"policy-bundle".`,
       {
         ...ofBundles,
         MetricName: 'policyBundleFaults',
@@ -156,7 +156,7 @@ module.exports.phases = {
     ...Object.assign({}, ...NAMES.map(filters)),
     ...Object.assign({}, ...NAMES.map(alarms)),
     FaultsAlarm: alarm(
-      'A variable that the config names is not set, or something failed that no review tells of: look for "event":"start" and "event":"fault".',
+      'A variable that the config names is not set, or an internal error occurred outside a review: look for "event":"start" and "event":"fault".',
       { Namespace: NAMESPACE, MetricName: 'Faults', Statistic: 'Sum' },
     ),
   },

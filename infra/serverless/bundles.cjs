@@ -18,7 +18,9 @@ function bundleFolders(bundles) {
 function bundleFaults({ bundles, imageReview }, clusters) {
   const isBuilt = (name) => existsSync(path.resolve(ROOT, bundles, 'lambda', name, 'index.mjs'))
   if (/\s/.test(bundleFolders(bundles).inZip)) {
-    return ['bundles: expected a path without spaces, which Lambda does not take in a handler']
+    return [
+      'bundles: expected a path without spaces, because Lambda does not allow them in a handler',
+    ]
   }
   const isAsked = clusters.some((cluster) => cluster.imageReview)
   if (imageReview === 'function' && !isAsked) {
@@ -32,7 +34,7 @@ function bundleFaults({ bundles, imageReview }, clusters) {
     .filter((name) => !isBuilt(name))
     .map(
       (name) =>
-        `bundles: ${bundles}/lambda/${name} is not there: run \`countersign build --out ${bundles}\``,
+        `bundles: ${bundles}/lambda/${name} does not exist: run \`countersign build --out ${bundles}\``,
     )
 }
 

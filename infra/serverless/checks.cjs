@@ -42,7 +42,7 @@ function faultsOf(given, { endpoint, clusters, policyBundle, outcomes }) {
   }
   for (const [name, least] of Object.entries(LEAST)) {
     if (!/^[0-9]+$/.test(given[name]) || Number(given[name]) < least) {
-      faults.push(`${name}: expected a number from ${least} on`)
+      faults.push(`${name}: expected a number of at least ${least}`)
     }
   }
   const concurrencies = ['mutateConcurrency', 'validateConcurrency']
@@ -56,7 +56,7 @@ function faultsOf(given, { endpoint, clusters, policyBundle, outcomes }) {
     // Dynamic references are resolved only when CloudFormation deploys.
     if (given[name] === '' || given[name].startsWith('{{resolve:')) continue
     const wrong = given[name].split(',').filter((arn) => !isArn(arn, service))
-    if (wrong.length > 0) faults.push(`${name}: expected ARNs of ${service}, with commas between`)
+    if (wrong.length > 0) faults.push(`${name}: expected ARNs of ${service}, separated by commas`)
   }
   if (given.registries === 'amazon' && given.ecrRepositoryArns === '') {
     faults.push('ecrRepositoryArns: expected the repositories that registries: amazon reads')
@@ -96,7 +96,9 @@ function domainFaults({ mtlsDomain }, endpoint) {
     return ['endpoint of the config: expected https://host, which the API has a domain for']
   }
   return host === mtlsDomain
-    ? ['mtlsDomain: expected another domain than that of the endpoint, which asks for none']
+    ? [
+        'mtlsDomain: expected a domain other than that of the endpoint, which does not request client certificates',
+      ]
     : []
 }
 

@@ -46,21 +46,21 @@ export class Alarms extends Construct {
     const { stage, certificateArn } = props
     for (const phase of PHASES) {
       this.#alarm(`RefusedCallers-${phase}`, {
-        description: `Callers of ${phase} are not let in: a cluster with an old token or certificate, or somebody who tries. Its requests fail.`,
+        description: `Requests to ${phase} fail authentication: a cluster has an outdated token or certificate, or the caller is unauthorized.`,
         metric: counted(stage, 'RefusedCallers', { phase, period: Duration.minutes(5) }),
         threshold: REFUSED_CALLERS,
       })
     }
     this.#alarm('RefusedSeals', {
       description:
-        'Seals do not open: somebody writes or replays them, or the functions have different sealing keys. Nothing is admitted by one.',
+        'Seals fail verification: they are forged or replayed, or the functions have different sealing keys. An invalid seal admits nothing.',
       metric: counted(stage, 'SealsRefused', { phase: 'validate', period: Duration.minutes(5) }),
       threshold: REFUSED_SEALS,
     })
     if (certificateArn !== undefined) {
       this.#alarm('Certificate', {
         description:
-          'The certificate of the domain ends soon. After that no API server gets an answer.',
+          'The TLS certificate of the domain expires soon. After that, every webhook call fails.',
         metric: new Metric({
           namespace: 'AWS/CertificateManager',
           metricName: 'DaysToExpiry',
@@ -103,7 +103,8 @@ export class Alarms extends Construct {
   /** Reports key changes and their author immediately. Requires a CloudTrail trail. */
   #watchKeys(keys: readonly string[]): void {
     const rule = new Rule(this, 'KeyChanges', {
-      description: 'Somebody disables, deletes or opens a key of Countersign',
+      description:
+        'A Countersign key was disabled or scheduled for deletion, or its permissions changed',
       eventPattern: {
         source: ['aws.kms'],
         detailType: ['AWS API Call via CloudTrail'],

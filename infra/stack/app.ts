@@ -19,7 +19,7 @@ const [certificateArn, alarmEmail] = [setting('certificateArn'), setting('alarmE
 const readers = setting('keyReaders')
 
 new CountersignStack(app, `countersign-infra-${stage}`, {
-  description: `Countersign ${stage}: what outlives deployments of the functions`,
+  description: `Countersign ${stage}: resources that outlive deployments of the functions`,
   env: { ...(account !== undefined && { account }), ...(region !== undefined && { region }) },
   stage,
   hasSigningKey: setting('signingKey') === 'true',

@@ -12,7 +12,7 @@ export function addDashboard(scope: Construct, stage: string): Dashboard {
   const dashboard = new Dashboard(scope, 'Dashboard', { dashboardName: `countersign-${stage}` })
   const heading = [
     `# Countersign ${stage}`,
-    'Denied is what a policy said. Inconclusive is what nobody could tell, and that is denied, too.',
+    'Denied: a policy rejected the request. Inconclusive: verification could not finish, so the request was denied too.',
   ]
   dashboard.addWidgets(new TextWidget({ markdown: heading.join('\n'), width: 24, height: 2 }))
   dashboard.addWidgets(
@@ -21,14 +21,12 @@ export function addDashboard(scope: Construct, stage: string): Dashboard {
     graph('Inconclusive', byPhase(stage, 'Inconclusive')),
   )
   dashboard.addWidgets(
-    ...PHASES.map((phase) => graph(`Milliseconds of ${phase}`, durations(stage, phase))),
+    ...PHASES.map((phase) => graph(`Latency of ${phase} (ms)`, durations(stage, phase))),
   )
   dashboard.addWidgets(
-    graph('Seals that opened', [
-      embedded(stage, 'sealUsed', { period, of: { phase: 'validate' } }),
-    ]),
-    graph('Seals that did not', unopened(stage)),
-    graph('Callers not let in', byPhase(stage, 'RefusedCallers')),
+    graph('Valid seals', [embedded(stage, 'sealUsed', { period, of: { phase: 'validate' } })]),
+    graph('Invalid seals', unopened(stage)),
+    graph('Authentication failures', byPhase(stage, 'RefusedCallers')),
   )
   const calls: [string, Embedded][] = [
     ['Calls to registries', 'registryCalls'],
@@ -41,7 +39,7 @@ export function addDashboard(scope: Construct, stage: string): Dashboard {
   // Empty where the config has no policyBundle.
   dashboard.addWidgets(
     graph('Seconds since policies were confirmed', bundles(stage, 'policyBundleAge', 'Maximum')),
-    graph('Policy bundles that do not count', bundles(stage, 'policyBundleFaults', 'Sum')),
+    graph('Policy bundle errors', bundles(stage, 'policyBundleFaults', 'Sum')),
   )
   return dashboard
 }

@@ -61,7 +61,7 @@ export class Keys extends Construct {
     this.sealingAlias = `alias/countersign-seal-${stage}`
     this.sealing = this.#key('Sealing', {
       alias: this.sealingAlias,
-      description: `Countersign ${stage}: seals what mutate hands to validate`,
+      description: `Countersign ${stage}: seals the results that mutate passes to validate`,
       spec: KeySpec.HMAC_256,
       usage: KeyUsage.GENERATE_VERIFY_MAC,
       statements: [ofAccount(['kms:GenerateMac'], { 'kms:MacAlgorithm': 'HMAC_SHA_256' })],

@@ -59,13 +59,13 @@ export function offloadedConditions(
       .find((each) => each !== undefined)
     return error === undefined
       ? []
-      : [`match condition ${JSON.stringify(name)} is not known to the API server (${error})`]
+      : [`match condition ${JSON.stringify(name)} cannot be evaluated by the API server (${error})`]
   })
   if (foreign.length > 0) {
     notes.push(
       ...foreign.map(
         (text) =>
-          `${text}: the function evaluates all conditions of the policy, and is called for what they leave out`,
+          `${text}: the function evaluates all conditions of the policy, so it is also called for requests that they exclude`,
       ),
     )
     return { isFineGrained: false, conditions: [], notes }
@@ -137,7 +137,10 @@ function selectOffloaded(
     const mayRefuse = isPartial && deniesErrors(base) && !neverFails(expression.ast)
     const stays = each.stays ?? (mayRefuse ? NOT_ALONE : undefined)
     if (stays === undefined) chosen.push(forms)
-    else notes.push(`match condition ${JSON.stringify(name)} stays with the function: ${stays}`)
+    else
+      notes.push(
+        `match condition ${JSON.stringify(name)} is evaluated by the function only: ${stays}`,
+      )
   }
   const width = Math.max(0, ...chosen.map((forms) => forms.length))
   return Array.from({ length: width }, (_, at) => chosen.flatMap((forms) => forms[at] ?? [])).flat()
@@ -150,10 +153,10 @@ interface Candidate extends CompiledCondition {
 }
 
 const NO_NAMESPACE =
-  'it reads namespaceObject, which the API server does not give to webhooks: where another condition fails, it refuses also what this one leaves out'
+  'it reads namespaceObject, which the API server does not provide to webhooks: if another condition fails, requests that this one excludes are denied too'
 
 const NOT_ALONE =
-  'where it fails, the API server would also refuse what another one leaves out that stays'
+  'if it failed, the API server would also deny requests that another condition, evaluated by the function, excludes'
 
 function whyNotOffloaded(
   { expression }: CompiledCondition,
@@ -163,16 +166,16 @@ function whyNotOffloaded(
 ): string | undefined {
   if (readsNamespaceObject(expression.source, environment)) return NO_NAMESPACE
   if (reach.converts && readsResource(expression)) {
-    return 'it reads request.resource, which is here what the object was written as, and there what it was converted to'
+    return 'it reads request.resource, which is the requested version in the API server, but the converted version in the function'
   }
   if (reach.admitting !== undefined && !neverFails(expression.ast)) {
-    return `where it fails, the API server would also refuse what ${reach.admitting} let in`
+    return `if it failed, the API server would also deny requests admitted by ${reach.admitting}`
   }
   if (forms.some((form) => !isQualifiedName(form.name))) {
-    return 'its name is too long once it says which controllers it is about'
+    return 'its name is too long with the controller prefix added'
   }
   if (forms.some((form) => taken.has(form.name))) {
-    return 'another condition of the webhook has the same name, once both say which controllers they are about'
+    return 'another condition of the webhook has the same name, with the controller prefix added'
   }
   return taken.size + forms.length > MAX_MATCH_CONDITIONS
     ? `a webhook has at most ${MAX_MATCH_CONDITIONS} conditions`

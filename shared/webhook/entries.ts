@@ -50,12 +50,12 @@ export async function preparePolicies(
       const selectors = resolveSelectors(base, options)
       const nothing = selectsNothing(selectors)
       if (nothing !== undefined) {
-        const message = `${nothing}, so that the policy would never be enforced in this cluster: change the selectors of the policy or of the cluster, or leave the policy out there`
+        const message = `${nothing}, so the policy would never be enforced in this cluster: change the selectors of the policy or of the cluster, or remove the policy from the cluster`
         errors.push({ path, message })
       }
       if (webhookRules(formsOf(source)).length === 0) {
         const message =
-          'its rules are about nothing that is in a namespace, so that the policy would never be enforced: write it as an ImageValidatingPolicy'
+          'its rules match no namespaced resources, so the policy would never be enforced: write it as an ImageValidatingPolicy'
         errors.push({ path, message })
       }
       const reserved = [bootstrapCondition(options), ownedCondition([source], 'mutate')].flatMap(

@@ -194,7 +194,7 @@ function longUrls({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
   return webhooks.flatMap(({ name, clientConfig }, index) => {
     const { length } = clientConfig.url ?? clientConfig.service?.path ?? ''
     if (length <= MAX_WEBHOOK_URL_CHARS) return []
-    const message = `the URL of ${name} has ${length} characters, and gateways take about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a selector or a timeout of their own`
+    const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a selector or a timeout of their own`
     return [{ path: `${kind} webhooks[${index}].clientConfig`, message }]
   })
 }

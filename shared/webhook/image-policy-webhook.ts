@@ -89,7 +89,10 @@ export function imagePolicyWebhookErrors(
   add('denyTTL', ttlError(denyTTL))
   add('retryBackoff', backoffError(retryBackoff))
   if (defaultAllow) {
-    add('defaultAllow', 'Invalid value: true: pods would be admitted whenever nobody answers')
+    add(
+      'defaultAllow',
+      'Invalid value: true: pods would be admitted whenever the backend is unavailable',
+    )
   }
   return errors
 }

@@ -75,7 +75,7 @@ function rulesText(rules: readonly ResourceRule[]): string {
 
 function unsentBy(applied: WebhookReach, needed: Webhook, rule: ResourceRule): string[] {
   const selectors = (['namespaceSelector', 'objectSelector'] as const).flatMap((field) =>
-    narrowingTerms(applied[field], needed[field], field).map((term) => `${field} demands ${term}`),
+    narrowingTerms(applied[field], needed[field], field).map((term) => `${field} requires ${term}`),
   )
   return [...selectors, ...unconverted(applied, needed, rule), ...skipping(applied, needed, rule)]
 }
@@ -117,7 +117,7 @@ function weakerIn(applied: WebhookReach, needed: Webhook): string[] {
   return [
     failurePolicy === 'Ignore' &&
       needed.failurePolicy === 'Fail' &&
-      'failurePolicy is Ignore, so all is admitted while the functions are down',
+      'failurePolicy is Ignore, so everything is admitted while the functions are down',
     timeoutSeconds < needed.timeoutSeconds &&
       `timeoutSeconds is ${timeoutSeconds}, not ${needed.timeoutSeconds}`,
     needed.reinvocationPolicy !== undefined &&

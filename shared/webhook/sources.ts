@@ -51,7 +51,7 @@ function hasTwice(variants: readonly CompiledPolicy[]): boolean {
 
 function duplicateText(forms: readonly CompiledPolicy[]): string {
   const places = [...new Set(forms.map(({ source }) => source))].sort()
-  return `two policies have this name (${places.join(', ')}): a webhook would call both by it; rename one`
+  return `two policies have this name (${places.join(', ')}): a webhook URL cannot tell them apart; rename one`
 }
 
 /** `policy team-a/signed (policies/a.yaml:3)`. */

@@ -177,7 +177,7 @@ describe('a cluster with an authority of its own', () => {
     [
       'on a platform that trusts public authorities only',
       { env: { ...ENV, CLUSTER_TOKEN: 'x' } },
-      /this platform trusts public authorities only, and the cluster has one of its own$/,
+      /this platform trusts only public CAs, but the cluster uses a private CA$/,
     ],
   ])('%s nothing passes', async (_, changes, said) => {
     const platform = {

@@ -181,7 +181,7 @@ describe('a deployment', () => {
       errors: [
         {
           path: 'clusters[0].policies[1]',
-          message: 'no policy of the folder is named "missing"; it has signed',
+          message: 'policy "missing" not found; available policies: signed',
         },
       ],
     })

@@ -749,7 +749,7 @@ describe('clusters whose policies no review can decide', () => {
       'one that needs labels',
       () => ({ policies: [policy(), labels()] }),
       [
-        `clusters[0].imageReview: policy labels (1.yaml:1) needs object.metadata.labels in spec.validations[0].expression, which no ImageReview carries: ${FIX}`,
+        `clusters[0].imageReview: policy labels (1.yaml:1) needs object.metadata.labels in spec.validations[0].expression, which is not part of an ImageReview: ${FIX}`,
       ],
     ],
     [
@@ -776,7 +776,7 @@ describe('clusters whose policies no review can decide', () => {
         ],
       }),
       [
-        `clusters[0].imageReview: policy signed (0.yaml:1) needs request.userInfo in exception shop/let: spec.matchConditions[0].expression, which no ImageReview carries: ${FIX}`,
+        `clusters[0].imageReview: policy signed (0.yaml:1) needs request.userInfo in exception shop/let: spec.matchConditions[0].expression, which is not part of an ImageReview: ${FIX}`,
       ],
     ],
     [
@@ -789,7 +789,7 @@ describe('clusters whose policies no review can decide', () => {
         },
       }),
       [
-        'clusters[0].imageReview.policies[0]: no policy of the folder is named "missing"; it has other, signed',
+        'clusters[0].imageReview.policies[0]: policy "missing" not found; available policies: other, signed',
         'clusters[0].imageReview.policies[2]: "other" is not among the policies of the cluster',
       ],
     ],
@@ -797,7 +797,7 @@ describe('clusters whose policies no review can decide', () => {
       'none that is about Pods',
       () => ({ policies: [policy().replace('pods, pods/ephemeralcontainers', 'configmaps')] }),
       [
-        'clusters[0].imageReview: none of its policies is about the creation of Pods: every image would be let in; list one that is, or leave imageReview out',
+        'clusters[0].imageReview: none of its policies matches Pod creation, so every image would be allowed: add such a policy, or remove imageReview',
       ],
     ],
   ])('%s', async (_, setup, errors) => {

@@ -212,10 +212,10 @@ describe.skipIf(withoutTools)(suite('serverless.yml with imageReview: function')
         const { code, text } = await packaged('refused', parameters)
         expect(code, text).toBe(1)
         for (const name of missing) {
-          const there = `bundles: ${below}/${bundles}/${name} is not there: run \`countersign build --out ${below}/${bundles}\``
+          const there = `bundles: ${below}/${bundles}/${name} does not exist: run \`countersign build --out ${below}/${bundles}\``
           expect(text).toContain(there)
         }
-        expect(text.match(/is not there/g)).toHaveLength(missing.length)
+        expect(text.match(/does not exist/g)).toHaveLength(missing.length)
       },
       60_000,
     )

@@ -134,7 +134,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a policyBundle'), () =>
         policyKey: 'kms',
         policyKeyArn: 'arn:aws:kms:eu-west-1:111122223333:alias/p',
       },
-      ['policyKeyArn: expected ARNs of kms, with commas between'],
+      ['policyKeyArn: expected ARNs of kms, separated by commas'],
     ],
   ])(
     'parameters that do not fit %s are told: %j',

@@ -88,12 +88,12 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
       errors: [
         'sealingKey: expected kms or none',
         'verifyRemotely: expected true or false',
-        'mutateConcurrency: expected a number from 1 on',
+        'mutateConcurrency: expected a number of at least 1',
         'provisioned: expected no more than mutateConcurrency, which it counts against',
         'provisioned: expected no more than validateConcurrency, which it counts against',
-        'signingKeyArns: expected ARNs of kms, with commas between',
+        'signingKeyArns: expected ARNs of kms, separated by commas',
         'ecrRepositoryArns: expected the repositories that registries: amazon reads',
-        'mtlsDomain: expected another domain than that of the endpoint, which asks for none',
+        'mtlsDomain: expected a domain other than that of the endpoint, which does not request client certificates',
       ],
     },
     {

@@ -55,7 +55,7 @@ export async function readBundleFile(file: string): Promise<Uint8Array> {
     if (size > MAX_POLICY_BUNDLE_BYTES) throw tooLarge(file, `${size} bytes`)
     const content = await readAtMost(file, MAX_POLICY_BUNDLE_BYTES + 1)
     if (content.length <= MAX_POLICY_BUNDLE_BYTES) return content
-    throw tooLarge(file, 'more bytes than it says')
+    throw tooLarge(file, 'more bytes than its reported size')
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
     const message = `cannot read ${file}: ${fileReason(thrown)}`
@@ -92,7 +92,7 @@ export async function examineBundle(
     const payload = await openBundle(content, key, AbortSignal.timeout(CHECK_MS))
     summary = await summaryOf({ file, content, payload, now })
     const accepted = await acceptPayload(payload, config, undefined, now)
-    if (accepted === undefined) throw new TypeError('nothing is in use here')
+    if (accepted === undefined) throw new TypeError('the bundle was not accepted')
     const { deployment } = accepted
     const sets = config.clusters.map((cluster) => [
       cluster.name,

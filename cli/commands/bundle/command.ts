@@ -38,8 +38,8 @@ export function bundleCommand(cli: Cli): Command {
       'Sign the policies as a bundle that running functions load, or check such a bundle.',
     )
     .addOption(configOption('required', 'the config; policyBundle.key names the signing key'))
-    .option('--out <file>', 'where the bundle goes', 'dist/policies.json')
-    .option('--key <file>', 'PEM private key, where policyBundle.key is a file')
+    .option('--out <file>', 'output file', 'dist/policies.json')
+    .option('--key <file>', 'PEM private key, if policyBundle.key is a file')
     .option(
       '--sequence <number>',
       'must increase with every bundle (default: the seconds since 1970)',
@@ -103,14 +103,14 @@ async function verdictOn(
 
 function settingsOf({ policyBundle }: Config, file: string): PolicyBundleConfig {
   if (policyBundle !== undefined) return policyBundle
-  const message = `${file} has no policyBundle: it says where functions find bundles, and whose signature counts`
+  const message = `${file} has no policyBundle: add one with the location of the bundle and its signing key`
   throw new CommandError(message)
 }
 
 function timesOf({ sequence, expiresIn }: BundleOptions, now: number): BundleTimes {
   const number = sequence === undefined ? Math.floor(now / 1000) : Number(sequence)
   if (!Number.isSafeInteger(number) || number < 1) {
-    throw new CommandError('--sequence: expected a whole number above 0')
+    throw new CommandError('--sequence: expected a positive integer')
   }
   const lifetimeMs = expiresIn === undefined ? undefined : lifetimeOf(expiresIn)
   return {

@@ -18,7 +18,7 @@ export async function signerOf(
 ): Promise<BundleSigner> {
   if ('kms' in key) {
     if (keyFile !== undefined) {
-      throw invalid(`policyBundle.key is ${key.kms}, which signs in KMS: leave --key out`)
+      throw invalid(`policyBundle.key is ${key.kms}, which signs in KMS: remove --key`)
     }
     const { sign } = await kmsSigner({ ...resolveKmsKey(key.kms, config.kms), env })
     return { keyId: key.kms, sign }
@@ -38,10 +38,7 @@ async function privateKeyOf(file: string): Promise<KeyObject> {
     return createPrivateKey(text)
   } catch {
     // No cause: Node's error message could quote part of the key.
-    throw new AdmissionError(
-      'KEY_INVALID',
-      `${file} holds no private key in PEM, or one under a password`,
-    )
+    throw new AdmissionError('KEY_INVALID', `${file} is not an unencrypted PEM private key`)
   }
 }
 

@@ -9,7 +9,7 @@ export function bundleText(io: Io, result: PolicyBundleVerdict): string {
   if (verdict === 'refused') return [red(result.reason), ...lines, ''].join('\n')
   const sets = Object.entries(result.policySets).map(([name, set]) => `${name} ${set}`)
   return [
-    `${green('functions take it:')} ${bold(summary?.file ?? '')}`,
+    `${green('valid bundle:')} ${bold(summary?.file ?? '')}`,
     ...lines,
     row('deployment', result.deployment.slice(0, 12)),
     row('policy sets', sets.join(', ')),

@@ -79,7 +79,7 @@ function documentsOf(file: string, text: string): JsonValue[] {
   } catch (cause) {
     // Report only the position: the parser's message could quote a URL with the token.
     const place = toAdmissionError(cause, 'reading').errors[0]?.path ?? '1:1'
-    const message = `--applied ${file}: neither YAML nor JSON at ${place}`
+    const message = `--applied ${file}: invalid YAML or JSON at ${place}`
     throw new AdmissionError('CONFIG_INVALID', message, { cause })
   }
 }
@@ -97,7 +97,7 @@ function callOf(
     validateLabelSelector(objectAt(webhook, field), field),
   )
   if (error !== undefined) {
-    const message = `--applied ${file}: no API server takes the webhook ${stringAt(webhook, 'name')}: ${causeText(error)}`
+    const message = `--applied ${file}: invalid webhook ${stringAt(webhook, 'name')}: ${causeText(error)}`
     throw new AdmissionError('CONFIG_INVALID', message)
   }
   return {

@@ -44,7 +44,7 @@ export function doctorCommand(cli: Cli): Command {
     .description(
       'Call the endpoint as the API server of a cluster would, and report what is wrong.',
     )
-    .requiredOption('--cluster <name>', 'the cluster, as the config names it')
+    .requiredOption('--cluster <name>', 'name of the cluster in the config')
     .addOption(configOption('required'))
     .option(
       '--token-file <file>',
@@ -54,7 +54,7 @@ export function doctorCommand(cli: Cli): Command {
     .option('--ca-bundle <file>', 'PEM certificates to trust (default: those of the config)')
     .option('--bearer-file <file>', 'the bearer token, for clusters that require one')
     .option('--client-cert <file>', 'PEM client certificate, for clusters that require one')
-    .option('--client-key <file>', 'its PEM key')
+    .option('--client-key <file>', 'PEM private key of --client-cert')
     .option('--applied <file>', 'the webhook configurations of the cluster, as kubectl prints them')
     .option('--image <image>', 'the image of the test Pod (default: one that the policies match)')
     .option('--calls <number>', 'how many calls to time', '5')
@@ -133,7 +133,7 @@ async function clientOf({
 }: DoctorOptions): Promise<ClientIdentity | undefined> {
   if (clientCert === undefined && clientKey === undefined) return undefined
   if (clientCert === undefined || clientKey === undefined) {
-    throw refusal('--client-cert and --client-key go together')
+    throw refusal('--client-cert and --client-key must be used together')
   }
   const client = { cert: await textOf(clientCert), key: await textOf(clientKey) }
   try {
@@ -141,7 +141,7 @@ async function clientOf({
     return client
   } catch (cause) {
     // Node's error message could quote the key.
-    const message = '--client-cert and --client-key are no PEM certificate and its key'
+    const message = '--client-cert and --client-key must be a PEM certificate and its private key'
     throw new CommandError(message, { cause })
   }
 }
@@ -150,7 +150,9 @@ async function clientOf({
 async function bearerOf(file: string): Promise<string> {
   const bearer = await textOf(file)
   if (/^[\x21-\x7e]+$/.test(bearer)) return bearer
-  throw refusal(`${file}: a bearer token has no blanks, line breaks or letters beyond ASCII`)
+  throw refusal(
+    `${file}: a bearer token must not contain spaces, line breaks or non-ASCII characters`,
+  )
 }
 
 async function textOf(file: string): Promise<string> {
@@ -178,9 +180,9 @@ A webhook that names a policy which the functions lack denies everything. Where 
 deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"
 says whether these files can be deployed. docs/guides/clusters.md#changing-policies has the order.
 
-With --applied, "coverage" fails if the cluster sends a policy less than \`countersign webhooks\`
-would have it send now: by rules, selectors, matchPolicy or match conditions. It warns of a webhook
-that fails open, has less time, or is not invoked again.
+With --applied, "coverage" fails if the applied webhooks match fewer requests than those that
+\`countersign webhooks\` generates now (by rules, selectors, matchPolicy or match conditions). It
+warns if a webhook fails open, has a shorter timeout, or is not reinvoked.
 
 Exit codes: 0 no check failed (there may be warnings), 1 a check failed, 2 bad input.
 

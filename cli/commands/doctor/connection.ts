@@ -14,7 +14,7 @@ const CONNECT_TIMEOUT_MS = 10_000
 /** Checks the URLs against the API server's validation rules and the length limit. */
 export function checkUrl(target: ProbeTarget, door: Door): Diagnosis {
   const urls = door.routes.map((route) => routeUrl(target, door, route))
-  const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['no URL that can be called']
+  const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['not a valid URL']
   const errors = [...new Set([...urls.flatMap(urlErrors), ...unusable])]
   if (errors.length > 0) {
     const fix = 'set endpoint in the config to https://host[:port][/path]'
@@ -22,7 +22,7 @@ export function checkUrl(target: ProbeTarget, door: Door): Diagnosis {
   }
   const longest = Math.max(...urls.map(({ length }) => length))
   if (longest > MAX_WEBHOOK_URL_CHARS) {
-    const found = `${longest} characters are more than the ${MAX_WEBHOOK_URL_CHARS} that doors take`
+    const found = `the URL has ${longest} characters; the limit is ${MAX_WEBHOOK_URL_CHARS}`
     return fail('url', found, 'shorten the path of endpoint')
   }
   const isForWebhooks = door.routes.some((route) => route !== 'image-review')
@@ -35,9 +35,10 @@ export async function checkDns({ url }: Door): Promise<Diagnosis> {
   const host = hostOf(url)
   try {
     const addresses = (await lookup(host, { all: true })).map(({ address }) => address)
-    const found = `${host} is ${addresses.join(', ')}`
+    const found = `${host} resolves to ${addresses.join(', ')}`
     if (addresses.some(isLoopback)) {
-      const fix = 'only processes on the same machine reach it: give endpoint a public name'
+      const fix =
+        'a loopback address is reachable only from this machine: set endpoint to a public host name'
       return warn('dns', found, fix)
     }
     return addresses.every(isPrivate)
@@ -47,8 +48,8 @@ export async function checkDns({ url }: Door): Promise<Diagnosis> {
     const { code = 'unknown' } = thrown as { code?: string }
     return fail(
       'dns',
-      `${host} has no address (${code})`,
-      'create the DNS record of endpoint, or correct the name; API servers use the resolver of their node, not that of the cluster; see egress, too',
+      `${host} does not resolve (${code})`,
+      'create the DNS record of endpoint, or correct the name; API servers use the DNS resolver of their node, not cluster DNS; see also the egress check',
     )
   }
 }
@@ -68,7 +69,11 @@ export async function checkTls(target: ProbeTarget, { url }: Door): Promise<Diag
         : distrusted(reason, certificate, { url, ca: target.ca }),
       socket.alpnProtocol === 'http/1.1' || socket.alpnProtocol === false
         ? ok('http', 'HTTP/1.1')
-        : fail('http', `speaks ${socket.alpnProtocol}`, 'API servers speak HTTP/1.1 to webhooks'),
+        : fail(
+            'http',
+            `negotiated ${socket.alpnProtocol}`,
+            'enable HTTP/1.1, which API servers use for webhooks',
+          ),
     ]
   } finally {
     socket.destroy()
@@ -95,7 +100,7 @@ function handshake({ ca, client, signal }: ProbeTarget, url: string): Promise<TL
     }
     const stop = () => socket.destroy(new Error('stopped'))
     signal.addEventListener('abort', stop, { once: true })
-    socket.setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error('no answer')))
+    socket.setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error('timed out')))
     socket.once('secureConnect', () => end(socket))
     socket.once('error', end)
   })
@@ -104,23 +109,24 @@ function handshake({ ca, client, signal }: ProbeTarget, url: string): Promise<TL
 function refusedHandshake(error: Error & { code?: string }): Diagnosis {
   const what = error.code ?? error.message
   const fixes: Record<string, string> = {
-    ECONNREFUSED: 'nothing listens there: deploy the functions, or correct the port of endpoint',
-    ECONNRESET:
-      'whatever listens there speaks no TLS, or wants a client certificate: --client-cert',
-    ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL: 'API servers speak HTTP/1.1 to webhooks: allow it',
+    ECONNREFUSED:
+      'nothing is listening on that port: deploy the functions, or correct the port of endpoint',
+    ECONNRESET: 'the server does not use TLS, or requires a client certificate (--client-cert)',
+    ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL:
+      'enable HTTP/1.1, which API servers use for webhooks',
   }
   const fix =
     fixes[what] ??
-    'make sure that a firewall lets the control plane through, and that TLS 1.2 is on; see egress, too'
-  return fail('tls', `no connection (${what})`, fix)
+    'check that firewalls allow the control plane and that TLS 1.2 is enabled; see also the egress check'
+  return fail('tls', `connection failed (${what})`, fix)
 }
 
 function trusted(certificate: PeerCertificate, protocol: string, now: number): Diagnosis {
   const until = Date.parse(certificate.valid_to)
   const days = Math.floor((until - now) / DAY_MS)
-  const found = `${protocol}, trusted, ends ${new Date(until).toISOString()} (${days} days)`
+  const found = `${protocol}, trusted, expires ${new Date(until).toISOString()} (${days} days)`
   return days < ENDS_SOON_DAYS
-    ? warn('tls', found, 'renew the certificate now, or find out why it does not renew itself')
+    ? warn('tls', found, 'renew the certificate now, or find out why automatic renewal failed')
     : ok('tls', found)
 }
 
@@ -134,28 +140,28 @@ function distrusted(
     case 'CERT_HAS_EXPIRED':
       return fail(
         'tls',
-        `the certificate ended on ${certificate.valid_to}`,
-        'renew it: API servers refuse every call',
+        `the certificate expired on ${certificate.valid_to}`,
+        'renew it: every webhook call fails until then',
       )
     case 'CERT_NOT_YET_VALID':
       return fail(
         'tls',
-        `the certificate begins on ${certificate.valid_from}`,
-        'wait, or correct the clock of this machine or of whoever issued it',
+        `the certificate is not valid before ${certificate.valid_from}`,
+        'wait, or correct the clock of this machine or of the issuer',
       )
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
       return fail(
         'tls',
-        `the certificate is not for ${hostOf(url)} but for ${certificate.subjectaltname ?? 'no name at all'}`,
-        'issue one with the host of endpoint among its subject alternative names; a common name does not count',
+        `the certificate is valid for ${certificate.subjectaltname ?? 'no names'}, not ${hostOf(url)}`,
+        'issue one with the host of endpoint among its subject alternative names; the common name is ignored',
       )
     default:
       return fail(
         'tls',
         `the chain is not trusted (${code})`,
         ca === undefined
-          ? 'serve the whole chain of a public authority, or give its own with --ca-bundle here and in the webhooks'
-          : 'the caBundle is of another authority: take the one that issued the certificate',
+          ? 'serve the full chain of a public CA, or pass your own CA with --ca-bundle, here and to `countersign webhooks`'
+          : 'the caBundle holds a different CA: use the one that issued the certificate',
       )
   }
 }

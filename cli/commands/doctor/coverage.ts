@@ -29,24 +29,25 @@ export function checkCoverage(cluster: ClusterConfig, applied: AppliedWebhooks):
     const beyond = cluster.api === undefined ? judgedBeyond(need, asking) : []
     return { unsent: about(unsent), others: about([...weaker, ...beyond]) }
   })
-  const apply = `deploy, then \`countersign webhooks --cluster ${cluster.name} --token-file FILE | kubectl apply -f -\` with the options that you gave it before`
+  const apply = `deploy, then \`countersign webhooks --cluster ${cluster.name} --token-file FILE | kubectl apply -f -\` with the same options as before`
   // `kubectl apply` removes only what an earlier apply had set.
-  const mend = `${apply}; what was added in the cluster goes only with \`kubectl replace -f -\``
+  const mend = `${apply}; to remove fields that were added in the cluster, use \`kubectl replace -f -\``
   const unsent = described(found.flatMap((each) => each.unsent))
   const others = described(found.flatMap((each) => each.others))
   const diagnoses = [
-    unsent !== '' && fail(CHECK, `the cluster sends less than these files ask: ${unsent}`, mend),
+    unsent !== '' &&
+      fail(CHECK, `the webhooks miss requests that the policies match: ${unsent}`, mend),
     others !== '' && warn(CHECK, others, `${apply}, except --force-ignore`),
     compared.length < applied.needed.length &&
       warn(
         CHECK,
         'the file has no MutatingWebhookConfiguration',
-        `give --applied both kinds; if the cluster has none, ${apply}`,
+        `include both kinds in the --applied file; if the cluster has none, ${apply}`,
       ),
   ].filter((each) => each !== false)
   return diagnoses.length > 0
     ? diagnoses
-    : [ok(CHECK, 'the cluster sends all that these files ask')]
+    : [ok(CHECK, 'the webhooks cover all requests that the policies match')]
 }
 
 /** A URL without names asks about all policies of its scope. */
@@ -64,7 +65,7 @@ function judgedBeyond({ source }: NeededWebhook, asking: readonly WebhookReach[]
   return asking
     .flatMap(({ namespaceSelector }) => narrowingTerms(own, namespaceSelector, 'namespaceSelector'))
     .filter((term) => !term.startsWith(`${NAMESPACE_NAME_LABEL} `))
-    .map((term) => `namespaceSelector lacks ${term}, so other namespaces are judged too`)
+    .map((term) => `namespaceSelector lacks ${term}, so other namespaces are checked too`)
 }
 
 /** Each difference once, with its policies and phases. */

@@ -42,6 +42,6 @@ export function routeUrl(
 /** The door of a route; `doorsOf` has one for each that a cluster calls. */
 export function doorFor(doors: readonly Door[], route: Route): Door {
   const door = doors.find(({ routes }) => routes.includes(route))
-  if (door === undefined) throw new TypeError(`no door leads to ${route}`)
+  if (door === undefined) throw new TypeError(`no endpoint serves ${route}`)
   return door
 }

@@ -133,7 +133,7 @@ async function checkFunctions(
     if (image === undefined) diagnoses.push(NO_IMAGE)
   } else {
     diagnoses.push(...noValidate)
-    if (applied) diagnoses.push(skip('applied', 'not looked at, because validate cannot be asked'))
+    if (applied) diagnoses.push(skip('applied', 'skipped because validate is unreachable'))
     diagnoses.push(...coverage)
   }
   if (probe.target.cluster.imageReview === undefined) return
@@ -159,8 +159,9 @@ function withSuffix(diagnoses: readonly Diagnosis[], suffix: string): Diagnosis[
 
 /** `skip` diagnoses for the checks that the failure of `closedBy` prevents. */
 function skipped(closedBy: string, suffix: string, names: readonly string[]): Diagnosis[] {
-  const why = closedBy === 'tls' ? ': the token is shown to nobody unknown' : ''
-  return names.map((check) => skip(check, `not looked at, because of ${closedBy}${suffix}${why}`))
+  const why =
+    closedBy === 'tls' ? ': the token is sent only to a host with a trusted certificate' : ''
+  return names.map((check) => skip(check, `skipped because ${closedBy}${suffix} failed${why}`))
 }
 
 async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> {
@@ -170,13 +171,13 @@ async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> 
   const bad = answers.filter(({ status }) => status !== 200)
   const found = answers.map(({ path, status }) => `${path} ${status}`).join(', ')
   if (bad.some(({ status }) => status >= 500)) {
-    const fix = 'a load balancer sends no review to an instance that answers so: look into its log'
+    const fix = 'load balancers send no traffic to an unhealthy instance: check its log'
     return [fail('health', found, fix)]
   }
   return [
     bad.length === 0
       ? ok('health', found)
-      : warn('health', found, 'route /livez and /readyz to a function, for whoever watches it'),
+      : warn('health', found, 'route /livez and /readyz to a function, so that health checks work'),
   ]
 }
 
@@ -190,50 +191,52 @@ async function checkAuth(caller: Caller, target: ProbeTarget, door: Door): Promi
   const wrong = await post(newToken())
   const right = await post(target.token)
   if (wrong.status !== 404) {
-    const found = `a wrong token gets HTTP ${wrong.status} in place of 404`
+    const found = `a wrong token gets HTTP ${wrong.status} instead of 404`
     const fix =
-      'whatever answers there lets in anybody, or is no Countersign: look at the routes of the front door'
+      'the endpoint accepts any token or is not Countersign: check the routes of the gateway or load balancer'
     return fail('auth', found, fix)
   }
-  if (right.status !== 404) return ok('auth', 'the token is accepted, another gets 404')
+  if (right.status !== 404) return ok('auth', 'the token is accepted, and a wrong token gets 404')
   const causes = [
-    'the token is none of the deployed ones: deploy, or `countersign tokens rotate`',
-    ...(cluster.notAfter ? [`the cluster ends at ${cluster.notAfter}`] : []),
+    'the token is not deployed: deploy, or run `countersign tokens rotate`',
+    ...(cluster.notAfter ? [`access for the cluster expires at ${cluster.notAfter}`] : []),
     ...(cluster.cidrs
-      ? ['this machine is in none of cidrs: ask from where the control plane is']
+      ? [
+          'the address of this machine is not in cidrs: run doctor from the network of the control plane',
+        ]
       : []),
     ...(cluster.bearer && bearer === undefined
-      ? ['the cluster wants a bearer: --bearer-file']
+      ? ['the cluster requires a bearer token: pass --bearer-file']
       : []),
     ...(cluster.mtls && client === undefined
-      ? ['the cluster wants a client certificate: --client-cert and --client-key']
+      ? ['the cluster requires a client certificate: pass --client-cert and --client-key']
       : []),
     `cluster ${cluster.name} is not in the deployed config: build and deploy`,
   ]
-  return fail('auth', 'the token gets 404, as whoever has none', causes.join('; or '))
+  return fail('auth', 'the endpoint rejected the token (404)', causes.join('; or '))
 }
 
 function checkClock(answers: readonly TimedResponse[], now: number): Diagnosis {
   const dates = answers.flatMap(({ date }) => date ?? [])
   const last = dates.at(-1)
-  if (last === undefined) return skip('clock', 'no answer has a Date header')
+  if (last === undefined) return skip('clock', 'no response has a Date header')
   // The header is truncated to whole seconds.
   const off = Math.max(0, Math.abs(now - last) - 1000)
   const seconds = Math.round((last - now) / 1000)
   const found =
     off === 0 ? 'within a second of this machine' : `${seconds} s from the clock of this machine`
   const fix =
-    'correct whichever is wrong with NTP; seals count for minutes, and key services refuse calls of wrong clocks'
+    'synchronize both clocks with NTP: seals are valid for minutes only, and key services reject requests with clock skew'
   if (off > SKEW_FAIL_MS) return fail('clock', found, fix)
   return off > SKEW_WARN_MS ? warn('clock', found, fix) : ok('clock', found)
 }
 
 function broken(thrown: unknown): Diagnosis {
   const { code, name, message } = thrown as { code?: string; name?: string; message?: string }
-  const what = name === 'TimeoutError' ? 'no answer within 35 s' : (code ?? message ?? 'unknown')
+  const what = name === 'TimeoutError' ? 'no response within 35 s' : (code ?? message ?? 'unknown')
   return fail(
     'calls',
-    `the connection broke: ${what}`,
-    'look at the front door: its log, its timeouts, and what it does with bodies',
+    `the connection failed: ${what}`,
+    'check the log, timeouts and body size limit of the gateway or load balancer',
   )
 }

@@ -14,34 +14,38 @@ interface Trouble {
   fix: string
 }
 
-const NAME_AN_IMAGE = 'name a signed image of yours with --image'
+const NAME_AN_IMAGE = 'pass one of your signed images with --image'
 
 /** The first that matches a sentence counts. */
 const TROUBLES: readonly Trouble[] = [
   {
     pattern: /^Policy \S+ failed: policy not evaluated/,
     status: 'fail',
-    fix: 'validate cannot open what mutate sealed: give both functions the same outcomes.key and policies',
+    fix: 'validate cannot verify the seal from mutate: give both functions the same outcomes.key and policies',
   },
   { pattern: /^Policy \S+ failed: /, isForMadeUpImage: true, status: 'ok', fix: '' },
   {
     pattern: /^Policy \S+ failed: /,
     status: 'warn',
-    fix: 'if this image should pass, `countersign verify` tells why it does not',
+    fix: 'if this image should pass, run `countersign verify` to see why it fails',
   },
   {
     pattern: /^Policy \S+ not applied: /,
     status: 'warn',
-    fix: 'Pods like this one are admitted unchecked: mend the matchConditions of the policy',
+    fix: 'Pods like this one are admitted unchecked: fix the matchConditions of the policy',
   },
   { pattern: /: no manifest /, isForMadeUpImage: true, status: 'ok', fix: '' },
   {
     pattern: / image .*: answered 40\d/,
     isForMadeUpImage: true,
     status: 'warn',
-    fix: `registries answer so both to a bad login and for a repository that does not exist: ${NAME_AN_IMAGE}`,
+    fix: `registries return this both for wrong credentials and for a missing repository: ${NAME_AN_IMAGE}`,
   },
-  { pattern: /: no manifest /, status: 'fail', fix: `the registry lacks it: ${NAME_AN_IMAGE}` },
+  {
+    pattern: /: no manifest /,
+    status: 'fail',
+    fix: `the image is not in the registry: ${NAME_AN_IMAGE}`,
+  },
   {
     pattern: /no such key: /,
     status: 'warn',
@@ -55,12 +59,12 @@ const TROUBLES: readonly Trouble[] = [
   {
     pattern: /credential|: answered 40[13]/,
     status: 'fail',
-    fix: 'give the functions a login that may read it (registries.credentials, or the rights of their role), and deploy',
+    fix: 'give the functions read access (registries.credentials, or the permissions of their role), and deploy',
   },
   {
     pattern: /^/,
     status: 'fail',
-    fix: 'under Deny this keeps signed Pods out too: make sure that the functions reach, and may use, what is named',
+    fix: 'with Deny, this blocks signed Pods too: check that the functions can reach and access the service in the error',
   },
 ]
 

@@ -27,16 +27,17 @@ export async function checkImageReview(
     caller.post(`${routeUrl({ ...target, token }, door, CHECK)}${TIMEOUT_QUERY}`, body)
   const wrong = await ask(newToken())
   if (wrong.status !== 404) {
-    const fix = 'whatever answers there is no Countersign: look at the routes of the front door'
-    return [fail(CHECK, `a wrong token gets HTTP ${wrong.status} in place of 404`, fix)]
+    const fix = 'the endpoint is not Countersign: check the routes of the gateway or load balancer'
+    return [fail(CHECK, `a wrong token gets HTTP ${wrong.status} instead of 404`, fix)]
   }
   const { status, text } = await ask(target.token)
   if (status === 404) {
     const fix =
-      'deploy the function for image reviews that `countersign build` writes, and lead POST /v1/{cluster}/{token}/image-review to it'
+      'deploy the function for image reviews that `countersign build` writes, and route POST /v1/{cluster}/{token}/image-review to it'
     return [fail(CHECK, 'HTTP 404', fix)]
   }
-  const fix = 'an API server counts this as no answer, and admits no Pod: look into the log'
+  const fix =
+    'the API server treats this as a failed call and admits no Pod: check the function log'
   if (status < 200 || status > 299) return [fail(CHECK, `HTTP ${status}`, fix)]
   const read = readAnswer(text)
   if (typeof read === 'string') return [fail(CHECK, read, fix)]
@@ -55,16 +56,16 @@ export async function checkImageReview(
 function readAnswer(text: string): JsonObject | string {
   try {
     const answer = parseJson(text)
-    if (!isJsonObject(answer)) return 'the answer is no object'
+    if (!isJsonObject(answer)) return 'the response is not a JSON object'
     const [kind, version] = [getOwn(answer, 'kind'), getOwn(answer, 'apiVersion')]
     if (kind !== 'ImageReview' || version !== 'imagepolicy.k8s.io/v1alpha1') {
-      return 'the answer is no ImageReview of imagepolicy.k8s.io/v1alpha1'
+      return 'the response is not an ImageReview of imagepolicy.k8s.io/v1alpha1'
     }
     const status = getOwn(answer, 'status')
     const isVerdict = isJsonObject(status) && typeof getOwn(status, 'allowed') === 'boolean'
-    return isVerdict ? status : 'the answer has no status.allowed, which an API server takes for no'
+    return isVerdict ? status : 'the response has no status.allowed, which means denied'
   } catch (thrown) {
-    return `the answer is no JSON: ${toAdmissionError(thrown, 'reading').message}`
+    return `the response is not valid JSON: ${toAdmissionError(thrown, 'reading').message}`
   }
 }
 

@@ -26,8 +26,8 @@ export function projectImage(policies: readonly CompiledPolicy[]): string | unde
 /** Says that no registry or key was tried, where there was no image to ask about. */
 export const NO_IMAGE: Diagnosis = skip(
   'image',
-  'the test Pod had no image, since no policy names a registry: registries and keys were not tried',
-  'name a signed image of yours with --image',
+  'the test Pod had no image, since no policy names a registry: registries and keys were not tested',
+  'pass one of your signed images with --image',
 )
 
 /**
@@ -54,6 +54,6 @@ export async function checkImageJudged(
     matching.length === 0
       ? `no policy matches ${image}`
       : `no policy checks ${image} in the test Pod, which is in the namespace default and has no labels`
-  const fix = 'name an image that matchImageReferences covers and that no exception exempts'
-  return [warn('image', `${cause}: registries and keys were not tried`, fix)]
+  const fix = 'pass an image that matchImageReferences covers and that no exception exempts'
+  return [warn('image', `${cause}: registries and keys were not tested`, fix)]
 }

@@ -14,7 +14,7 @@ import {
 const SCOPES = ['ivpol', 'nivpol'] as const
 /** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
 const NAMES_AT_ONCE = 16
-const POLICIES_UNKNOWN = 'the validate function did not say which policies it has'
+const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 
 /** Checks that webhooks generated from the local files name only policies that are deployed. */
 export async function checkNames(probe: Probe): Promise<Diagnosis> {
@@ -22,11 +22,11 @@ export async function checkNames(probe: Probe): Promise<Diagnosis> {
   const lacking = await notDeployed(probe, inFiles(probe))
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
   if (lacking.length === 0) {
-    return ok(check, 'the functions have every name of these files: their webhooks can be applied')
+    return ok(check, 'all local policies are deployed: their webhooks can be applied')
   }
   return fail(
     check,
-    `the functions lack ${listed(lacking)}: webhooks of these files would deny everything`,
+    `not deployed: ${listed(lacking)}; webhooks generated from the local files would deny everything`,
     'deploy before you apply `countersign webhooks`; for a rename, deploy both names first',
   )
 }
@@ -42,8 +42,8 @@ export async function checkApplied(
   if (lacking !== undefined && lacking.length > 0) {
     return fail(
       check,
-      `the webhooks name ${listed(lacking)}, which the functions lack: they deny everything now`,
-      'deploy what is missing, or apply `countersign webhooks` without it',
+      `the webhooks name ${listed(lacking)}, which the functions do not have, so they deny everything`,
+      'deploy the missing policies, or apply `countersign webhooks` without them',
     )
   }
   const removed = applied.flatMap(({ scope, names }) =>
@@ -52,16 +52,16 @@ export async function checkApplied(
   if (removed.length > 0) {
     return fail(
       check,
-      `the webhooks name ${listed(removed)}, which these files lack`,
+      `the webhooks name ${listed(removed)}, which the local files do not have`,
       'apply `countersign webhooks` before you deploy; for a rename, deploy both names first',
     )
   }
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
   const unasked = inFiles(probe).flatMap((named) => notAsked(named, validating))
-  if (unasked.length === 0) return ok(check, 'the webhooks name the policies of these files')
+  if (unasked.length === 0) return ok(check, 'the webhooks name all local policies')
   return warn(
     check,
-    `no validating webhook asks about ${listed(unasked)}`,
+    `no validating webhook covers ${listed(unasked)}`,
     'deploy, then apply `countersign webhooks`',
   )
 }

@@ -138,7 +138,7 @@ function diagnosePhase(
   errors: readonly string[] = [],
 ): Diagnosis {
   if (reviewed.status === 'unusable') {
-    const fix = 'an API server counts this as a failed call: look into the log of the function'
+    const fix = 'the API server treats this as a failed call: check the function log'
     return fail(phase, reviewed.reason, fix)
   }
   const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
@@ -149,12 +149,13 @@ function diagnosePhase(
   const error = auditAnnotations['mutate-error']
   if (error !== undefined || code >= 429) {
     const what = error === undefined ? found : `${found}; did not finish: ${error}`
-    return fail(phase, what, 'the function could not do its work: its log has the reason')
+    return fail(phase, what, 'the function failed: check its log')
   }
   const told = warnings.length === 0 ? '' : `; warns: ${truncated(warnings.join('; '))}`
   // Under Audit, a registry that cannot be reached shows nowhere else in the answer.
   const findings = allowed && told === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
-  const audited = findings === undefined ? '' : `; Audit lets in: ${truncated(String(findings))}`
+  const audited =
+    findings === undefined ? '' : `; admitted under Audit: ${truncated(String(findings))}`
   const texts = [
     ...errors,
     // What mutate finds against the Pod, validate reports too.
@@ -170,13 +171,13 @@ export function diagnosePolicySet(
   deployed: unknown,
   { expected, cluster }: { expected: string; cluster: string },
 ): Diagnosis {
-  if (deployed === expected) return ok(check, `policy set ${deployed}, as in these files`)
+  if (deployed === expected) return ok(check, `policy set ${deployed}, matching the local files`)
   return typeof deployed !== 'string'
-    ? fail(check, 'the answer names no policy set', 'deploy the functions of this version')
+    ? fail(check, 'the response has no policy set', 'deploy the functions of this version')
     : fail(
         check,
-        `policy set ${truncated(deployed)} is deployed, these files are ${expected}`,
-        `\`countersign build\` and deploy, or look at the files that are deployed: policies, exceptions, or what ${cluster} may use have changed. Where a policy was removed, apply \`countersign webhooks\` before you deploy (docs/guides/clusters.md#changing-policies)`,
+        `policy set ${truncated(deployed)} is deployed, but the local files have ${expected}`,
+        `run \`countersign build\` and deploy: the policies, exceptions or policy list of ${cluster} differ from the deployed ones. If a policy was removed, apply \`countersign webhooks\` before you deploy (docs/guides/clusters.md#changing-policies)`,
       )
 }
 
@@ -186,7 +187,7 @@ function diagnosePolicies(
   { policySet, cluster }: ProbeTarget,
 ): Diagnosis {
   return reviewed.status === 'unusable'
-    ? skip(check, 'no answer to read it from')
+    ? skip(check, 'skipped because the response was invalid')
     : diagnosePolicySet(check, reviewed.response.auditAnnotations[AUDIT_POLICY_SET], {
         expected: policySet,
         cluster: cluster.name,
@@ -201,7 +202,7 @@ function diagnoseMode(reviewed: Reviewed, { cluster }: ProbeTarget): Diagnosis |
   return warn(
     'mode',
     found,
-    'set mode: enforce in the config and deploy when what would be denied is right',
+    'once the audit results look right, set mode: enforce in the config and deploy',
   )
 }
 
@@ -216,17 +217,17 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
   const own = probe.target.cluster.limits?.bodyBytes
   if (reviewed.status === 'unusable') {
     const fix =
-      'raise the limit of the front door to 7 MB, or keep such objects away with a matchCondition'
+      'raise the body size limit of the gateway or load balancer to 7 MB, or exclude such objects with a matchCondition'
     return fail(check, `a review of 3 MiB gets ${reviewed.reason}`, fix)
   }
   const code = Number(reviewed.response.status?.code)
   if (code >= 429) {
     const found = `a review of 3 MiB is denied (${code}): ${truncated(String(reviewed.response.status?.message))}`
-    return fail(check, found, 'the function could not do its work: its log has the reason')
+    return fail(check, found, 'the function failed: check its log')
   }
-  if (code !== 413) return ok(check, 'a review of 3 MiB is read')
+  if (code !== 413) return ok(check, 'a review of 3 MiB is accepted')
   return own !== undefined && own <= LARGE_OBJECT_CHARS
-    ? ok(check, `a review of 3 MiB is denied, as limits.bodyBytes ${own} says`)
+    ? ok(check, `a review of 3 MiB is denied, because limits.bodyBytes is ${own}`)
     : warn(check, 'a review of 3 MiB is denied for its size', 'raise limits.bodyBytes and deploy')
 }
 
@@ -247,7 +248,7 @@ export async function checkLatency(
   }
   if (errors.length > 0) {
     const found = `${errors.length} of ${answers.length} calls failed: ${errors[0]}`
-    const fix = 'each such call denies a Pod: look into the logs of the front door and the function'
+    const fix = 'each failed call denies a Pod: check the logs of the gateway and the function'
     return { diagnoses: [fail('latency', found, fix)], answers }
   }
   const times = answers.map(({ ms }) => ms).sort((a, b) => a - b)
@@ -255,7 +256,7 @@ export async function checkLatency(
   const seconds = timeoutOf(target.cluster, 'validate')
   const found = `median ${median.toFixed(0)} ms, slowest ${slowest.toFixed(0)} ms of ${answers.length}; validate may take ${seconds} s, mutate ${timeoutOf(target.cluster, 'mutate')} s`
   const fix =
-    'raise timeouts in the config and the webhooks, bring the function nearer to the cluster, or give it more memory or provisioned concurrency'
+    'raise timeouts in the config and the webhooks, move the function closer to the cluster, or give it more memory or provisioned concurrency'
   if (slowest >= seconds * 1000) return { diagnoses: [fail('latency', found, fix)], answers }
   const diagnosis = slowest > seconds * 500 ? warn('latency', found, fix) : ok('latency', found)
   return { diagnoses: [diagnosis], answers }

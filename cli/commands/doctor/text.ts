@@ -27,8 +27,8 @@ function verdict(cluster: string, diagnoses: readonly Diagnosis[]): string {
   const count = (status: DiagnosisStatus) =>
     diagnoses.filter((each) => each.status === status).length
   const [failed, warned] = [count('fail'), count('warn')]
-  if (failed > 0) return `${cluster}: ${failed} of ${diagnoses.length} checks will hurt`
+  if (failed > 0) return `${cluster}: ${failed} of ${diagnoses.length} checks failed`
   return warned > 0
-    ? `${cluster}: nothing will hurt, ${warned} to look at`
-    : `${cluster}: nothing will hurt`
+    ? `${cluster}: no checks failed, ${warned} ${warned === 1 ? 'warning' : 'warnings'}`
+    : `${cluster}: all checks passed`
 }

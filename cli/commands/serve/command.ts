@@ -15,18 +15,21 @@ export function serveCommand(cli: Cli): Command {
     .option('--tls-cert <file>', 'PEM certificate, followed by its intermediates')
     .option('--tls-key <file>', 'its PEM private key')
     .option('--client-ca <file>', 'PEM CAs of client certificates, for clusters with mtls')
-    .option('--plain-http', 'speak no TLS, behind a proxy that does')
+    .option('--plain-http', 'serve plain HTTP, behind a proxy that terminates TLS')
     .option(
       '--host <address>',
       'address to listen on (default: every interface; 127.0.0.1 with --plain-http)',
     )
     .option('--port <number>', 'port to listen on', '8443')
-    .option('--workers <number>', 'processes that answer reviews, or auto for one per core', '1')
-    .option('--metrics-port <number>', 'serve /metrics for Prometheus there, over plain HTTP')
-    .option('--metrics-host <address>', 'address for the metrics (default: as --host)')
+    .option('--workers <number>', 'processes that handle reviews, or auto for one per core', '1')
+    .option(
+      '--metrics-port <number>',
+      'serve /metrics for Prometheus on this port, over plain HTTP',
+    )
+    .option('--metrics-host <address>', 'address for the metrics (default: same as --host)')
     .option(
       '--shutdown-delay <seconds>',
-      'after SIGTERM, go on answering this long while /readyz fails',
+      'after SIGTERM, keep serving for this long while /readyz fails',
       String(DEFAULT_SHUTDOWN_DELAY_SECONDS),
     )
     .option(
@@ -50,5 +53,5 @@ Examples:
   $ countersign serve --config countersign.yaml --tls-cert tls.crt --tls-key tls.key
   $ countersign serve --tls-cert tls.crt --tls-key tls.key --workers auto --metrics-port 9464
 
-Exit codes: 0 stopped in good order, 1 work was cut off, 2 did not start.
+Exit codes: 0 clean shutdown, 1 shutdown interrupted requests or events, 2 failed to start.
 `

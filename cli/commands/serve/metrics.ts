@@ -26,7 +26,7 @@ interface Decided {
 
 /** Declares the number of workers, to which each adds one. */
 export function declareWorkers(metrics: Metrics): Gauge {
-  return metrics.gauge('workers', 'Processes that answer reviews.')
+  return metrics.gauge('workers', 'Processes that handle reviews.')
 }
 
 const PHASE = ['cluster', 'phase']
@@ -44,22 +44,19 @@ export class WorkerMetrics {
   ])
   readonly #duration = this.#all.histogram(
     'review_duration_seconds',
-    'Time from a request to its answer.',
+    'Request duration.',
     PHASE,
     BUCKETS,
   )
   readonly #policyResults = this.#all.counter(
     'policy_results_total',
-    'Results of single policies, enforced or not.',
+    'Results of individual policies, enforced or not.',
     [...PHASE, 'policy', 'status'],
   )
-  readonly #seals = this.#all.counter('seals_total', 'Reviews by what became of their seal.', [
-    ...PHASE,
-    'seal',
-  ])
+  readonly #seals = this.#all.counter('seals_total', 'Reviews by seal status.', [...PHASE, 'seal'])
   readonly #registryCalls = this.#all.counter('registry_calls_total', 'Calls to registries.', PHASE)
   readonly #kmsCalls = this.#all.counter('kms_calls_total', 'Calls to key services.', PHASE)
-  readonly #refused = this.#all.counter('refused_total', 'Callers that were not let in.', [
+  readonly #refused = this.#all.counter('refused_total', 'Requests that failed authentication.', [
     'cluster',
     'refusal',
   ])
@@ -69,7 +66,7 @@ export class WorkerMetrics {
   )
   readonly #droppedEvents = this.#all.counter(
     'events_dropped_total',
-    'Policy events that a sink did not get.',
+    'Policy events that were not delivered to a sink.',
   )
   readonly #bundleErrors = this.#all.counter(
     'policy_bundle_faults_total',
@@ -82,17 +79,17 @@ export class WorkerMetrics {
   )
   readonly #bundleAge = this.#all.gauge(
     'policy_bundle_age_seconds',
-    'Longest time since a worker had a successful refresh.',
+    'Time since the last successful refresh, for the slowest worker.',
     { aggregator: 'max' },
   )
-  readonly #inFlight = this.#all.gauge('requests_in_flight', 'Requests that are being answered.')
+  readonly #inFlight = this.#all.gauge('requests_in_flight', 'Requests in flight.')
   readonly #cpu = this.#all.counter(
     'cpu_seconds_total',
-    'CPU time of the processes that answer reviews.',
+    'CPU time of the processes that handle reviews.',
   )
   readonly #memory = this.#all.gauge(
     'resident_memory_bytes',
-    'Resident memory of the processes that answer reviews.',
+    'Resident memory of the processes that handle reviews.',
   )
 
   /** What alerts watch starts at zero: `rate` cannot see the first step of a new series. */

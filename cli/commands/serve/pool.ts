@@ -59,10 +59,7 @@ class Pool implements Answering {
   })
   #tls: ServerTls | undefined
   readonly #metrics = new Metrics()
-  readonly #exits = this.#metrics.counter(
-    'worker_exits_total',
-    'Workers that ended while the server ran.',
-  )
+  readonly #exits = this.#metrics.counter('worker_exits_total', 'Workers that exited unexpectedly.')
   /** The totals of the workers that have ended. */
   #ofEnded: Samples = []
   #state: 'starting' | 'running' | 'stopping' = 'starting'
@@ -163,7 +160,7 @@ class Pool implements Answering {
         }
       })
       worker.process.once('close', (code, signal) => {
-        const why = reason ?? `a worker ended with ${signal ?? `exit code ${code}`}`
+        const why = reason ?? `a worker exited with ${signal ?? `exit code ${code}`}`
         reject(badInput(why))
         this.#replace(member, why, performance.now() - born < WORKER_HEALTHY_MS ? failures : 0)
       })

@@ -22,7 +22,7 @@ export function refuseUnfit(config: Config, env: EnvVars, tls: TlsFiles | undefi
     } catch (thrown) {
       const [error] = toAdmissionError(thrown, 'reading the sealing key').errors
       const reason = missing.has(name) ? 'is not set' : (error?.message ?? 'is not base64')
-      const message = `${reason}; make the sealing secret with \`openssl rand -base64 32\`, and give every replica the same`
+      const message = `${reason}; generate the sealing secret with \`openssl rand -base64 32\`, and use the same value on every replica`
       errors.push({ path: name, message })
     }
   }

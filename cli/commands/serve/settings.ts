@@ -78,6 +78,6 @@ function tlsFilesOf(options: ServeOptions): TlsFiles | undefined {
   }
   if (cert !== undefined && key !== undefined) return { cert, key, clientCa }
   throw badInput(
-    'API servers call webhooks over TLS only: give --tls-cert and --tls-key, or --plain-http behind a proxy that ends TLS',
+    'API servers call webhooks over TLS only: give --tls-cert and --tls-key, or --plain-http behind a proxy that terminates TLS',
   )
 }

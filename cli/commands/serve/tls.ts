@@ -86,7 +86,7 @@ function checked(files: TlsFiles, pem: ServerTls): CheckedTls {
   const leaf = firstCertificate(where, pem.cert)
   if (!leaf.checkPrivateKey(privateKey(`--tls-key ${files.key}`, pem.key))) {
     throw badInput(
-      `--tls-key ${files.key}: not the key of the first certificate in ${files.cert}; the server's own comes before its intermediates`,
+      `--tls-key ${files.key}: does not match the first certificate in ${files.cert}; put the server certificate before its intermediates`,
     )
   }
   if (pem.clientCa !== undefined) firstCertificate(`--client-ca ${files.clientCa}`, pem.clientCa)
@@ -106,7 +106,7 @@ function checked(files: TlsFiles, pem: ServerTls): CheckedTls {
   try {
     createSecureContext({ cert: pem.cert, key: pem.key })
   } catch (thrown) {
-    throw badInput(`${where}: OpenSSL refuses it: ${(thrown as Error).message}`)
+    throw badInput(`${where}: rejected by OpenSSL: ${(thrown as Error).message}`)
   }
   return { pem, certificate: { subject, names, serial, notAfter } }
 }
@@ -118,7 +118,7 @@ function firstCertificate(where: string, text: string): X509Certificate {
     try {
       return new X509Certificate(block)
     } catch {
-      throw badInput(`${where}: certificate ${at + 1} is cut off or damaged`)
+      throw badInput(`${where}: certificate ${at + 1} is truncated or corrupt`)
     }
   })
   if (first === undefined) throw badInput(`${where}: holds no PEM certificate (BEGIN CERTIFICATE)`)
@@ -132,6 +132,6 @@ function privateKey(where: string, text: string): KeyObject {
   try {
     return createPrivateKey(text)
   } catch {
-    throw badInput(`${where}: holds no whole PEM private key`)
+    throw badInput(`${where}: contains no complete PEM private key`)
   }
 }

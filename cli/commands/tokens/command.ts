@@ -28,12 +28,12 @@ const MAX_TOKENS = 2
 /** `countersign tokens`: the caller tokens of a cluster. The file holds hashes only; a token is printed once. */
 export function tokensCommand(cli: Cli): Command {
   const tokens = new Command('tokens')
-    .description('Make, rotate and revoke the caller token of a cluster.')
+    .description('Create, rotate and revoke the caller token of a cluster.')
     .addHelpText('after', HELP)
   const verbs = [
-    ['new', 'Make the first token of a cluster.', issue],
+    ['new', 'Create the first token of a cluster.', issue],
     ['rotate', 'Add a new token and keep the old one working.', rotate],
-    ['revoke', 'Drop the older of two tokens.', revoke],
+    ['revoke', 'Remove the older of two tokens.', revoke],
   ] as const
   for (const [name, description, work] of verbs) {
     const command = new Command(name)
@@ -42,7 +42,7 @@ export function tokensCommand(cli: Cli): Command {
       .addOption(configOption('required', 'the config that holds the hashes'))
       .addOption(formatOption())
       .addHelpText('after', `\nExamples:\n${EXAMPLES[name].join('\n')}\n`)
-    if (name === 'revoke') command.option('--all', 'drop every token: the cluster is locked out')
+    if (name === 'revoke') command.option('--all', 'remove all tokens, which locks the cluster out')
     command.action(
       cli.action(`tokens ${name}`, async (options: TokenOptions) => {
         checkClusterName(options.cluster)
@@ -68,7 +68,7 @@ async function issue(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   if (existing !== undefined && hashesOf(existing).length > 0) {
     throw invalid(
       yaml,
-      `cluster ${options.cluster} has a token already; \`tokens rotate\` adds a new one`,
+      `cluster ${options.cluster} already has a token; \`tokens rotate\` adds a new one`,
     )
   }
   const token = newToken()
@@ -89,7 +89,7 @@ async function rotate(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   if (hashes.length >= MAX_TOKENS) {
     throw invalid(
       yaml,
-      `cluster ${options.cluster} has ${hashes.length} live tokens, which is the most; \`tokens revoke\` drops the older one`,
+      `cluster ${options.cluster} has ${hashes.length} active tokens, which is the maximum; \`tokens revoke\` removes the older one`,
     )
   }
   const token = newToken()
@@ -106,7 +106,7 @@ async function revoke(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   if (options.all) {
     // The config requires at least one hash, so store that of a token that is discarded.
     const config = await setHashes(yaml, cluster, [await hashToken(newToken())])
-    const next = 'Deploy to lock the cluster out. `tokens rotate` lets it in again.'
+    const next = 'Deploy to lock the cluster out. `tokens rotate` restores access.'
     report(cli, options, { yaml, config, revoked: hashes.length, next })
     return 0
   }
@@ -196,7 +196,7 @@ function findCluster(yaml: YamlFile, name: string): YAMLMap | undefined {
   if (!isNode(tokens) || !isShared(tokens)) return cluster
   throw invalid(
     yaml,
-    `the tokens of cluster ${name} are written with an anchor (&) or an alias (*), by which another cluster may have the same: write the hashes out`,
+    `the tokens of cluster ${name} use a YAML anchor (&) or alias (*), so another cluster may share them: list the hashes explicitly`,
   )
 }
 

@@ -42,7 +42,7 @@ export async function readCaBundle(file: string, now: number): Promise<CaBundle>
   }
   if (blocks.length === 0) errors.push({ path: file, message: 'holds no PEM certificate' })
   if (errors.length > 0) {
-    throw new AdmissionError('CONFIG_INVALID', `${file} cannot be a caBundle`, { errors })
+    throw new AdmissionError('CONFIG_INVALID', `${file} is not a valid caBundle`, { errors })
   }
   const pem = blocks.map((block) => `${block.replaceAll('\r', '')}\n`).join('')
   return { base64: toBase64(utf8(pem)), until: new Date(Math.min(...ends)).toISOString() }
@@ -58,6 +58,6 @@ function errorOf(block: string, now: number, ends: number[]): string | undefined
   const [from, until] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
   ends.push(until)
   if (now > until)
-    return `ended on ${new Date(until).toISOString()}: API servers would refuse every call`
-  return now < from ? `begins on ${new Date(from).toISOString()}` : undefined
+    return `expired on ${new Date(until).toISOString()}: every webhook call would fail`
+  return now < from ? `is not valid before ${new Date(from).toISOString()}` : undefined
 }

@@ -22,7 +22,7 @@ interface WebhooksOptions extends SetupOptions {
 export function webhooksCommand(cli: Cli): Command {
   return new Command('webhooks')
     .description('Generate the webhook configurations for the policies of one cluster.')
-    .requiredOption('--cluster <name>', 'the cluster, as the config names it')
+    .requiredOption('--cluster <name>', 'name of the cluster in the config')
     .addOption(configOption('required'))
     .option(
       '--token-file <file>',
@@ -86,14 +86,13 @@ export function webhooksCommand(cli: Cli): Command {
 async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
   const { out, check, serverFolder } = options
   if (out?.trim() === '') {
-    throw new CommandError('--out: expected the name of a folder')
+    throw new CommandError('--out: expected a folder name')
   }
   if (check && out === undefined) {
-    throw new CommandError('--check compares with the files of --out: name the folder')
+    throw new CommandError('--check requires --out, the folder to compare with')
   }
   if (!/^\/[^\s\p{C}]*[^\s\p{C}/]$/u.test(serverFolder)) {
-    throw new CommandError(
-      `--server-folder ${serverFolder}: expected an absolute path, as API servers do`,
+    throw new CommandError(`--server-folder ${serverFolder}: expected an absolute path`,
     )
   }
   const setup = await setUpCluster(io, options, Date.now())
@@ -102,7 +101,7 @@ async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
   if (out !== undefined) {
     await writeFiles(out, files)
     for (const name of await staleFiles(out, files)) {
-      io.err(`${out}/${name} is left from an earlier run: remove it\n`)
+      io.err(`${out}/${name} is left over from an earlier run: remove it\n`)
     }
   }
   const format = options.output ?? (out === undefined ? 'yaml' : 'text')
@@ -113,10 +112,10 @@ async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
 async function compare(io: Io, files: readonly OutputFile[], out: string): Promise<ExitCode> {
   const differing = await differingFiles(out, files)
   const stale = await staleFiles(out, files)
-  for (const name of differing) io.out(`${out}/${name} is not what would be written\n`)
-  for (const name of stale) io.out(`${out}/${name} would not be written\n`)
+  for (const name of differing) io.out(`${out}/${name} is out of date\n`)
+  for (const name of stale) io.out(`${out}/${name} is no longer generated\n`)
   if (differing.length + stale.length > 0) return 1
-  io.out(`${out}: all ${files.length} files are what would be written\n`)
+  io.out(`${out}: all ${files.length} files are up to date\n`)
   return 0
 }
 
@@ -170,7 +169,7 @@ function notesText(
 const HELP = `
 Webhook URLs contain the cluster's token, and the config has only its hash: pass the token, or a
 placeholder to fill in at deployment. Only the cluster's own policies are included. If the API
-server would refuse the result, every fault is listed and nothing is generated.
+server would refuse the result, every error is listed and nothing is generated.
 
 Excluded by default: kube-system, kube-node-lease, and namespaces with the label
 countersign.dev/break-glass, so that a cluster can start and be repaired while the functions are
@@ -183,7 +182,7 @@ flavour, with all plugins in one AdmissionConfiguration. That plugin fails close
 only, in every namespace.
 
 Apply this after deploying a new policy, and before deploying without an old one. A plain kubectl
-apply leaves companions that are no longer printed: docs/guides/clusters.md#changing-policies has one that prunes.
+apply leaves companions that are no longer printed: docs/guides/clusters.md#changing-policies shows how to prune them.
 
 Exit codes: 0 written, 1 the files differ (--check), 2 bad input (nothing is written).
 

@@ -37,8 +37,8 @@ export const FILE_NAMES: readonly string[] = [
 ]
 
 const COMPANION_COMMENTS = [
-  'Evaluated by the API server itself, after mutating webhooks: it sees what image verification wrote and cannot tell it from what',
-  'somebody else wrote. Only the validate webhook, which opens the seal, decides whether an image is verified.',
+  'Evaluated by the API server itself, after mutating webhooks: it sees the annotations of image verification but cannot',
+  'detect forged ones. Only the validate webhook, which checks the seal, decides whether an image is verified.',
 ]
 
 /** The files of a setup; deterministic. `folder` is their location on the API server's host. */
@@ -104,7 +104,7 @@ function kustomization(resources: string[]): OutputFile {
     isForServer: false,
     isSecret: false,
     comments: [
-      'A base: overlays may add selectors and labels. Names of webhooks are what image verification is known by in messages.',
+      'A kustomize base: overlays may add selectors and labels. The webhook names appear in denial messages.',
     ],
     objects: [{ apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', resources }],
   }
@@ -135,8 +135,8 @@ function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
             ...common,
             name: 'admission-configuration.yaml',
             comments: [
-              `Belongs into ${folder} on every machine with an API server, which is started with`,
-              `--admission-control-config-file=${folder}/admission-configuration.yaml; merge it with the one that is there.`,
+              `Copy this file to ${folder} on every API server host, and start the API server with`,
+              `--admission-control-config-file=${folder}/admission-configuration.yaml; if you already have such a file, merge the two.`,
               ...imagePolicyWebhookComments(setup),
             ],
             objects: [configuration],
@@ -148,7 +148,9 @@ function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
           {
             ...common,
             name: 'kubeconfig.yaml',
-            comments: ['Names files beside it, which hold the secrets; nothing in here is one.'],
+            comments: [
+              'This file contains no secrets. It refers to files in the same folder that do.',
+            ],
             objects: [kubeconfig],
           },
         ]),
@@ -175,14 +177,16 @@ function imagePolicyWebhookKubeconfig(
     isForServer: true,
     isSecret: !token.isPlaceholder,
     comments: [
-      `Where ${REVIEW_PLUGIN} of cluster ${cluster.name} asks.`,
+      `The backend that ${REVIEW_PLUGIN} calls for cluster ${cluster.name}.`,
       token.isPlaceholder
-        ? `Replace ${token.text} in the URL by the token of the cluster before an API server reads this.`
-        : 'The URL holds the token of the cluster: nobody but the API server may read this.',
-      ...(credentials.length === 0 ? [] : ['Names files beside it, which hold other secrets.']),
+        ? `Replace ${token.text} in the URL with the token of the cluster before an API server reads this.`
+        : 'The URL contains the cluster token: make this file readable only by the API server.',
+      ...(credentials.length === 0
+        ? []
+        : ['This file refers to files in the same folder that contain other secrets.']),
       ca === undefined
-        ? 'Trusted are the public authorities that the machine of the API server knows.'
-        : `Trusted are the certificates in it; the first of them ends on ${ca.until}.`,
+        ? 'The API server trusts the public CAs of its host.'
+        : `The API server trusts the CA certificates in this file; the first of them expires on ${ca.until}.`,
     ],
     objects: [kubeconfig],
   }
@@ -192,8 +196,8 @@ function webhookComments({ cluster, token, notes }: ClusterSetup): string[] {
   return [
     `Image verification of cluster ${cluster.name}, written by \`countersign webhooks\`.`,
     token.isPlaceholder
-      ? `Replace ${token.text} in every URL by the token of the cluster before this is applied.`
-      : 'The URLs hold the token of the cluster: keep this as a secret, and who may read webhook configurations in the cluster few.',
+      ? `Replace ${token.text} in every URL with the token of the cluster before this is applied.`
+      : 'The URLs contain the cluster token: treat this file as a secret, and restrict who can read webhook configurations in the cluster.',
     ...notes.filter(({ path }) => path === `cluster ${cluster.name}`).map(({ message }) => message),
   ]
 }

@@ -48,7 +48,7 @@ export function imagePolicyWebhookRefusals(
   if (imageReview === undefined) {
     errors.push({
       path: `${options.config}: clusters[${index}]`,
-      message: `the functions answer no ImageReview of ${name}: say imageReview: true there, build and deploy`,
+      message: `image reviews are not enabled for ${name}: set imageReview: true, then build and deploy`,
     })
   }
   if (options.flavour !== 'image-policy') return errors
@@ -60,7 +60,7 @@ export function imagePolicyWebhookRefusals(
     ['--base-name', (options.baseName ?? DEFAULT_BASE_NAME) !== DEFAULT_BASE_NAME],
   ]
   for (const [option, isGiven] of forWebhooks) {
-    const message = 'is about webhooks, and --flavour image-policy writes none: leave it out'
+    const message = 'applies only to webhooks and cannot be used with --flavour image-policy'
     if (isGiven) errors.push({ path: option, message })
   }
   return errors
@@ -96,12 +96,14 @@ function notesOn(
   { mode }: ClusterConfig,
 ): string[] {
   return [
-    'asked about: images of Pods that are created or updated, and of ephemeral containers that are added, in every namespace, kube-system among them',
-    'not asked about: Deployments and whatever else makes Pods, so that a bad image shows when its Pod is made; image volumes; and Pods whose images, annotations and namespace have an answer that is kept',
-    `an answer is kept ${ttlText('yes', allowTTL)}, ${ttlText('no', denyTTL)}: what a policy says later counts from then on`,
-    'defaultAllow: false: while nobody answers, no Pod is admitted but those an answer is kept for; the way out is to start the API server without the plugin',
+    'checked: images of Pods that are created or updated, and of ephemeral containers that are added, in every namespace, including kube-system',
+    'not checked: Deployments and other workloads (a bad image is denied when its Pod is created); image volumes; and Pods with a cached result for the same images, annotations and namespace',
+    `the API server caches ${ttlText('admissions', allowTTL)} and ${ttlText('denials', denyTTL)}: policy changes apply once cached results expire`,
+    'defaultAllow: false: while the functions are down, only Pods with a cached result are admitted; to recover, restart the API server without the plugin',
     ...(mode === 'audit'
-      ? ['mode audit: every answer is yes, and goes on counting for as long as it is kept']
+      ? [
+          'mode audit: every image is allowed, and cached results stay valid after you switch to enforce',
+        ]
       : []),
   ]
 }
@@ -125,5 +127,5 @@ function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[
 }
 
 function ttlText(answer: string, seconds: number): string {
-  return seconds < 0 ? `not at all for ${answer}` : `${seconds} s for ${answer}`
+  return seconds < 0 ? `no ${answer}` : `${answer} for ${seconds} s`
 }

@@ -11,12 +11,12 @@ export function safetyNotes(
   const system = UNVERIFIED_NAMESPACES.join(' and ')
   const notes = [
     safeSelectors
-      ? `nothing in ${system}, and nothing in namespaces with the label ${BREAK_GLASS_LABEL}, is verified: keep the right to label namespaces to few`
-      : `${system} are asked about like all namespaces: while the functions are down, policies that fail closed may keep the cluster from mending itself`,
+      ? `images in ${system}, and in namespaces labelled ${BREAK_GLASS_LABEL}, are not verified: restrict who can label namespaces`
+      : `${system} are not excluded: while the functions are down, policies that fail closed can prevent the cluster from recovering`,
   ]
   if (webhooks?.objectSelector !== undefined) {
     notes.push(
-      'webhooks.objectSelector leaves objects out by labels, which whoever makes them may choose',
+      'webhooks.objectSelector excludes objects by label, so anyone who creates an object can bypass verification',
     )
   }
   if (forceIgnore) {
@@ -26,12 +26,12 @@ export function safetyNotes(
   }
   if (mode === 'audit' && !forceIgnore) {
     notes.push(
-      'mode audit: the functions deny nothing, but while they are down, policies that fail closed refuse all the same; --force-ignore writes webhooks that fail open, to be written again before you enforce',
+      'mode audit: the functions deny nothing, but while they are down, policies that fail closed still block requests; use --force-ignore to fail open, and regenerate the webhooks before you enforce',
     )
   }
   if (imageReview !== undefined && !imagePolicy) {
     notes.push(
-      'imageReview is on, and nothing here makes the API server ask: --image-policy writes that, too',
+      'imageReview is enabled, but these files do not configure ImagePolicyWebhook: add --image-policy',
     )
   }
   return notes
@@ -46,6 +46,6 @@ export function imagePolicyWebhookNotes(
     ? notes
     : [
         ...notes,
-        `calls endpoint itself, and not --service ${service}: a kubeconfig of an API server names no Services`,
+        `calls endpoint directly, not --service ${service}: its kubeconfig cannot refer to a Service`,
       ]
 }

@@ -124,7 +124,7 @@ async function checkOptions(
 
 function expiryErrors({ name, notAfter }: ClusterConfig, index: number, now: number): Diagnostic[] {
   if (notAfter === undefined || Date.parse(notAfter) > now) return []
-  const message = `the functions know no cluster ${name} since ${notAfter}, so that webhooks with failurePolicy Fail would let nothing in: give it a later end, build and deploy`
+  const message = `access for cluster ${name} expired at ${notAfter}, so webhooks with failurePolicy Fail would deny everything: extend notAfter, then build and deploy`
   return [{ path: `clusters[${index}].notAfter`, message }]
 }
 

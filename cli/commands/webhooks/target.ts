@@ -23,7 +23,7 @@ export function targetOf(
   }
   if (new URL(mutate).host !== new URL(validate).host) {
     throw refusal(
-      `--service ${service}: a Service leads to one host, and endpoint has one for each function: leave --service out, or give endpoint the door that leads to all of them`,
+      `--service ${service}: a Service is one host, but endpoint has a URL for each function: remove --service, or set endpoint to a single URL`,
     )
   }
   const pathOf = (url: string) => `${new URL(url).pathname.replace(/\/+$/, '')}${below}`

@@ -19,7 +19,7 @@ export function setupText(
   const wide = Math.max(0, ...files.map(({ name }) => name.length))
   const lines = files.map(({ name, isForServer, isSecret }) => {
     const use = isForServer ? 'for the API server' : 'kubectl apply'
-    return `  ${name.padEnd(wide)}  ${use}${isSecret ? ', holds the token of the cluster' : ''}\n`
+    return `  ${name.padEnd(wide)}  ${use}${isSecret ? ', contains the cluster token' : ''}\n`
   })
   return [
     `${bold(`cluster ${setup.cluster.name}`)}, ${setup.flavour}\n`,
@@ -36,12 +36,12 @@ export function setupText(
 
 function imagePolicyWebhookText(io: Io, { config }: ImagePolicyWebhookSetup): string {
   const { allowTTL, denyTTL, retryBackoff } = config
-  const ttls = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'nothing' : `${seconds} s`))
+  const ttls = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'off' : `${seconds} s`))
   return [
     `${io.colors.bold(REVIEW_PLUGIN)}\n`,
-    `  keeps yes ${ttls[0]} and no ${ttls[1]}, first retry after ${retryBackoff} ms, defaultAllow: false\n`,
+    `  allowTTL ${ttls[0]}, denyTTL ${ttls[1]}, first retry after ${retryBackoff} ms, defaultAllow: false\n`,
     '    calls /image-review\n',
-    '    about core: pods,pods/ephemeralcontainers (CREATE,UPDATE)\n',
+    '    rules core: pods,pods/ephemeralcontainers (CREATE,UPDATE)\n',
   ].join('')
 }
 
@@ -65,7 +65,7 @@ function webhookText(webhook: Webhook): string {
     matchPolicy,
     ...(matchConditions.length > 0 ? [counted(matchConditions.length, 'condition')] : []),
   ]
-  return `  ${name}  ${facts.join(', ')}\n    calls ${policiesText(webhook)}\n    about ${about}\n`
+  return `  ${name}  ${facts.join(', ')}\n    calls ${policiesText(webhook)}\n    rules ${about}\n`
 }
 
 /** The route and policy names of the URL, without the prefix that contains the token. */

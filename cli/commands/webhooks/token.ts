@@ -46,29 +46,29 @@ export async function urlToken(
   if (tokenPlaceholder !== undefined) {
     const text = tokenPlaceholder === true ? PLACEHOLDER : tokenPlaceholder
     if (!PLACEHOLDER_TEXT.test(text)) {
-      throw refusal('a placeholder has no blanks and none of / ? #: it is one segment of a path')
+      throw refusal('the placeholder must be one URL path segment, without spaces or any of / ? #')
     }
     return { text, isPlaceholder: true, notes: [] }
   }
   const given = await readToken(io, tokenFile)
   if (given === undefined) {
     throw refusal(
-      `the config has only the hash of the token of ${cluster.name}: give the token with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}, or write the URLs with --token-placeholder. \`countersign tokens rotate\` makes another one`,
+      `the config has only the hash of the token of ${cluster.name}: give the token with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}, or write the URLs with --token-placeholder. \`countersign tokens rotate\` creates a new one`,
     )
   }
   const place = cluster.tokens.indexOf(await hashToken(given))
   if (place < 0) {
     throw refusal(
-      `the token is none of the ${cluster.tokens.length} of cluster ${cluster.name}: it was revoked, it is one of another cluster, or the config is not the one it was made with`,
+      `the token does not match cluster ${cluster.name}: it was revoked, belongs to another cluster, or was created with another config`,
     )
   }
   if (!TOKEN_TEXT.test(given)) {
     throw refusal(
-      `the token of cluster ${cluster.name} is not one segment of a URL (letters, digits and - _ ~ . between them), so that no webhook can show it: \`countersign tokens rotate\` makes one that is`,
+      `the token of cluster ${cluster.name} is not a valid URL path segment (letters, digits and - _ ~ .): create a new one with \`countersign tokens rotate\``,
     )
   }
   const isOlder = cluster.tokens.length > 1 && place === 0
-  const note = `the token is the older one of ${cluster.name}: \`tokens revoke\` ends it`
+  const note = `this is the older token of ${cluster.name}: \`tokens revoke\` will remove it`
   return { text: given, isPlaceholder: false, notes: isOlder ? [note] : [] }
 }
 
@@ -87,7 +87,7 @@ async function readInput({ input }: Io): Promise<string> {
     return decodeText(await readBoundedBytes(input, MAX_TOKEN_INPUT_BYTES))
   } catch (thrown) {
     const reason = thrown instanceof RangeError ? 'is too long' : fileReason(thrown)
-    throw refusal(`standard input is no token: it ${reason}`)
+    throw refusal(`cannot read the token: standard input ${reason}`)
   }
 }
 

@@ -13,7 +13,7 @@ export function minorOf(version: string | undefined): number | undefined {
   if (Number.isNaN(minor)) throw refusal(`Kubernetes ${version}: expected a version such as 1.31`)
   if (minor < OLDEST_MINOR) {
     throw refusal(
-      `Kubernetes ${version}: what its API server takes is known from 1.${OLDEST_MINOR} on`,
+      `Kubernetes ${version} is not supported: the oldest supported version is 1.${OLDEST_MINOR}`,
     )
   }
   return Math.min(minor, NEWEST_MINOR)
@@ -27,7 +27,7 @@ function writtenMinor(version: string): number {
 /** Says so if `minorOf` caps this version. */
 export function versionNotes(version = ''): string[] {
   return writtenMinor(version) > NEWEST_MINOR
-    ? [`Kubernetes ${version} is taken for 1.${NEWEST_MINOR}, the newest that is known`]
+    ? [`Kubernetes ${version} is treated as 1.${NEWEST_MINOR}, the newest known version`]
     : []
 }
 
@@ -40,21 +40,21 @@ export function staticNotes(
   minor: number | undefined,
 ): string[] {
   if (service !== undefined) {
-    throw refusal('manifest-based admission calls URLs only: leave --service out')
+    throw refusal('manifest-based admission supports only URLs: remove --service')
   }
   if (minor === undefined) {
     return [
-      `manifest-based admission takes Kubernetes 1.${STATIC_MINOR} or newer; say which one the cluster has (clusters[].kubernetes or --kubernetes)`,
+      `manifest-based admission requires Kubernetes 1.${STATIC_MINOR} or newer; set the version of the cluster (clusters[].kubernetes or --kubernetes)`,
     ]
   }
   if (minor < STATIC_MINOR) {
     throw refusal(
-      `manifest-based admission takes Kubernetes 1.${STATIC_MINOR} or newer, and the cluster has 1.${minor}: its API server would not start with these files; use --flavour url`,
+      `manifest-based admission requires Kubernetes 1.${STATIC_MINOR} or newer, and the cluster has 1.${minor}: its API server would not start with these files; use --flavour url`,
     )
   }
   return minor < STATIC_DEFAULT_MINOR
     ? [
-        `Kubernetes 1.${minor} reads manifests with the feature gate ManifestBasedAdmissionControlConfig alone`,
+        `Kubernetes 1.${minor} reads these manifests only if the feature gate ManifestBasedAdmissionControlConfig is enabled`,
       ]
     : []
 }

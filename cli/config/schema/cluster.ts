@@ -35,7 +35,7 @@ const FINGERPRINT = text(
 )
 const SUBJECT = text(
   /^(?=.{3,1024}$)[A-Za-z0-9.]+=\S(.*\S)?$/u,
-  'expected a subject such as CN=kube-apiserver,O=prod, most special first',
+  'expected a subject such as CN=kube-apiserver,O=prod, most specific part first',
 )
 const POLICY_NAME = text(
   OBJECT_NAME,
@@ -59,7 +59,7 @@ const TIME = formatted('date-time', isTime, 'expected a time such as 2027-01-31T
 const TIMEOUT = integer(1, MAX_TIMEOUT_SECONDS)
 const REVIEW_TTL = integer(0, MAX_IMAGE_REVIEW_TTL_SECONDS).refine(
   (seconds) => seconds !== 1,
-  'API servers do not start with 1: say 2 or more, or 0 to keep nothing',
+  'the API server does not start with a TTL of 1: use 2 or more, or 0 to disable caching',
 )
 
 const RFC3339 = /^(\d{4})-(\d{2})-(\d{2})T\d{2}:\d{2}:\d{2}(\.\d+)?(Z|[+-]\d{2}:\d{2})$/
@@ -74,7 +74,7 @@ function isTime(time: string): boolean {
 const API = z.strictObject({
   server: SERVER.describe('URL of the API server. Redirects are not followed.'),
   tokenEnv: ENV_NAME.describe(
-    'Variable with the token of a service account that may get and list what the policies read.',
+    'Environment variable with the token of a service account that may get and list what the policies read.',
   ),
   caFile: file('prod-ca.pem')
     .exactOptional()
@@ -130,13 +130,13 @@ const IMAGE_REVIEW = z.strictObject({
     .min(1)
     .exactOptional()
     .describe(
-      "Which of the cluster's policies apply to ImageReviews; all when absent. They can use only images, the namespace and some annotations.",
+      "Which of the cluster's policies apply to ImageReviews. Defaults to all. They can use only images, the namespace and some annotations.",
     ),
   allowTTLSeconds: REVIEW_TTL.exactOptional().describe(
-    'How long the API server caches an admission, 2 to 1800 or 0 for not at all; 300 when absent.',
+    'How long the API server caches an admission, 2 to 1800 seconds, or 0 to disable caching. Defaults to 300.',
   ),
   denyTTLSeconds: REVIEW_TTL.exactOptional().describe(
-    'How long the API server caches a denial, 2 to 1800 or 0 for not at all; 30 when absent.',
+    'How long the API server caches a denial, 2 to 1800 seconds, or 0 to disable caching. Defaults to 30.',
   ),
 })
 
@@ -166,17 +166,17 @@ export const CLUSTER = z.strictObject({
   policies: set(POLICY_NAME)
     .min(1)
     .exactOptional()
-    .describe('Policies for this cluster, as name or namespace/name; all when absent.'),
+    .describe('Policies for this cluster, as name or namespace/name. Defaults to all.'),
   exceptions: set(EXCEPTION_NAME)
     .exactOptional()
     .describe(
-      'Exceptions for this cluster, as namespace/name; all when absent, none for an empty list.',
+      'Exceptions for this cluster, as namespace/name. Defaults to all; an empty list means none.',
     ),
   mode: z
     .enum(['enforce', 'audit'])
     .exactOptional()
     .describe(
-      'In audit mode, no tag is pinned, and each denial becomes a warning, an audit annotation and a log line. enforce when absent.',
+      'In audit mode, no tag is pinned, and each denial becomes a warning, an audit annotation and a log line. Defaults to enforce.',
     ),
   pin: PIN.exactOptional().describe('Overrides the top-level pin for this cluster.'),
   limits: LIMITS.exactOptional().describe('Limits on the requests of this cluster.'),
@@ -192,11 +192,11 @@ export const CLUSTER = z.strictObject({
   imageReview: z
     .union([z.literal(true), IMAGE_REVIEW], 'expected true or an object')
     .exactOptional()
-    .describe('Answer ImagePolicyWebhook requests from this cluster.'),
+    .describe('Handle ImagePolicyWebhook requests from this cluster.'),
   api: API.exactOptional().describe(
     'Read-only access to the API server. Required for namespaceObject and the resource library, and for namespace labels in namespaced policies and image reviews.',
   ),
   notAfter: TIME.exactOptional().describe(
-    'RFC 3339 time from which calls of this cluster are refused.',
+    'RFC 3339 time after which requests from this cluster are rejected.',
   ),
 })

@@ -15,7 +15,7 @@ import {
 
 const HEADER_NAME = text(
   /^(?!(?:[Hh]ost|[Cc]onnection|[Tt]ransfer-[Ee]ncoding|[Cc]ontent-[A-Za-z]+)$)[A-Za-z0-9-]{1,64}$/,
-  'expected the name of a header, and none of Host, Connection, Transfer-Encoding and Content-…',
+  'expected a header name other than Host, Connection, Transfer-Encoding and Content-…',
 )
 const BUS = text(
   /^(arn:aws[a-z-]*:events:[a-z0-9-]+:[0-9]{12}:event-bus\/)?[A-Za-z0-9._/-]{1,256}$/,
@@ -23,24 +23,26 @@ const BUS = text(
 )
 const SOURCE = text(
   /^(?!aws\.)[A-Za-z0-9._/-]{1,256}$/,
-  'expected letters, digits, ., _, / and -, and nothing of aws.…',
+  'expected letters, digits, ., _, / and -, not starting with aws.',
 )
 
 const HEADER = z.strictObject({
   name: HEADER_NAME.describe('Name of the header.'),
-  valueEnv: ENV_NAME.describe('Variable with the whole value.'),
+  valueEnv: ENV_NAME.describe('Environment variable with the whole value.'),
 })
 
 const SINK = z.strictObject({
   kind: z
     .enum(['http', 'eventbridge'])
     .describe('http: POST to an endpoint of yours. eventbridge: PutEvents to an event bus.'),
-  url: HTTPS_URL.exactOptional().describe('http: where events go. Redirects are not followed.'),
+  url: HTTPS_URL.exactOptional().describe(
+    'http: the URL to send events to. Redirects are not followed.',
+  ),
   format: z
     .enum(['ndjson', 'json', 'cloudevents'])
     .exactOptional()
     .describe(
-      'http: one JSON object per line, a JSON array, or a CloudEvents batch; ndjson when absent.',
+      'http: one JSON object per line, a JSON array, or a CloudEvents batch. Defaults to ndjson.',
     ),
   headers: listBy(['name'], HEADER)
     .max(10)
@@ -50,10 +52,10 @@ const SINK = z.strictObject({
     'eventbridge: name or ARN of the event bus. The function needs events:PutEvents.',
   ),
   region: AWS_REGION.exactOptional().describe(
-    'eventbridge: region of the bus. When absent, that of the ARN, kms.region or the function.',
+    'eventbridge: region of the bus. Defaults to the region of the ARN, kms.region or the function.',
   ),
   source: SOURCE.exactOptional().describe(
-    'eventbridge: Source of the entries; countersign when absent.',
+    'eventbridge: Source of the entries. Defaults to countersign.',
   ),
 })
 
@@ -75,11 +77,11 @@ export const EVENTS = z.strictObject({
   include: set(z.enum(['fail', 'error', 'warn', 'skip', 'pass']))
     .min(1)
     .exactOptional()
-    .describe('Results to emit events for; all when absent. Reports need all of them.'),
+    .describe('Results to emit events for. Defaults to all. Reports need all of them.'),
   phases: set(z.enum(['mutate', 'validate', 'image-review']))
     .min(1)
     .exactOptional()
-    .describe('Phases to emit events for; all when absent.'),
+    .describe('Phases to emit events for. Defaults to all.'),
   batch: integer(1, MAX_QUEUED_EVENTS)
     .default(DEFAULT_EVENT_BATCH)
     .describe('Maximum events per delivery. EventBridge takes at most ten.'),

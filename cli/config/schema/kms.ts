@@ -5,13 +5,13 @@ import { AWS_REGION, ENV_NAME, ORIGIN, set, text } from './values.ts'
 const SEGMENT = '(?!\\.{1,2}(?:/|$))[A-Za-z0-9_.-]+'
 const VAULT_PATH = text(
   new RegExp(`^${SEGMENT}(?:/${SEGMENT})*$`),
-  'expected names with / between them and not around them',
+  'expected a path without a leading or trailing /',
 )
 
 const VAULT = z.strictObject({
   address: ORIGIN.describe('The active node or a load balancer: redirects are not followed.'),
   tokenEnv: ENV_NAME.describe(
-    'Variable with a token that may read the keys, and verify with verifyRemotely.',
+    'Environment variable with a token that may read the keys, and verify with verifyRemotely.',
   ),
   mount: VAULT_PATH.default('transit').describe('Path of the transit engine.'),
   namespace: VAULT_PATH.exactOptional().describe('Vault namespace of the transit engine, if any.'),

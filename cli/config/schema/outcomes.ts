@@ -9,7 +9,7 @@ const SECRET_ID = text(
 
 const SECRET = z.strictObject({
   id: SECRET_ID.describe('Identifies the secret in seals. Never reuse an ID.'),
-  env: ENV_NAME.describe('Variable with at least 32 random bytes, base64.'),
+  env: ENV_NAME.describe('Environment variable with at least 32 random bytes, base64.'),
 })
 
 const KEY = either(
@@ -23,7 +23,7 @@ const KEY = either(
       .max(4)
       .exactOptional()
       .describe(
-        'The first secret seals, and all of them open seals. To rotate, put the new one first and remove the old one a few minutes later.',
+        'The first secret creates seals, and any of them can verify one. To rotate, put the new one first and remove the old one a few minutes later.',
       ),
   }),
 )

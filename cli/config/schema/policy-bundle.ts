@@ -52,7 +52,7 @@ const KEY = either(
   [{ required: ['kms'] }, { required: ['file'] }],
   z.strictObject({
     kms: KMS_KEY.exactOptional().describe(
-      'A signing key in AWS KMS. Functions read its public key, `bundle` signs there.',
+      'A signing key in AWS KMS. The functions read its public key, and `bundle` signs with it.',
     ),
     file: file('policies.pub')
       .exactOptional()
@@ -70,7 +70,7 @@ export const POLICY_BUNDLE = either(
       'The file as an object in S3, read with the role of the functions.',
     ),
     region: REGION.exactOptional().describe(
-      's3: region of the bucket; kms.region or that of the function when absent. With endpoint, the name that the store uses: auto for R2.',
+      's3: region of the bucket. Defaults to kms.region or the region of the function. With endpoint, the name that the store uses: auto for R2.',
     ),
     endpoint: ORIGIN.exactOptional().describe(
       's3: an S3-compatible store or a VPC endpoint. Signed AWS requests go there.',
@@ -112,11 +112,11 @@ function checkS3(fields: Record<string, unknown>): Issue[] {
   // Without an endpoint the region becomes part of a host name of AWS.
   if (endpoint !== undefined || typeof region !== 'string') return []
   const rejection = rejectionOf(AWS_REGION, region)
-  return rejection ? [{ path: ['region'], message: `${rejection}, or an endpoint beside it` }] : []
+  return rejection ? [{ path: ['region'], message: `${rejection}, or set endpoint` }] : []
 }
 
 function checkMaxAge({ refreshSeconds, maxAgeSeconds }: Record<string, unknown>): Issue[] {
   if (typeof refreshSeconds !== 'number' || typeof maxAgeSeconds !== 'number') return []
-  const message = `must be twice refreshSeconds at least (${2 * refreshSeconds}): policies are that old before anything is wrong`
+  const message = `must be at least twice refreshSeconds (${2 * refreshSeconds}), or the alarm would fire in normal operation`
   return maxAgeSeconds < 2 * refreshSeconds ? [{ path: ['maxAgeSeconds'], message }] : []
 }

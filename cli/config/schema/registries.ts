@@ -29,13 +29,13 @@ const CREDENTIAL = either(
   ],
   z.strictObject({
     host: HOST.exactOptional().describe('The registry, such as ghcr.io or index.docker.io.'),
-    usernameEnv: OPTIONAL_ENV.describe('Variable with the user name.'),
-    passwordEnv: OPTIONAL_ENV.describe('Variable with the password or token.'),
+    usernameEnv: OPTIONAL_ENV.describe('Environment variable with the user name.'),
+    passwordEnv: OPTIONAL_ENV.describe('Environment variable with the password or token.'),
     tokenHost: HOST.exactOptional().describe(
       "Host of the registry's token service, if it is a different one. The credentials are sent there too.",
     ),
     dockerConfigEnv: OPTIONAL_ENV.describe(
-      'Variable that holds a docker config.json (or .dockerconfigjson).',
+      'Environment variable with a docker config.json (or .dockerconfigjson).',
     ),
     provider: PROVIDER.exactOptional().describe(
       "Log in through a cloud: amazon (ECR, with the function's role), google (service account key), azure (application secret) or github (token).",
@@ -43,7 +43,9 @@ const CREDENTIAL = either(
     hosts: set(HOST)
       .min(1)
       .exactOptional()
-      .describe("Registries to use the provider for; all of the provider's own when absent."),
+      .describe(
+        "Registries to use the provider for. Defaults to all of the provider's registries.",
+      ),
     serviceAccountKeyEnv: OPTIONAL_ENV.describe(
       "google: variable that holds the JSON of a service account's key.",
     ),
@@ -73,7 +75,7 @@ function checkProvider(fields: Record<string, unknown>): Issue[] {
     ...checkFieldsOfKind(`provider: ${provider}`, fields, { known, required }),
     ...hosts.flatMap((host, index) =>
       typeof host === 'string' && !isHostOf(provider, host)
-        ? [{ path: ['hosts', index], message: `is no registry of provider: ${provider}` }]
+        ? [{ path: ['hosts', index], message: `is not a registry of provider: ${provider}` }]
         : [],
     ),
   ]
@@ -83,7 +85,9 @@ const PULL_SECRET = z.strictObject({
   name: text(OBJECT_NAME, 'expected name or namespace/name of a Secret').describe(
     'As policies write it: name, or namespace/name.',
   ),
-  dockerConfigEnv: ENV_NAME.describe('Variable that holds its .dockerconfigjson (or .dockercfg).'),
+  dockerConfigEnv: ENV_NAME.describe(
+    'Environment variable with its .dockerconfigjson (or .dockercfg).',
+  ),
 })
 
 export const REGISTRIES = z.strictObject({
@@ -97,17 +101,17 @@ export const REGISTRIES = z.strictObject({
   tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
     .exactOptional()
     .describe(
-      `How long mutate pins a tag to the same digest without asking again, or 0 to ask every time; ${TAG_TTL_MS / 1000} when absent.`,
+      `How long mutate pins a tag to the same digest before resolving it again, or 0 to resolve it every time. Defaults to ${TAG_TTL_MS / 1000}.`,
     ),
   credentials: listBy(['host'], CREDENTIAL)
     .default([])
     .describe(
-      'Registry logins. Each has host with usernameEnv and passwordEnv, or dockerConfigEnv, or provider. Hosts are compared exactly.',
+      'Registry credentials. Each has host with usernameEnv and passwordEnv, or dockerConfigEnv, or provider. Hosts are compared exactly.',
     ),
   secrets: listBy(['name'], PULL_SECRET)
     .min(1)
     .exactOptional()
     .describe(
-      'Pull secrets that policies name (credentials.secrets, source.PullSecrets), in place of Secrets of a cluster.',
+      'Pull secrets that policies name (credentials.secrets, source.PullSecrets), instead of Kubernetes Secrets.',
     ),
 })

@@ -32,7 +32,7 @@ const METADATA_HOST =
 
 const HTTP_HOST = HOST.refine(
   (host) => !METADATA_HOST.test(host),
-  'gives out credentials of the machine: no policy may ask it',
+  'serves instance credentials and cannot be allowed',
 )
 
 const HTTP = z.strictObject({
@@ -62,7 +62,7 @@ export const CONFIG = z
       ),
     exceptions: EXCEPTIONS.exactOptional().describe('Restricts which policy exceptions apply.'),
     pin: PIN.exactOptional().describe(
-      'Where tags are pinned to digests. With pods, a workload keeps the images that were written wherever the same policy pins its Pods. workloads when absent.',
+      'Where tags are pinned to digests. With pods, a workload keeps the images that were written wherever the same policy pins its Pods. Defaults to workloads.',
     ),
     endpoint: ENDPOINT.describe(
       'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',
@@ -87,7 +87,7 @@ export const CONFIG = z
       .boolean()
       .exactOptional()
       .describe(
-        'Lambda: metrics of each review in its line of the log, in CloudWatch embedded metric format, by cluster, phase and verdict; true when absent. CloudWatch bills each as a custom metric.',
+        'Lambda: add metrics to the log line of each review, in CloudWatch embedded metric format, by cluster, phase and verdict. Defaults to true. CloudWatch bills each as a custom metric.',
       ),
     http: HTTP.exactOptional().describe(
       'Hosts that policies may call with http.get and http.post. Without this section they can call none.',
@@ -101,7 +101,7 @@ export const CONFIG = z
   })
   .meta({
     title: 'countersign.yaml',
-    description: 'Countersign: policies, keys, registries and the clusters that call.',
+    description: 'Countersign: policies, keys, registries and clusters.',
   })
 
 /** The config file with defaults applied. */

@@ -5,12 +5,12 @@ import { checkList, file, formatted, HOST, type Issue, set } from './values.ts'
 const MIRROR = formatted(
   'mirror',
   isMirror,
-  'expected https://host[/path] without user, query or fragment (http:// only for this machine itself)',
+  'expected https://host[/path] without user, query or fragment (http:// only for localhost)',
 )
 
 const TRUSTED_ROOT = z.strictObject({
   mirror: MIRROR.exactOptional().describe(
-    'Address of the TUF repository; the public-good instance when absent.',
+    'Address of the TUF repository. Defaults to the public-good instance.',
   ),
   trustedRoot: file('trusted_root.json').describe(
     'File with the trusted root, relative to this one; `countersign trust` writes and refreshes it.',
@@ -33,7 +33,7 @@ function checkMirrors(entries: unknown[]): Issue[] {
   return mirrors.flatMap((mirror, index) => {
     const first = mirrors.indexOf(mirror)
     if (mirror === undefined || first === index) return []
-    const message = `is for the same mirror as trust[${first}]: keep the one whose trusted root counts`
+    const message = `is for the same mirror as trust[${first}]: remove one of them`
     return [{ path: [index], message }]
   })
 }
@@ -42,7 +42,7 @@ export const REVOCATION = z.strictObject({
   mode: z
     .enum(['skip', 'softfail', 'strict'])
     .describe(
-      'skip: no check. softfail: reject revoked certificates. strict: also fail without an answer. The policy annotation countersign.dev/notary-revocation overrides it.',
+      'skip: no check. softfail: reject revoked certificates. strict: also fail if the status is unknown. The policy annotation countersign.dev/notary-revocation overrides it.',
     ),
   allow: set(HOST)
     .min(1)

@@ -23,7 +23,7 @@ export function file(example: string) {
 /** A whole number. `z.int()` is not used, because a fraction would stop the checks of its parents. */
 export function integer(minimum: number, maximum: number) {
   const error = ({ input }: { input?: unknown }) => {
-    const fix = typeof input === 'string' && /^-?\d+$/.test(input) ? ': leave the quotes out' : ''
+    const fix = typeof input === 'string' && /^-?\d+$/.test(input) ? ': remove the quotes' : ''
     return `expected a whole number from ${minimum} to ${maximum}, found ${describeValue(input)}${fix}`
   }
   return z
@@ -124,7 +124,7 @@ export function checkFieldsOfKind(
 /** The name of the variable that holds a secret. */
 export const ENV_NAME = text(
   /^[A-Z_][A-Z0-9_]{0,127}$/,
-  'expected the NAME of an environment variable or binding (A-Z, 0-9, _); secrets never stand in this file',
+  'expected the NAME of an environment variable or binding (A-Z, 0-9, _); do not put secrets in this file',
 )
 
 /** A host with an optional port. */
@@ -136,13 +136,13 @@ export const HOST = text(
 /** The address of a service, without a path. */
 export const ORIGIN = text(
   /^(https:\/\/[a-z0-9.[\]:-]+|http:\/\/(localhost|127\.0\.0\.1|\[::1\])(:[0-9]{1,5})?)$/,
-  'expected https://host[:port] without a path (http:// only for this machine itself)',
+  'expected https://host[:port] without a path (http:// only for localhost)',
 )
 
 /** A URL that the functions call. */
 export const HTTPS_URL = text(
   /^(https:\/\/[a-zA-Z0-9.[\]:-]+|http:\/\/(localhost|127\.0\.0\.1|\[::1\])(:[0-9]{1,5})?)(\/[^?#@\s]*)?$/,
-  'expected https://host[:port][/path] without user, query or fragment (http:// only for this machine itself)',
+  'expected https://host[:port][/path] without user, query or fragment (http:// only for localhost)',
 )
 
 /** The name of a Kubernetes object, with or without its namespace. */

@@ -29,7 +29,7 @@ export const WEBHOOKS = z.strictObject({
     'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',
   ),
   objectSelector: SELECTOR.exactOptional().describe(
-    'Limits the webhooks to objects with these labels. Whoever creates an object chooses its labels, and so can opt out.',
+    'Limits the webhooks to objects with these labels. Anyone who creates an object chooses its labels, and so can opt out.',
   ),
   excludeBootstrap: z
     .boolean()
@@ -43,6 +43,6 @@ export const WEBHOOKS = z.strictObject({
   caFile: file('endpoint-ca.pem')
     .exactOptional()
     .describe(
-      'PEM file with the CAs of all hosts of the endpoint, relative to this one; public CAs when absent.',
+      'PEM file with the CAs of all hosts of the endpoint, relative to this one. Defaults to the public CAs.',
     ),
 })

@@ -130,7 +130,7 @@ export function endedReason(
   ]
   for (const [name, kinds] of groups) {
     const end = lastEnd(authorities.filter(({ kind }) => kinds.includes(kind)))
-    if (end < now) return `all of its ${name} have ended, the last on ${dayOf(end)}`
+    if (end < now) return `all of its ${name} have expired, the last on ${dayOf(end)}`
   }
   return undefined
 }
@@ -140,7 +140,7 @@ export function endingSoon(authorities: readonly TrustedAuthority[], now: number
   return MEMBERS.flatMap(([, kind]) => {
     const end = lastEnd(authorities.filter((each) => each.kind === kind))
     if (end > now + TRUST_ENDS_SOON_DAYS * DAY_MS) return []
-    return [`its last ${kind} ${end < now ? 'ended' : 'ends'} on ${dayOf(end)}`]
+    return [`its last ${kind} ${end < now ? 'expired' : 'expires'} on ${dayOf(end)}`]
   })
 }
 

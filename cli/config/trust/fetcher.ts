@@ -73,7 +73,7 @@ async function readUpTo(response: Response, maxLength: number, name: string): Pr
   for await (const chunk of response.body ?? []) {
     length += chunk.length
     if (length > maxLength) {
-      throw new LengthError(`${name} is longer than the ${maxLength} bytes it may have`)
+      throw new LengthError(`${name} exceeds the limit of ${maxLength} bytes`)
     }
     chunks.push(chunk)
   }
@@ -82,6 +82,6 @@ async function readUpTo(response: Response, maxLength: number, name: string): Pr
 
 function reasonOf(thrown: unknown): string {
   const { name, cause } = thrown as { name?: string; cause?: { code?: string } }
-  if (name === 'TimeoutError') return `no answer in ${TUF_DOWNLOAD_MS} ms`
+  if (name === 'TimeoutError') return `no response within ${TUF_DOWNLOAD_MS} ms`
   return cause?.code ?? name ?? 'failed'
 }

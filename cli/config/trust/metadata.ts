@@ -61,5 +61,5 @@ export function stateOf(metadata: Uint8Array, role: Role): RoleState | undefined
 export function staleness({ timestamp, root }: RepositoryState, now: number): string | undefined {
   const end = Date.parse((timestamp ?? root)?.expires ?? '')
   if (!(end + (timestamp ? TRUST_STALE_DAYS * DAY_MS : 0) < now)) return undefined
-  return `the metadata it came with ended on ${dayOf(end)}`
+  return `its TUF metadata expired on ${dayOf(end)}`
 }

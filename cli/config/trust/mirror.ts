@@ -29,6 +29,6 @@ export function checkMirror(text: string | undefined): string {
   if (text === undefined || isMirror(text)) return mirrorOf(text)
   throw new AdmissionError(
     'CONFIG_INVALID',
-    '--mirror: expected https://host[/path] without user, query or fragment (http:// only for this machine itself)',
+    '--mirror: expected https://host[/path] without user, query or fragment (http:// only for localhost)',
   )
 }

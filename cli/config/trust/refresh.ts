@@ -140,7 +140,7 @@ function createUpdater(
       fetcher,
     })
   } catch (cause) {
-    const message = `the TUF root to begin with is none: ${textOf(cause)}`
+    const message = `the initial TUF root is invalid: ${textOf(cause)}`
     throw new AdmissionError('CONFIG_INVALID', message, { cause })
   }
 }

@@ -176,7 +176,7 @@ function rootHashOf(root: Uint8Array, file: string): string {
   if (stateOf(root, 'root') === undefined) {
     throw new AdmissionError(
       'CONFIG_INVALID',
-      `${file} is no TUF root: it has no signed version and end`,
+      `${file} is not a TUF root: it has no signed.version and signed.expires`,
     )
   }
   return sha256Hex(root)

@@ -41,7 +41,8 @@ export function createNodeFetch(options: { ca?: string; now?: () => number } = {
       const url = new URL(address)
       const { protocol } = url
       if (protocol !== 'http:' && protocol !== 'https:') throw new Error('not an HTTP URL')
-      if (url.username !== '' || url.password !== '') throw new Error('a login in the URL')
+      if (url.username !== '' || url.password !== '')
+        throw new Error('the URL contains credentials')
       pools[protocol] ??= new Connections(protocol, ca, now)
       const request = requestOf(url, init)
       const canRepeat = request.method === 'GET' || request.method === 'HEAD'
@@ -114,7 +115,7 @@ function exchange(
     sent.on('close', () => {
       signal?.removeEventListener('abort', abort)
       // Node reports no error when a server switches protocols unasked.
-      if (!isSettled) reject(new Error('closed without an answer'))
+      if (!isSettled) reject(new Error('connection closed without a response'))
     })
     sent.on('response', (received) => {
       isSettled = true

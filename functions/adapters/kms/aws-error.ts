@@ -13,9 +13,9 @@ export interface KmsFailure {
 const REFUSALS: Readonly<Record<string, string>> = {
   NotFoundException: 'no such key or alias',
   DisabledException: 'the key is disabled',
-  KMSInvalidStateException: 'the state of the key does not allow it, such as pending deletion',
-  InvalidKeyUsageException: 'the key is not for this use',
-  UnsupportedOperationException: 'this kind of key cannot do it',
+  KMSInvalidStateException: 'the key is in an invalid state, such as pending deletion',
+  InvalidKeyUsageException: 'the key usage does not allow this operation',
+  UnsupportedOperationException: 'this key type does not support the operation',
   InvalidArnException: 'the ARN is not valid',
   AccessDeniedException: 'access denied; grant the function this operation on the key',
   InvalidGrantTokenException: 'the grant token is not valid',
@@ -31,10 +31,10 @@ const OUTAGES: Readonly<Record<string, string>> = {
   ThrottlingException: 'KMS throttles',
   KMSInternalException: 'KMS failed',
   DependencyTimeoutException: 'KMS failed, a dependency timed out',
-  KeyUnavailableException: 'the key is unavailable for the moment',
+  KeyUnavailableException: 'the key is temporarily unavailable',
   RequestTimeout: 'the request timed out',
   RequestTimeoutException: 'the request timed out',
-  RequestAbortedException: 'the request was cut off',
+  RequestAbortedException: 'the request was aborted',
   RequestExpired: WRONG_CLOCK,
   RequestInTheFuture: WRONG_CLOCK,
   RequestTimeTooSkewed: WRONG_CLOCK,
@@ -68,10 +68,10 @@ export function describeKmsError(thrown: unknown, isSent = true): KmsFailure {
       return unavailable(NO_ENDPOINT, false)
     case 'TimeoutError':
     case 'AbortError':
-      return unavailable(isSent ? 'no answer in time' : 'no AWS credentials in time', false)
+      return unavailable(isSent ? 'no response in time' : 'no AWS credentials in time', false)
     default:
       // No response. Runtimes without error codes describe this only in the message.
-      return unavailable(named('no usable answer'), true)
+      return unavailable(named('invalid response'), true)
   }
 }
 

@@ -167,6 +167,6 @@ class AwsKms implements KmsPort {
 
 /** A member KMS always sends. Its absence means something else answered. */
 function present<T>(value: T | undefined, name: string): T {
-  if (value === undefined) throw new Error(`the answer has no ${name}`)
+  if (value === undefined) throw new Error(`the response has no ${name}`)
   return value
 }

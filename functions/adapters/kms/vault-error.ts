@@ -15,8 +15,8 @@ export class VaultAnswerError extends Error {}
 
 /** Statuses with a specific meaning in Vault. */
 const STATUSES: Readonly<Record<number, string>> = {
-  400: 'Vault refuses the request, such as for a key that is deleted or a version that is not allowed any more',
-  403: 'permission denied; the token may have ended, or its policy lacks read on the key (and update on verify)',
+  400: 'Vault rejected the request; the key may be deleted or its version no longer allowed',
+  403: 'permission denied; the token may have expired, or its policy lacks read on the key (and update on verify)',
   404: 'no such key, or no transit engine is mounted there',
   412: 'Vault is behind in replication',
   429: 'Vault throttles',
@@ -32,11 +32,11 @@ const TRANSIENT: ReadonlySet<number> = new Set([408, 412, 425, 429, 472, 473])
 export function describeVaultError(thrown: unknown): KmsFailure {
   if (thrown instanceof VaultStatusError) return describeStatus(thrown.status)
   if (thrown instanceof VaultAnswerError) {
-    return unavailable(`no usable answer, ${thrown.message}`, false)
+    return unavailable(`invalid response, ${thrown.message}`, false)
   }
   const { name, cause } = Object(thrown) as { name?: unknown; cause?: unknown }
   if (name === 'TimeoutError' || name === 'AbortError') {
-    return unavailable('no answer in time', false)
+    return unavailable('no response in time', false)
   }
   const { code } = Object(cause) as { code?: unknown }
   const known = typeof code === 'string' && /^[A-Z][A-Z0-9_]{1,60}$/.test(code)
@@ -47,7 +47,7 @@ function describeStatus(status: number): KmsFailure {
   const said = `HTTP ${status}`
   const known = STATUSES[status]
   const reason = known === undefined ? said : `${known} (${said})`
-  if (status >= 200 && status < 300) return unavailable(`no usable answer (${said})`, false)
+  if (status >= 200 && status < 300) return unavailable(`invalid response (${said})`, false)
   if (status < 400) {
     const advice = 'is not followed; give the address of the active node or of a load balancer'
     return unavailable(`a redirect (${said}) ${advice}`, false)

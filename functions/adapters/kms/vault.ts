@@ -94,7 +94,7 @@ async function request<T>(
 /** Rejects a token that is not a valid header value, since `fetch` would quote it in its error. */
 function checkedToken(token: string): string {
   if (/^[\x21-\x7e]+$/.test(token)) return token
-  throw new AdmissionError('CONFIG_INVALID', 'the token of Vault has characters that no token has')
+  throw new AdmissionError('CONFIG_INVALID', 'the Vault token contains invalid characters')
 }
 
 /** The `data` of an answer. */

@@ -57,7 +57,7 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
 export function tokenIn(answer: RegistryObject, name: string, what: string): string {
   const value = field(answer, name)
   if (typeof value === 'string' && /^[\x21-\x7e]+$/.test(value)) return value
-  throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered without ${name}`)
+  throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: the response has no ${name}`)
 }
 
 /** `expires_in` of an OAuth 2 answer, milliseconds. */

@@ -55,8 +55,8 @@ interface Account {
 /** Why other types of Google credential file are unsupported. */
 const OTHER_TYPES: Readonly<Record<string, string>> = {
   external_account:
-    'workload identity federation, which asks a metadata server or reads a file; neither is there in a function',
-  authorized_user: "a person's own login; use a service account",
+    'workload identity federation, which needs a metadata server or a token file; functions have neither',
+  authorized_user: 'a user account; use a service account',
 }
 
 function readKey(text: string, variable: string): Account {

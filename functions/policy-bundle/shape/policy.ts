@@ -70,15 +70,17 @@ type Required = {
 export function policyError(policy: object): string | undefined {
   const members = new Map<string, unknown>(Object.entries(policy))
   for (const [name, check] of Object.entries(MEMBERS)) {
-    if (!check(members.get(name))) return `its ${name} is none that this version knows`
+    if (!check(members.get(name))) return `its ${name} is invalid or not supported by this version`
   }
   for (const [name, value] of members) {
     if (Object.hasOwn(MEMBERS, name)) continue
     const check = Object.hasOwn(OPTIONAL, name)
       ? OPTIONAL[name as keyof typeof OPTIONAL]
       : undefined
-    if (check?.(value) !== true) return `its ${name} is none that this version knows`
+    if (check?.(value) !== true) return `its ${name} is invalid or not supported by this version`
   }
   const isNamespaced = members.get('kind') === 'NamespacedImageValidatingPolicy'
-  return isNamespaced === members.has('namespace') ? undefined : 'its kind and namespace do not fit'
+  return isNamespaced === members.has('namespace')
+    ? undefined
+    : 'its kind and namespace do not match'
 }

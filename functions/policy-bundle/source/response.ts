@@ -6,12 +6,12 @@ const MAX_ETAG_CHARS = 256
 
 const REDIRECTS = '; redirects are not followed'
 const HINTS: Readonly<Record<number, string>> = {
-  301: `${REDIRECTS} (S3 answers so when the bucket is in another region)`,
+  301: `${REDIRECTS} (S3 returns this when the bucket is in another region)`,
   302: REDIRECTS,
   303: REDIRECTS,
   307: REDIRECTS,
   308: REDIRECTS,
-  403: ' (S3 answers so for what is not there, too, unless the bucket may be listed)',
+  403: ' (S3 also returns this for a missing object, unless the role may list the bucket)',
 }
 
 /** The error for a response that has no policy bundle. */

@@ -51,18 +51,18 @@ export async function companionPolicies(
   const notes: WebhookNote[] = []
   const path = 'companion policies'
   if (updates.length === 0) {
-    const message = `nothing has to keep users from writing ${SEAL_ANNOTATION} and ${OUTCOMES_ANNOTATION}: the mutate phase is called for updates of all that its policies are about, and replaces both`
+    const message = `no policy is needed to protect ${SEAL_ANNOTATION} and ${OUTCOMES_ANNOTATION}: mutate is called for every update that its policies match, and replaces both`
     notes.push({ path, message })
   }
   if (webhooks.some(mayLeaveOutUpdates)) {
     const message =
-      'updates that match conditions or object selectors leave out can write both annotations, and no policy can tell who did: what they say never counts unless the seal opens'
+      'updates that are excluded by match conditions or object selectors can set both annotations; their values are ignored unless the seal is valid'
     notes.push({ path, message })
   }
   if (ignoring.length === 0) {
     notes.push({
       path,
-      message: 'no mutating webhook fails open, so that there is nothing to show',
+      message: 'no mutating webhook fails open, so no policy is needed to report it',
     })
   }
   return { objects, notes, errors: await expressionErrors(objects, options) }

@@ -155,7 +155,7 @@ describe('build with the trusted root of a mirror', () => {
     expect({ code, err }).toEqual({
       code: 0,
       err: expect.stringMatching(
-        /countersign\.yaml:7:18 {2}trust\[0\]\.trustedRoot: \S+own\.json: its last timestamp authority ends on \d{4}-\d\d-\d\d; `countersign trust --mirror /,
+        /countersign\.yaml:7:18 {2}trust\[0\]\.trustedRoot: \S+own\.json: its last timestamp authority expires on \d{4}-\d\d-\d\d; `countersign trust --mirror /,
       ),
     })
     const bundle = await readFile(at('dist/lambda/validate/index.mjs'), 'utf8')

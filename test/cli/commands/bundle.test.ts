@@ -55,7 +55,7 @@ describe('bundle', () => {
     expect(checked.code).toBe(0)
     expect(parse(checked.out)).toEqual({ ...data, ageSeconds: expect.any(Number) })
     const { out } = await check()
-    expect(out).toContain('functions take it:')
+    expect(out).toContain('valid bundle:')
     expect(out).toContain('policies     tags')
     expect(out).toContain(data.bundle)
   })
@@ -83,7 +83,7 @@ describe('bundle', () => {
       'for a cluster whose policies are not there',
       { members: { clusters: [{ name: 'prod', tokens: [hashOf('x')], policies: ['other'] }] } },
       [],
-      /no policy of the folder is named "other"/,
+      /policy "other" not found/,
     ],
     ['with a sequence that is none', {}, ['--sequence', '0'], /--sequence: expected/],
     ['with a lifetime that is none', {}, ['--expires-in', 'ever'], /--expires-in: expected/],
@@ -97,9 +97,14 @@ describe('bundle', () => {
       'with a key that is not the one of the config',
       {},
       ['--key', 'other.key'],
-      /its signature is not by the key of policyBundle\.key \(policies\.pub\)/,
+      /it is not signed by the key of policyBundle\.key \(policies\.pub\)/,
     ],
-    ['with a key that is none', {}, ['--key', 'policies.pub'], /holds no private key in PEM/],
+    [
+      'with a key that is none',
+      {},
+      ['--key', 'policies.pub'],
+      /is not an unencrypted PEM private key/,
+    ],
     ['with a key that is not there', {}, ['--key', 'nowhere.key'], /cannot read/],
   ])('%s is bad input, and nothing is written', async (_, written, args, message) => {
     await project(written)
@@ -134,7 +139,7 @@ describe('bundle --check', () => {
     [
       'that was changed',
       (text) => text.replace('"payload":"ey', '"payload":"ez'),
-      /signature is not by/,
+      /is not signed by/,
     ],
     ['that is none', () => '<html>', /JSON is not valid/],
     [
@@ -167,7 +172,9 @@ describe('bundle --check', () => {
   test('of what has no end says no as well', async () => {
     const { code, out } = await bundle('--check', '/dev/zero')
     expect(code).toBe(1)
-    expect(out).toContain('/dev/zero has more bytes than it says; functions read at most 4194304')
+    expect(out).toContain(
+      '/dev/zero has more bytes than its reported size; functions read at most 4194304',
+    )
   })
 
   test('of a folder is bad input', async () => {
@@ -229,7 +236,7 @@ describe('bundle with a key in KMS', () => {
     await withKms('ECC_NIST_P256')
     const { code, err } = await sign('--key', at('policies.key'))
     expect(code).toBe(2)
-    expect(err).toContain('which signs in KMS: leave --key out')
+    expect(err).toContain('which signs in KMS: remove --key')
   })
 
   test('carries the keys of its policies with --pin-keys, as build does', async () => {

@@ -192,7 +192,7 @@ describe('doctor', () => {
       `${policy}  validationActions: [Audit]\n`,
     )
     const { of } = await doctor(await deploy())
-    expect(of('validate')?.found).toBe('allowed; Audit lets in: Policy names failed: taken')
+    expect(of('validate')?.found).toBe('allowed; admitted under Audit: Policy names failed: taken')
   })
 
   test('tells that a policy with a selector on labels is not deployed', async () => {
@@ -205,7 +205,7 @@ describe('doctor', () => {
     await writeFile(path.join(folder, 'policies/names.yaml'), policy)
     const { code, of } = await doctor(endpoint)
     expect([code, of('policies')?.found]).toEqual([1, expect.stringContaining('is deployed')])
-    expect(of('names')?.found).toContain('the functions lack "prod"')
+    expect(of('names')?.found).toContain('not deployed: "prod"')
   })
 
   test.each([
@@ -248,9 +248,11 @@ describe('doctor', () => {
     const endpoint = await deploy({ skewMs: 20_000 })
     const { out, code } = await doctor(endpoint, '--output', 'text')
     expect(code).toBe(0)
-    expect(out).toMatch(/^ok {4}tls {7}TLSv1\.3, trusted, ends 20\d\d-\S+ \(\d+ days\)$/m)
-    expect(out).toMatch(/^warn {2}clock {5}\d+ s from the clock of this machine\n {16}→ correct /m)
-    expect(out).toMatch(/^prod: nothing will hurt, 2 to look at$/m)
+    expect(out).toMatch(/^ok {4}tls {7}TLSv1\.3, trusted, expires 20\d\d-\S+ \(\d+ days\)$/m)
+    expect(out).toMatch(
+      /^warn {2}clock {5}\d+ s from the clock of this machine\n {16}→ synchronize /m,
+    )
+    expect(out).toMatch(/^prod: no checks failed, 2 warnings$/m)
   })
 
   test.each<{
@@ -300,7 +302,7 @@ describe('doctor', () => {
       errors: async () => ({ answer: (where) => (where.includes('/v1/') ? 200 : undefined) }),
       check: 'auth',
       status: 'fail',
-      found: /^a wrong token gets HTTP 200 in place of 404$/,
+      found: /^a wrong token gets HTTP 200 instead of 404$/,
     },
     {
       name: 'a door without health routes',
@@ -346,19 +348,19 @@ describe('doctor', () => {
       name: 'has ended',
       options: { validity: [days(-90), days(-1)] },
       host: 'localhost',
-      found: /^the certificate ended on /,
+      found: /^the certificate expired on /,
     },
     {
       name: 'has not begun',
       options: { validity: [days(1), days(90)] },
       host: 'localhost',
-      found: /^the certificate begins on /,
+      found: /^the certificate is not valid before /,
     },
     {
       name: 'is for another host',
       options: { validity: [days(-1), days(90)] },
       host: 'other.example.com',
-      found: /^the certificate is not for localhost but for DNS:other\.example\.com$/,
+      found: /^the certificate is valid for DNS:other\.example\.com, not localhost$/,
     },
     {
       name: 'is of another authority',
@@ -418,7 +420,7 @@ describe('doctor', () => {
     expect(of('policies')).toMatchObject({
       status: 'fail',
       found: expect.stringMatching(
-        /^policy set [0-9a-f]{12} is deployed, these files are [0-9a-f]{12}$/,
+        /^policy set [0-9a-f]{12} is deployed, but the local files have [0-9a-f]{12}$/,
       ),
     })
   })
@@ -434,15 +436,15 @@ describe('doctor', () => {
     expect(code).toBe(1)
     expect(of('auth')).toMatchObject({
       status: 'fail',
-      found: 'the token gets 404, as whoever has none',
+      found: 'the endpoint rejected the token (404)',
       fix: expect.stringMatching(/tokens rotate.*in none of cidrs.*not in the deployed config/),
     })
     expect(of('mutate')?.status).toBe('skip')
   })
 
   test.each([
-    { name: 'nobody listens', how: 'nothing', found: /^no connection \(ECONNREFUSED\)$/ },
-    { name: 'whoever listens speaks no TLS', how: 'plain', found: /^no connection \(/ },
+    { name: 'nobody listens', how: 'nothing', found: /^connection failed \(ECONNREFUSED\)$/ },
+    { name: 'whoever listens speaks no TLS', how: 'plain', found: /^connection failed \(/ },
   ])('sees that $name', async ({ how, found }) => {
     const server = createTcpServer((socket) => socket.end('HTTP/1.1 400 no\r\n\r\n'))
     const endpoint = await listening(server)
@@ -514,7 +516,7 @@ describe('doctor', () => {
       expect(ran.of('url mutate')?.found).toBe(`${ran.mutate}/v1/prod/<token>/ivpol/…`)
       const hosts = [ran.mutate, ran.validate].map((url) => new URL(url).host).join(' and ')
       expect(ran.of('egress')?.found).toBe(
-        `not seen from here: whether the control plane may call ${hosts}`,
+        `cannot test from here whether the control plane can reach ${hosts}`,
       )
     })
 
@@ -536,7 +538,8 @@ describe('doctor', () => {
         expect(ran.of(check)).toEqual({
           check,
           status: 'skip',
-          found: 'not looked at, because of tls mutate: the token is shown to nobody unknown',
+          found:
+            'skipped because tls mutate failed: the token is sent only to a host with a trusted certificate',
         })
       }
       for (const check of ['auth validate', 'validate', 'policies', 'latency', 'body']) {
@@ -554,7 +557,9 @@ describe('doctor', () => {
       expect([code, of('policies')?.status]).toEqual([1, 'ok'])
       expect(of('policies of mutate')).toMatchObject({
         status: 'fail',
-        found: expect.stringMatching(/^policy set \w{12} is deployed, these files are \w{12}$/),
+        found: expect.stringMatching(
+          /^policy set \w{12} is deployed, but the local files have \w{12}$/,
+        ),
       })
     })
 
@@ -566,7 +571,7 @@ describe('doctor', () => {
       expect(ran.code).toBe(1)
       expect([ran.of('auth validate')?.status, ran.of('mutate')?.status]).toEqual(['fail', 'ok'])
       for (const check of ['validate', 'policies', 'latency', 'clock', 'body']) {
-        expect(ran.of(check)?.found).toBe('not looked at, because of auth validate')
+        expect(ran.of(check)?.found).toBe('skipped because auth validate failed')
       }
     })
   })
@@ -597,7 +602,7 @@ describe('doctor', () => {
         found: expect.stringMatching(found),
       })
       expect(code).toBe(0)
-      expect(checks.at(-1)?.fix).toMatch(/None of the three starts its API server/)
+      expect(checks.at(-1)?.fix).toMatch(/None of the three lets you set an AdmissionConfiguration/)
     })
 
     test.each<{ name: string; answer: (isRight: boolean) => number | string; found: RegExp }>([
@@ -605,7 +610,7 @@ describe('doctor', () => {
       {
         name: 'a door that answers anybody',
         answer: () => 200,
-        found: /^a wrong token gets HTTP 200 in place of 404$/,
+        found: /^a wrong token gets HTTP 200 instead of 404$/,
       },
       {
         name: 'a function that fails',
@@ -615,18 +620,18 @@ describe('doctor', () => {
       {
         name: 'an answer that is none',
         answer: (isRight) => (isRight ? 'no' : 404),
-        found: /^the answer is no JSON: /,
+        found: /^the response is not valid JSON: /,
       },
       {
         name: 'an answer of another kind',
         answer: (isRight) => (isRight ? '{"kind":"AdmissionReview"}' : 404),
-        found: /^the answer is no ImageReview of imagepolicy\.k8s\.io\/v1alpha1$/,
+        found: /^the response is not an ImageReview of imagepolicy\.k8s\.io\/v1alpha1$/,
       },
       {
         name: 'an answer without a verdict',
         answer: (isRight) =>
           isRight ? '{"kind":"ImageReview","apiVersion":"imagepolicy.k8s.io/v1alpha1"}' : 404,
-        found: /^the answer has no status\.allowed/,
+        found: /^the response has no status\.allowed/,
       },
     ])('$name is seen', async ({ answer, found }) => {
       const endpoint = await deploy({
@@ -661,7 +666,7 @@ describe('doctor', () => {
       expect([closed.code, closed.of('dns image-review')?.status]).toEqual([1, 'fail'])
       expect(closed.of('image-review')).toMatchObject({
         status: 'skip',
-        found: 'not looked at, because of dns image-review',
+        found: 'skipped because dns image-review failed',
       })
       expect(closed.of('validate')?.status).toBe('ok')
     })
@@ -687,7 +692,7 @@ describe('doctor', () => {
       const other = await doctor(endpoint)
       expect([other.code, other.of(check)?.status]).toEqual([1, 'fail'])
       expect(other.of(check)?.found).toMatch(
-        /^policy set \w{12} is deployed, these files are \w{12}$/,
+        /^policy set \w{12} is deployed, but the local files have \w{12}$/,
       )
     })
 
@@ -707,8 +712,8 @@ describe('doctor', () => {
     ])
     expect(of('calls')).toMatchObject({
       status: 'fail',
-      found: 'the connection broke: ECONNRESET',
-      fix: expect.stringMatching(/^look at the front door/),
+      found: 'the connection failed: ECONNRESET',
+      fix: expect.stringMatching(/^check the log, timeouts and body size limit/),
     })
   })
 
@@ -721,12 +726,12 @@ describe('doctor', () => {
       ),
     )
     const { of } = await doctor('https://nowhere.invalid')
-    expect(of('dns')?.fix).toMatch(/see egress, too$/)
+    expect(of('dns')?.fix).toMatch(/see also the egress check$/)
     expect(of('egress')).toEqual({
       check: 'egress',
       status: 'skip',
       found:
-        'not seen from here: whether the control plane may call nowhere.invalid, and from an address that cidrs lists',
+        'cannot test from here whether the control plane can reach nowhere.invalid from an address in cidrs',
       fix: expect.stringMatching(
         /GKE: .*NONE drops every call.*EKS: AWS_MANAGED.*CUSTOMER_ROUTED.*CUSTOMER_ISOLATED.*AKS/,
       ),
@@ -743,21 +748,25 @@ describe('doctor', () => {
       says: /has no cluster none; it has prod/,
     },
     { name: 'no number of calls', args: ['--calls', 'x'], says: /--calls: expected a number/ },
-    { name: 'half of a client certificate', args: ['--client-cert', 'x'], says: /go together/ },
+    {
+      name: 'half of a client certificate',
+      args: ['--client-cert', 'x'],
+      says: /must be used together/,
+    },
     {
       name: 'a caBundle that is none',
       args: ['--ca-bundle', 'TOKEN'],
-      says: /cannot be a caBundle/,
+      says: /is not a valid caBundle/,
     },
     {
       name: 'a client certificate that is none',
       args: ['--client-cert', 'TOKEN', '--client-key', 'TOKEN'],
-      says: /^countersign doctor: --client-cert and --client-key are no PEM certificate and its key$/m,
+      says: /^countersign doctor: --client-cert and --client-key must be a PEM certificate and its private key$/m,
     },
     {
       name: 'a bearer token of two lines',
       args: ['--bearer-file', 'package.json'],
-      says: /^countersign doctor: package\.json: a bearer token has no blanks, line breaks or letters beyond ASCII$/m,
+      says: /^countersign doctor: package\.json: a bearer token must not contain spaces, line breaks or non-ASCII characters$/m,
     },
   ])('$name is bad input', async ({ args, says }) => {
     const given = args.map((arg) => (arg === 'TOKEN' ? path.join(folder, 'token') : arg))
@@ -804,13 +813,15 @@ describe('doctor, while policies change', () => {
   }
 
   const MANY = Array.from({ length: 20 }, (_, index) => `p${index}`).join(' ')
-  const APPLICABLE =
-    'ok: the functions have every name of these files: their webhooks can be applied'
-  const DEPLOYABLE = 'ok: the webhooks name the policies of these files'
-  const LACKS_B = 'fail: the functions lack "b": webhooks of these files would deny everything'
-  const UNASKED_B = 'warn: no validating webhook asks about "b"'
-  const stillNames = (name: string) => `fail: the webhooks name "${name}", which these files lack`
-  const DENYING = 'fail: the webhooks name "b", which the functions lack: they deny everything now'
+  const APPLICABLE = 'ok: all local policies are deployed: their webhooks can be applied'
+  const DEPLOYABLE = 'ok: the webhooks name all local policies'
+  const LACKS_B =
+    'fail: not deployed: "b"; webhooks generated from the local files would deny everything'
+  const UNASKED_B = 'warn: no validating webhook covers "b"'
+  const stillNames = (name: string) =>
+    `fail: the webhooks name "${name}", which the local files do not have`
+  const DENYING =
+    'fail: the webhooks name "b", which the functions do not have, so they deny everything'
 
   // In the cluster, in the functions, in the files; then what "names" and "applied" say.
   test.each([
@@ -870,9 +881,9 @@ describe('doctor, while policies change', () => {
   ]
   const SAME: Edit = ['', '']
   const PINNING: Edit = ['mutateDigest: false', 'mutateDigest: true']
-  const ALL = 'ok: the cluster sends all that these files ask'
+  const ALL = 'ok: the webhooks cover all requests that the policies match'
   const less = (text: string, phases = 'validating') =>
-    `fail: the cluster sends less than these files ask: for "names" (${phases}) ${text}`
+    `fail: the webhooks miss requests that the policies match: for "names" (${phases}) ${text}`
   const lenient = (text: string) => `warn: for "names" (validating) ${text}`
   const edit = (...edits: Edit[]) =>
     writeFile(
@@ -899,12 +910,12 @@ describe('doctor, while policies change', () => {
     ['fewer operations', SAME, ['CREATE, UPDATE', 'CREATE'], ALL],
     ['a new match condition', SAME, condition('x'), ALL],
     ['matchPolicy, which changes nothing for Pods', constraint('matchPolicy: Exact'), SAME, ALL],
-    ['more namespaces', envs('a'), envs('a, b'), less('namespaceSelector demands env in (a)')],
+    ['more namespaces', envs('a'), envs('a, b'), less('namespaceSelector requires env in (a)')],
     [
       'more objects',
       constraint('objectSelector: { matchLabels: { app: a } }'),
       SAME,
-      less('objectSelector demands app in (a)'),
+      less('objectSelector requires app in (a)'),
     ],
     [
       'another operation',
@@ -936,7 +947,7 @@ describe('doctor, while policies change', () => {
       'failing closed',
       setting('failurePolicy: Ignore'),
       SAME,
-      lenient('failurePolicy is Ignore, so all is admitted while the functions are down'),
+      lenient('failurePolicy is Ignore, so everything is admitted while the functions are down'),
     ],
     [
       'more time',
@@ -948,7 +959,7 @@ describe('doctor, while policies change', () => {
       'fewer namespaces',
       envs('a, b'),
       envs('a'),
-      lenient('namespaceSelector lacks env in (a), so other namespaces are judged too'),
+      lenient('namespaceSelector lacks env in (a), so other namespaces are checked too'),
     ],
   ])('compares what the cluster sends after an edit: %s', async (_, before, now, expected) => {
     await edit(before)
@@ -996,7 +1007,7 @@ describe('doctor, while policies change', () => {
       [],
       [/( +)- kube-system\n/g, '$&$1- shop\n'],
       less(
-        'namespaceSelector demands kubernetes.io/metadata.name notin (kube-node-lease,kube-system,shop)',
+        'namespaceSelector requires kubernetes.io/metadata.name notin (kube-node-lease,kube-system,shop)',
         'validating, mutating',
       ),
     ],
@@ -1037,7 +1048,7 @@ describe('doctor, while policies change', () => {
     [[], ALL],
     [
       ['--no-safe-selectors'],
-      less('namespaceSelector demands kubernetes.io/metadata.name in (shop)'),
+      less('namespaceSelector requires kubernetes.io/metadata.name in (shop)'),
     ],
   ])('compares a policy that newly selects kube-system, with %j', async (flags, expected) => {
     const selecting = (list: string) =>

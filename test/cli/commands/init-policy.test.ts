@@ -83,7 +83,7 @@ describe('the policy of init, set to Deny', () => {
     expect(await lint()).toContain('image volumes are not checked')
     expect(await lint({ policies: ['reviewed'] })).toContain('no errors, 0 warnings')
     expect(await lint(true)).toMatch(
-      /signed-images .* needs object\.spec\.volumes .* no ImageReview carries/,
+      /signed-images .* needs object\.spec\.volumes .* not part of an ImageReview/,
     )
   })
 })

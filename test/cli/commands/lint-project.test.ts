@@ -88,8 +88,8 @@ describe('lint of a folder', () => {
 
   test.each([
     ['b.yaml', 'is not deployed'],
-    ['b.YAML', 'is left out'],
-    ['policies/b.YAML', 'is left out'],
+    ['b.YAML', 'is skipped'],
+    ['policies/b.YAML', 'is skipped'],
   ])('warns once that %s %s', async (name, says) => {
     const { code, out } = await lint({ ...PROJECT, [name]: SECOND })
     expect(code).toBe(0)

@@ -180,7 +180,7 @@ ${clusters}
     const { code, out } = await lint(files, '--config', '@/countersign.yaml')
     expect(code).toBe(1)
     expect(out).toContain(
-      '@/countersign.yaml:5:113: error: clusters[0].policies[1]: no policy of the folder is named "missing"; it has signed\n',
+      '@/countersign.yaml:5:113: error: clusters[0].policies[1]: policy "missing" not found; available policies: signed\n',
     )
   })
 
@@ -190,7 +190,7 @@ ${clusters}
     const { code, out } = await lint(files, '--config', '@/countersign.yaml')
     expect(code).toBe(1)
     expect(out).toMatch(
-      /^@\/countersign\.yaml:5:\d+: error: clusters\[0\]\.imageReview: policy signed \(@\/policies\/a\.yaml:1\) needs the kind of container of each image in spec\.validations\[0\]\.expression, which no ImageReview carries: list the policies for image reviews in clusters\[0\]\.imageReview\.policies$/m,
+      /^@\/countersign\.yaml:5:\d+: error: clusters\[0\]\.imageReview: policy signed \(@\/policies\/a\.yaml:1\) needs the kind of container of each image in spec\.validations\[0\]\.expression, which is not part of an ImageReview: list the policies for image reviews in clusters\[0\]\.imageReview\.policies$/m,
     )
   })
 

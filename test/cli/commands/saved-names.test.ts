@@ -25,7 +25,7 @@ describe('a file in the policy folder that is not read', () => {
     const { run } = await saved({ ...PROJECT, [`policies/${name}`]: SECOND })
     expect(await run(LINT)).toMatchObject({
       code: 0,
-      out: `@/policies/${name}: warning: is left out, so nothing in it is deployed: only names that end in .yaml, .yml or .json, in lower case, are read; ${fix}\n1 file, 1 policy: no errors, 1 warning\n`,
+      out: `@/policies/${name}: warning: is skipped and will not be deployed: only names that end in .yaml, .yml or .json, in lower case, are read; ${fix}\n1 file, 1 policy: no errors, 1 warning\n`,
     })
   })
 

@@ -93,15 +93,19 @@ describe('serve does not start with', () => {
   test.each<[string, object, string]>([
     ['an empty certificate', { crt: '' }, 'crt: holds no PEM certificate'],
     ['the key as its certificate', { crt: TLS.key }, 'crt: holds no PEM certificate'],
-    ['half a chain', { crt: TLS.cert + TLS.ca.slice(0, 200) }, 'certificate 2 is cut off'],
-    ['a chain upside down', { crt: TLS.ca + TLS.cert }, 'comes before its intermediates'],
-    ['the key of another', { key: OTHER.key }, 'key: not the key of the first certificate'],
-    ['half a key', { key: TLS.key.slice(0, 90) }, 'key: holds no whole PEM private key'],
+    ['half a chain', { crt: TLS.cert + TLS.ca.slice(0, 200) }, 'certificate 2 is truncated'],
+    [
+      'a chain upside down',
+      { crt: TLS.ca + TLS.cert },
+      'put the server certificate before its intermediates',
+    ],
+    ['the key of another', { key: OTHER.key }, 'key: does not match the first certificate'],
+    ['half a key', { key: TLS.key.slice(0, 90) }, 'key: contains no complete PEM private key'],
     ['a locked key', { key: createPrivateKey(TLS.key).export(passphrase) }, 'has a passphrase'],
     ['an expired certificate', { crt: EXPIRED.cert, key: EXPIRED.key }, 'crt: expired on 20'],
     ['one of the future', { crt: EARLY.cert, key: EARLY.key }, 'crt: not valid before 20'],
     ['one without names', { crt: CLIENT.cert, key: CLIENT.key }, 'has no subjectAltName'],
-    ['half a client CA', { ca: CLIENT.ca.slice(0, 200) }, 'ca: certificate 1 is cut off'],
+    ['half a client CA', { ca: CLIENT.ca.slice(0, 200) }, 'ca: certificate 1 is truncated'],
   ])('%s', async (_, files, says) => {
     mount(files)
     const ran = await countersign(line(...withTls(), '--client-ca', at('tls/ca')), {

@@ -268,12 +268,12 @@ describe('tokens', () => {
     {
       name: 'new for a cluster that has one',
       args: ['new', '--cluster', 'prod-eu'],
-      says: 'cluster prod-eu has a token already; `tokens rotate` adds a new one',
+      says: 'cluster prod-eu already has a token; `tokens rotate` adds a new one',
     },
     {
       name: 'rotate with two live ones',
       args: ['rotate', '--cluster', 'busy'],
-      says: 'cluster busy has 2 live tokens, which is the most; `tokens revoke` drops the older one',
+      says: 'cluster busy has 2 active tokens, which is the maximum; `tokens revoke` removes the older one',
     },
     {
       name: 'rotate for a cluster that is not there',
@@ -383,7 +383,7 @@ describe('tokens', () => {
         expect(await tokens(verb, '--cluster', cluster)).toEqual({
           code: 2,
           out: '',
-          err: `countersign tokens ${verb}: ${file}: the tokens of cluster ${cluster} are written with an anchor (&) or an alias (*), by which another cluster may have the same: write the hashes out\n`,
+          err: `countersign tokens ${verb}: ${file}: the tokens of cluster ${cluster} use a YAML anchor (&) or alias (*), so another cluster may share them: list the hashes explicitly\n`,
         })
       }
       expect(await text()).toBe(aliased)

@@ -230,13 +230,12 @@ const REFUSED: { name: string; attack: () => void; reason: string | RegExp }[] =
   {
     name: 'the trusted root is longer than the targets say',
     attack: () => swapTarget(utf8(`${new TextDecoder().decode(OTHER)} `)),
-    reason:
-      /^\/targets\/[0-9a-f]{64}\.trusted_root\.json is longer than the \d+ bytes it may have$/,
+    reason: /^\/targets\/[0-9a-f]{64}\.trusted_root\.json exceeds the limit of \d+ bytes$/,
   },
   {
     name: 'the trusted root is longer than any may be',
     attack: () => repository.publish({ [TARGET]: new Uint8Array(1024 * 1024 + 1) }),
-    reason: /is longer than the 1048576 bytes it may have$/,
+    reason: /exceeds the limit of 1048576 bytes$/,
   },
   {
     name: 'there is no trusted root among the targets',
@@ -264,7 +263,7 @@ const REFUSED: { name: string; attack: () => void; reason: string | RegExp }[] =
       repository.publish({ [TARGET]: OTHER })
       mirror.errors.set(file, 'endless')
     },
-    reason: new RegExp(`^/${file} is longer than the \\d+ bytes it may have$`),
+    reason: new RegExp(`^/${file} exceeds the limit of \\d+ bytes$`),
   })),
 ]
 
@@ -377,8 +376,8 @@ describe('trust --check', () => {
       code: 1,
       status: 'unchanged',
       notes: [
-        'its last certificate authority ended on 2001-10-20',
-        'its last timestamp authority ended on 2001-09-13',
+        'its last certificate authority expired on 2001-10-20',
+        'its last timestamp authority expired on 2001-09-13',
       ],
     })
   })
@@ -401,14 +400,12 @@ describe('trust --offline', () => {
       mirror: 'https://tuf-repo-cdn.sigstore.dev',
     })
     expect(report.changes.map(({ kind }: { kind: string }) => kind)).toContain('log')
-    expect(report.notes).toEqual([
-      expect.stringMatching(/^the metadata it came with ended on 2026-/),
-    ])
+    expect(report.notes).toEqual([expect.stringMatching(/^its TUF metadata expired on 2026-/)])
     expect(new Uint8Array(await readFile(at(TARGET)))).toEqual(publicGoodSeed().trustedRoot)
     const check = ['trust', '--offline', '--check', '--out', at(TARGET)]
     expect(await countersign(check)).toMatchObject({
       code: 1,
-      out: expect.stringContaining('note: the metadata it came with ended on 2026-'),
+      out: expect.stringContaining('note: its TUF metadata expired on 2026-'),
     })
   })
 
@@ -542,7 +539,7 @@ describe('trust exits 2 for bad input', () => {
     const { code, err } = await trust()
     expect({ code, err }).toEqual({
       code: 2,
-      err: 'countersign trust: the TUF root to begin with is none: root was signed by 0/1 keys\n',
+      err: 'countersign trust: the initial TUF root is invalid: root was signed by 0/1 keys\n',
     })
   })
 })

@@ -99,11 +99,11 @@ describe('countersign webhooks --flavour image-policy', () => {
     for (const said of [
       `# --admission-control-config-file=${AT}/admission-configuration.yaml`,
       '# ImagePolicyWebhook is off until the API server is also started with it in --enable-admission-plugins.',
-      '# asked about: images of Pods that are created or updated',
-      '# not asked about: Deployments',
+      '# checked: images of Pods that are created or updated',
+      '# not checked: Deployments',
       'image volumes',
-      '# an answer is kept 300 s for yes, 30 s for no',
-      '# defaultAllow: false: while nobody answers, no Pod is admitted',
+      '# the API server caches admissions for 300 s and denials for 30 s',
+      '# defaultAllow: false: while the functions are down, only Pods with a cached result',
     ]) {
       expect(configuration.text).toContain(said)
     }
@@ -117,13 +117,13 @@ describe('countersign webhooks --flavour image-policy', () => {
       contexts: [{ name: 'countersign', context: { cluster: 'countersign', user: 'api-server' } }],
       'current-context': 'countersign',
     })
-    expect(kubeconfig.text).toContain('nobody but the API server may read this')
+    expect(kubeconfig.text).toContain('make this file readable only by the API server')
     expect(imagePolicyWebhookErrors(plugin(300, 30).configuration.imagePolicy, server)).toEqual([])
     const mode = async (name: string) => (await stat(path.join(out, name))).mode & 0o777
     expect(await mode('image-policy-kubeconfig.yaml')).toBe(0o600)
     expect(await mode('admission-configuration.yaml')).toBe(0o644)
     expect(configuration.text + ran.out).not.toContain(TOKEN)
-    expect(ran.out).toContain('keeps yes 300 s and no 30 s')
+    expect(ran.out).toContain('allowTTL 300 s, denyTTL 30 s')
     expect(ran.out).toContain('image-policy-kubeconfig.yaml  for the API server, holds the token')
   })
 
@@ -134,7 +134,7 @@ describe('countersign webhooks --flavour image-policy', () => {
       'AdmissionConfiguration',
       'Config',
     ])
-    expect(err).toContain('ImagePolicyWebhook  not asked about: Deployments')
+    expect(err).toContain('ImagePolicyWebhook  not checked: Deployments')
     expect(err).not.toContain(TOKEN)
     expect(err).not.toContain('not printed')
     expect(await webhooks('asking', ['--flavour', 'image-policy'])).toEqual({
@@ -169,12 +169,15 @@ describe('countersign webhooks --flavour image-policy', () => {
         },
       },
     ])
-    expect(text).toMatch(/# Trusted are the certificates in it; the first of them ends on 20\d\d-/)
-    expect(ran.out).toContain('keeps yes 60 s and no nothing')
+    expect(text).toMatch(
+      /# The API server trusts the CA certificates in this file; the first of them expires on 20\d\d-/,
+    )
+    expect(ran.out).toContain('allowTTL 60 s, denyTTL off')
   })
 
   test('says what audit mode means for answers that are kept', async () => {
-    const said = 'ImagePolicyWebhook  mode audit: every answer is yes, and goes on counting'
+    const said =
+      'ImagePolicyWebhook  mode audit: every image is allowed, and cached results stay valid'
     const args = ['--flavour', 'image-policy']
     expect((await webhooks('asking', args)).err).not.toContain('mode audit')
     await writeFile(
@@ -210,7 +213,7 @@ describe('countersign webhooks --flavour image-policy', () => {
     expect((await webhooks('asking', args, {})).code).toBe(0)
     const { object, text } = await read('image-policy-kubeconfig.yaml')
     expect(object.clusters[0].cluster.server).toMatch(/\/\$\{COUNTERSIGN_TOKEN\}\/image-review$/)
-    expect(text).toMatch(/^# Replace \$\{COUNTERSIGN_TOKEN\} in the URL by the token/m)
+    expect(text).toMatch(/^# Replace \$\{COUNTERSIGN_TOKEN\} in the URL with the token/m)
     expect((await stat(path.join(out, 'image-policy-kubeconfig.yaml'))).mode & 0o777).toBe(0o644)
   })
 
@@ -224,16 +227,16 @@ describe('countersign webhooks --flavour image-policy', () => {
     )
     expect(await webhooks('asking', [...args, '--check'])).toMatchObject({
       code: 1,
-      out: `${out}/admission-configuration.yaml is not what would be written\n`,
+      out: `${out}/admission-configuration.yaml is out of date\n`,
     })
     const url = ['--flavour', 'url', '--out', out]
     expect((await webhooks('asking', [...url, '--check'])).out).toContain(
-      `${out}/image-policy-kubeconfig.yaml would not be written`,
+      `${out}/image-policy-kubeconfig.yaml is no longer generated`,
     )
     const { err } = await webhooks('asking', url)
     expect(err).toBe(
       ['admission-configuration', 'image-policy-kubeconfig']
-        .map((name) => `${out}/${name}.yaml is left from an earlier run: remove it\n`)
+        .map((name) => `${out}/${name}.yaml is left over from an earlier run: remove it\n`)
         .join(''),
     )
   })
@@ -243,15 +246,13 @@ describe('countersign webhooks --flavour image-policy', () => {
       name: 'a cluster whose functions answer no ImageReview',
       cluster: 'plain',
       args: ['--flavour', 'image-policy'],
-      says: [
-        /clusters\[0\] {2}the functions answer no ImageReview of plain: say imageReview: true/,
-      ],
+      says: [/clusters\[0\] {2}image reviews are not enabled for plain: set imageReview: true/],
     },
     {
       name: 'the same beside webhooks',
       cluster: 'plain',
       args: ['--image-policy'],
-      says: [/clusters\[0\] {2}the functions answer no ImageReview of plain/],
+      says: [/clusters\[0\] {2}image reviews are not enabled for plain/],
     },
     {
       name: 'what is about webhooks, all at once',
@@ -262,11 +263,11 @@ describe('countersign webhooks --flavour image-policy', () => {
       ],
       says: [
         /webhooks of plain: 6 errors/,
-        /--service {2}is about webhooks/,
-        /--companion {2}is about webhooks/,
-        /--force-ignore {2}is about webhooks/,
-        /--no-safe-selectors {2}is about webhooks/,
-        /--base-name {2}is about webhooks/,
+        /--service {2}applies only to webhooks/,
+        /--companion {2}applies only to webhooks/,
+        /--force-ignore {2}applies only to webhooks/,
+        /--no-safe-selectors {2}applies only to webhooks/,
+        /--base-name {2}applies only to webhooks/,
       ],
     },
   ])('$name is refused, and nothing is written', async ({ cluster, args, says }) => {
@@ -345,7 +346,7 @@ describe('countersign webhooks --image-policy', () => {
   test('calls the endpoint where webhooks call a Service, and says so', async () => {
     const args = ['--image-policy', '--service', 'edge/door:8443', '--out', out]
     const { out: text } = await webhooks('shown', args)
-    expect(text).toContain('calls endpoint itself, and not --service edge/door:8443')
+    expect(text).toContain('calls endpoint directly, not --service edge/door:8443')
     const { object } = await read('image-policy-kubeconfig.yaml')
     expect(object.clusters[0].cluster.server).toMatch(
       /^https:\/\/admission\.example\.com\/base\/v1/,
@@ -355,7 +356,7 @@ describe('countersign webhooks --image-policy', () => {
   })
 
   test('is told of where a cluster has image reviews and nothing makes its API server ask', async () => {
-    const told = 'nothing here makes the API server ask: --image-policy writes that, too'
+    const told = 'these files do not configure ImagePolicyWebhook: add --image-policy'
     expect((await webhooks('asking', [])).err).toContain(told)
     expect((await webhooks('asking', ['--image-policy'])).err).not.toContain(told)
     expect((await webhooks('plain', [])).err).not.toContain('--image-policy')
@@ -451,7 +452,7 @@ describe('an endpoint with a host for each function', () => {
   test('is not what a Service leads to, unless it is one host with a path for each', async () => {
     const refused = await webhooks('shown', ['--service', 'edge/door'])
     expect({ code: refused.code, out: refused.out }).toEqual({ code: 2, out: '' })
-    expect(refused.err).toMatch(/a Service leads to one host, and endpoint has one for each/)
+    expect(refused.err).toMatch(/a Service is one host, but endpoint has a URL for each/)
     const paths =
       'endpoint: { mutate: https://a.example/m, validate: https://a.example/v, imageReview: https://a.example/i }'
     await writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace(/endpoint: .*/, paths))

@@ -117,7 +117,7 @@ describe('countersign webhooks', () => {
     // Said aloud, above the objects and beside them.
     for (const said of [text, err])
       expect(said).toContain('nothing in kube-node-lease and kube-system')
-    expect(text).toContain('# The URLs hold the token of the cluster: keep this as a secret')
+    expect(text).toContain('# The URLs contain the cluster token: treat this file as a secret')
     expect(err).not.toContain(TOKEN)
   })
 
@@ -151,10 +151,10 @@ describe('countersign webhooks', () => {
     for (const said of [
       'ValidatingWebhookConfiguration validate.countersign.dev',
       'calls /ivpol/validate/other',
-      'about core: pods (CREATE,UPDATE); apps: daemonsets,deployments,replicasets,statefulsets (CREATE,UPDATE)',
-      'nothing in kube-node-lease and kube-system, and nothing in namespaces with the label countersign.dev/break-glass, is verified',
-      'webhooks.objectSelector leaves objects out by labels',
-      'the token is the older one of edge',
+      'rules core: pods (CREATE,UPDATE); apps: daemonsets,deployments,replicasets,statefulsets (CREATE,UPDATE)',
+      'images in kube-node-lease and kube-system, and in namespaces labelled countersign.dev/break-glass, are not verified',
+      'webhooks.objectSelector excludes objects by label',
+      'this is the older token of edge',
     ]) {
       expect(text).toContain(said)
     }
@@ -271,7 +271,7 @@ describe('countersign webhooks', () => {
         name: 'one of another cluster',
         args: [],
         changes: { env: { COUNTERSIGN_TOKEN: NEWER } },
-        says: /the token is none of the 1 of cluster prod-eu/,
+        says: /the token does not match cluster prod-eu/,
       },
       {
         name: 'a long text',
@@ -283,7 +283,7 @@ describe('countersign webhooks', () => {
         name: `a placeholder that is no segment of a path, ${JSON.stringify(text)},`,
         args: ['--token-placeholder', text],
         changes: {},
-        says: /one segment/,
+        says: /one URL path segment/,
       })),
     ])('$name is refused', async ({ args, changes, says }) => {
       const { code, out: text, err } = await webhooks(['--cluster', 'prod-eu', ...args], changes)
@@ -299,7 +299,7 @@ describe('countersign webhooks', () => {
         const env = { COUNTERSIGN_TOKEN: token }
         const { code, out: text, err } = await webhooks(['--cluster', 'prod-eu'], { env })
         expect({ code, text }).toEqual({ code: 2, text: '' })
-        expect(err).toMatch(/is not one segment of a URL.*`countersign tokens rotate` makes one/)
+        expect(err).toMatch(/is not a valid URL path segment.*`countersign tokens rotate`/)
         expect(err).not.toContain(token)
       },
     )
@@ -325,7 +325,7 @@ describe('countersign webhooks', () => {
     test('a placeholder stands in its place', async () => {
       const { out: text } = await webhooks(['--cluster', 'prod-eu', '--token-placeholder'])
       expect(text).toMatch(/\/v1\/prod-eu\/\$\{COUNTERSIGN_TOKEN\}\/ivpol\/mutate\/signed/)
-      expect(text).toMatch(/^# Replace \$\{COUNTERSIGN_TOKEN\} in every URL by the token/m)
+      expect(text).toMatch(/^# Replace \$\{COUNTERSIGN_TOKEN\} in every URL with the token/m)
       const other = await webhooks(['--cluster', 'prod-eu', '--token-placeholder', '{{token}}'])
       expect(other.out).toContain('/v1/prod-eu/{{token}}/ivpol/mutate/signed')
     })
@@ -336,7 +336,7 @@ describe('countersign webhooks', () => {
       const args = ['--cluster', 'prod-eu', '--flavour', 'kustomize', '--out', out]
       const { code, out: text } = await webhooks(args, withToken)
       expect(code).toBe(0)
-      expect(text).toContain('holds the token of the cluster')
+      expect(text).toContain('contain the cluster token')
       expect(await filesBelow()).toEqual([
         'kustomization.yaml',
         'mutating-webhooks.yaml',
@@ -357,7 +357,7 @@ describe('countersign webhooks', () => {
       const checked = await webhooks([...args, '--check'], withToken)
       expect(checked).toMatchObject({
         code: 1,
-        out: expect.stringContaining('mutating-webhooks.yaml is not what would be written'),
+        out: expect.stringContaining('mutating-webhooks.yaml is out of date'),
       })
       expect(await readFile(path.join(out, 'mutating-webhooks.yaml'), 'utf8')).toContain(
         'ivpol-fail-',
@@ -369,12 +369,12 @@ describe('countersign webhooks', () => {
       expect(await filesBelow()).toContain('companion.yaml')
       const args = ['--cluster', 'edge', '--out', out]
       expect((await webhooks([...args, '--check'], withToken)).out).toBe(
-        `${out}/companion.yaml would not be written\n`,
+        `${out}/companion.yaml is no longer generated\n`,
       )
       const { code, err } = await webhooks(args, withToken)
       expect({ code, err }).toEqual({
         code: 0,
-        err: `${out}/companion.yaml is left from an earlier run: remove it\n`,
+        err: `${out}/companion.yaml is left over from an earlier run: remove it\n`,
       })
       expect((await webhooks([...args, '--check'], withToken)).code).toBe(1)
     })
@@ -525,13 +525,13 @@ describe('countersign webhooks', () => {
       expect(await errorsAt(Date.parse(until) + 1000)).toEqual(
         [1, 2].map((index) => ({
           path: `${file}: certificate ${index}`,
-          message: `ended on ${until}: API servers would refuse every call`,
+          message: `expired on ${until}: every webhook call would fail`,
         })),
       )
       expect(await errorsAt(0)).toEqual(
         [1, 2].map((index) => ({
           path: `${file}: certificate ${index}`,
-          message: expect.stringMatching(/^begins on /),
+          message: expect.stringMatching(/^is not valid before /),
         })),
       )
     })
@@ -547,12 +547,12 @@ describe('countersign webhooks', () => {
       {
         name: 'manifests for an API server that would not start with them',
         args: ['--cluster', 'prod-eu', '--flavour', 'static', '--kubernetes', '1.35'],
-        says: /takes Kubernetes 1.36 or newer, and the cluster has 1.35/,
+        says: /requires Kubernetes 1.36 or newer, and the cluster has 1.35/,
       },
       {
         name: 'manifests that call a Service',
         args: ['--cluster', 'edge', '--flavour', 'static', '--service', 'a/b'],
-        says: /URLs only/,
+        says: /supports only URLs/,
       },
       {
         name: 'a Service without a name',
@@ -567,7 +567,7 @@ describe('countersign webhooks', () => {
       {
         name: 'a version too old to be known',
         args: ['--cluster', 'edge', '--kubernetes', '1.20'],
-        says: /from 1.30 on/,
+        says: /oldest supported version is 1.30/,
       },
       {
         name: 'a relative folder on the server',
@@ -593,7 +593,7 @@ describe('countersign webhooks', () => {
         code: 2,
         out: '',
         err: `countersign webhooks: webhooks of prod-eu: 1 error
-  clusters[0].notAfter  the functions know no cluster prod-eu since 2026-01-01T00:00:00Z, so that webhooks with failurePolicy Fail would let nothing in: give it a later end, build and deploy
+  clusters[0].notAfter  access for cluster prod-eu expired at 2026-01-01T00:00:00Z, so webhooks with failurePolicy Fail would deny everything: extend notAfter, then build and deploy
 `,
       })
       expect((await webhooks(['--cluster', 'edge'], withToken)).code).toBe(0)
@@ -634,7 +634,7 @@ describe('countersign webhooks', () => {
       const more = await webhooks([...args, '--kubernetes', 'new', '--image-policy'])
       expect(more.err).toMatch(/webhooks of prod-eu: 4 errors/)
       expect(more.err).toMatch(/expected a version such as 1\.31/)
-      expect(more.err).toMatch(/clusters\[0\] {2}the functions answer no ImageReview/)
+      expect(more.err).toMatch(/clusters\[0\] {2}image reviews are not enabled/)
     })
 
     test('--check without a folder', async () => {
@@ -648,7 +648,7 @@ describe('countersign webhooks', () => {
       expect(await webhooks(['--cluster', 'edge', '--out', ' '], withToken)).toMatchObject({
         code: 2,
         out: '',
-        err: 'countersign webhooks: --out: expected the name of a folder\n',
+        err: 'countersign webhooks: --out: expected a folder name\n',
       })
     })
 

@@ -66,7 +66,7 @@ describe('clusters[].api and http', () => {
     [
       'a token where its name belongs',
       { tokenEnv: 'eyJhbGciOi' },
-      'clusters[0].api.tokenEnv: expected the NAME of an environment variable or binding (A-Z, 0-9, _); secrets never stand in this file',
+      'clusters[0].api.tokenEnv: expected the NAME of an environment variable or binding (A-Z, 0-9, _); do not put secrets in this file',
     ],
     [
       'certificates that are given by the config itself',
@@ -87,7 +87,7 @@ describe('clusters[].api and http', () => {
   ])('%s gives out credentials: a policy may never ask it', (host) => {
     for (const key of ['allow', 'plainHttp']) {
       expect(parseErrors(configOf({ http: { allow: [], [key]: [host] } }))).toEqual([
-        `http.${key}[0]: gives out credentials of the machine: no policy may ask it`,
+        `http.${key}[0]: serves instance credentials and cannot be allowed`,
       ])
     }
   })
@@ -139,7 +139,7 @@ describe('policies that need what the config does not give', () => {
     { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
   ]
   const NO_API =
-    'which no review carries: give the cluster an api, or list its policies without this one'
+    'which is not part of an AdmissionReview: set api for the cluster, or remove the policy from its list'
 
   async function deploy(
     spec: object,
@@ -228,7 +228,7 @@ describe('policies that need what the config does not give', () => {
   test('http.* needs hosts that may be asked', async () => {
     const spec = { validations: [{ expression: 'http.get("https://a.example/").ok == true' }] }
     expect(await deploy(spec)).toEqual([
-      'http: policy must-sign (0.json:1) uses http.* in spec.validations[0].expression: list the hosts that policies may ask in http.allow',
+      'http: policy must-sign (0.json:1) uses http.* in spec.validations[0].expression: list the hosts that policies may call in http.allow',
     ])
     expect(await deploy(spec, { http: { allow: ['a.example'] } })).toEqual([])
   })

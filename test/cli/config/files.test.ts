@@ -144,13 +144,13 @@ describe('readConfig', () => {
       name: 'has the token of another one',
       cluster: `{ name: copy, tokens: ["${'b'.repeat(64)}", "${'a'.repeat(64)}"] }`,
       place: '8:',
-      says: 'clusters[1].tokens[1]: is a token of cluster prod, too (clusters[0].tokens[0]): whoever has it can call as either; `countersign tokens rotate` makes one of its own',
+      says: 'clusters[1].tokens[1]: is also a token of cluster prod (clusters[0].tokens[0]), so either cluster can impersonate the other; replace it with `countersign tokens rotate`',
     },
     {
       name: 'has ended',
       cluster: `{ name: old, tokens: ["${'b'.repeat(64)}"], notAfter: 2026-11-30T00:00:00Z }`,
       place: '8:',
-      says: 'clusters[1].notAfter: cluster old is unknown since 2026-11-30T00:00:00Z: remove it, or give it a later end',
+      says: 'clusters[1].notAfter: access for cluster old expired at 2026-11-30T00:00:00Z: remove the cluster, or extend notAfter',
     },
   ])('a cluster that $name is told of', async ({ cluster, place, says }) => {
     const file = await write('c.yaml', `${CONFIG}  - ${cluster}\n`)
@@ -220,7 +220,7 @@ describe('readPolicyFiles', () => {
         { path: path.join(folder, 'bad.yaml'), message: 'is not UTF-8 text' },
         { path: path.join(folder, 'folder.yaml'), message: 'is a folder' },
         { path: path.join(folder, 'link.yaml'), message: 'no such file or folder' },
-        { path: path.join(folder, 'pipe.yaml'), message: 'is no file' },
+        { path: path.join(folder, 'pipe.yaml'), message: 'is not a file' },
       ],
     })
   })

@@ -361,7 +361,7 @@ describe('parseConfig', () => {
       {
         path: 'endpoint',
         message:
-          'has no imageReview, which clusters[1].imageReview asks for: add the URL of that function',
+          'has no imageReview, which clusters[1].imageReview requires: add the URL of that function',
       },
     ])
     const whole = { ...each, imageReview: 'https://c.example' }
@@ -492,7 +492,7 @@ test('what YAML takes for something else is told with its fix, and never shown w
         fault('clusters[0].tokens[0]', 'expected a string, found a number: put it in quotes'),
         fault(
           'clusters[0].limits.bodyBytes',
-          'expected a whole number from 65536 to 7340032, found a string: leave the quotes out',
+          'expected a whole number from 65536 to 7340032, found a string: remove the quotes',
         ),
         fault(
           'clusters[0].limits.concurrentReviews',

@@ -124,16 +124,16 @@ describe('registries in the config', () => {
         ],
       },
       errors: [
-        'registries.credentials[0].hosts[1]: is no registry of provider: google',
-        'registries.credentials[0].hosts[2]: is no registry of provider: google',
-        'registries.credentials[1].hosts[0]: is no registry of provider: amazon',
+        'registries.credentials[0].hosts[1]: is not a registry of provider: google',
+        'registries.credentials[0].hosts[2]: is not a registry of provider: google',
+        'registries.credentials[1].hosts[0]: is not a registry of provider: amazon',
       ],
     },
     {
       name: 'a secret where a name belongs',
       registries: { credentials: [{ provider: 'github', tokenEnv: 'ghp_s3cr3t' }] },
       errors: [
-        'registries.credentials[0].tokenEnv: expected the NAME of an environment variable or binding (A-Z, 0-9, _); secrets never stand in this file',
+        'registries.credentials[0].tokenEnv: expected the NAME of an environment variable or binding (A-Z, 0-9, _); do not put secrets in this file',
       ],
     },
     {

@@ -24,7 +24,7 @@ const FULL = {
   status: {
     code: 429,
     message:
-      'this instance has no room for this review of cluster a in its 8 MiB of memory for reviews under way; try again',
+      'this instance is at its memory limit of 8 MiB for concurrent reviews and cannot accept this review of cluster a; try again',
   },
 }
 

@@ -311,7 +311,7 @@ describe('audit mode', () => {
     expect(trust.notes()).toContainEqual({
       path: expect.stringMatching(/countersign\.yaml:\d+:\d+$/),
       message:
-        'clusters[1].mode: cluster staging is in audit mode: nothing is denied there; what would be is a warning and an audit annotation',
+        'clusters[1].mode: cluster staging is in audit mode: denials become warnings and audit annotations',
     })
     await rm(folder, { recursive: true })
     const lines: Record<string, unknown>[] = []
@@ -381,8 +381,7 @@ describe('limits', () => {
       status: {
         code: 429,
         reason: 'TooManyRequests',
-        message:
-          'cluster few has as many reviews under way as limits.concurrentReviews allows; try again',
+        message: 'cluster few has reached limits.concurrentReviews; try again',
       },
     })
     const other = post('free')
@@ -485,7 +484,8 @@ describe('policy sets', () => {
       errors: [
         {
           path: 'clusters[0].exceptions[1]',
-          message: 'no exception "shop/lett" refers to a policy of the folder; there are shop/let',
+          message:
+            'no exception "shop/lett" refers to a loaded policy; available exceptions: shop/let',
         },
       ],
     })

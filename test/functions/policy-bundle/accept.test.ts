@@ -51,21 +51,21 @@ describe('a bundle is refused when a policy needs', () => {
       api,
       {},
       asking("resource.Get('v1', 'configmaps', 'a', 'b').data.ok == 'yes'"),
-      /needs resource\.\* .* give the cluster an api/,
+      /needs resource\.\* .* set api for the cluster/,
     ],
     [
       'a pull secret that the config does not know',
       { registries: { secrets: [{ name: 'shop', dockerConfigEnv: 'SHOP' }] } },
       {},
       forbids('', { credentials: { secrets: ['shop'] } }),
-      /policy tags: the config of this function has no login shop/,
+      /policy tags: the config of this function has no credentials for shop/,
     ],
     [
       'a provider of logins that the config does not name',
       { registries: { credentials: [{ provider: 'amazon' }] } },
       {},
       forbids('', { credentials: { providers: ['amazon'] } }),
-      /policy tags: the config of this function has no login amazon/,
+      /policy tags: the config of this function has no credentials for amazon/,
     ],
     [
       'a key of Vault, where the config has none',
@@ -88,7 +88,7 @@ describe('a bundle is refused when a policy needs', () => {
       {},
       clusters({ policies: ['tags', 'other'] }),
       forbids('latest'),
-      /no policy of the folder is named "other"/,
+      /policy "other" not found/,
     ],
   ])('%s', async (_, signer, own, document, message) => {
     const [theirs, ours] = [signer, own].map((each) => configWith(URL_SOURCE, KEY, {}, each))
@@ -139,7 +139,7 @@ describe('a bundle is refused whose policies say otherwise than by this version'
     }))
     const bytes = payloadOf({ ...deployment, policies }, { sequence: 1, issuedAt: ISSUED })
     expect(await refusal(acceptPayload(bytes, plain, undefined, NOW))).toBe(
-      'policy bundle refused: policies[0]: its matchConstraints is none that this version knows',
+      'policy bundle refused: policies[0]: its matchConstraints is invalid or not supported by this version',
     )
   })
 })

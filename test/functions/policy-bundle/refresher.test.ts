@@ -498,7 +498,7 @@ describe('the last good bundle stays when what is stored', () => {
       async ({ envelope }) => JSON.stringify({ ...(await envelope()), signatures: [] }),
       /0 signatures, expected one/,
     ],
-    ['is signed by another key', ({ bundle }) => bundle(NEXT, OTHER_KEY), /signature is not by/],
+    ['is signed by another key', ({ bundle }) => bundle(NEXT, OTHER_KEY), /is not signed by/],
     [
       'was changed afterwards',
       async ({ envelope }) => {
@@ -506,13 +506,13 @@ describe('the last good bundle stays when what is stored', () => {
         const text = Buffer.from(payload, 'base64').toString().replace('no evil', 'no one!')
         return JSON.stringify({ ...rest, payload: Buffer.from(text).toString('base64') })
       },
-      /signature is not by/,
+      /is not signed by/,
     ],
-    ['is older', ({ bundle }) => bundle({ sequence: 4 }), /it is older: its sequence is 4/],
+    ['is older', ({ bundle }) => bundle({ sequence: 4 }), /it is outdated: its sequence is 4/],
     [
       'is another one of the same sequence',
       ({ bundle }) => bundle({ sequence: 5 }),
-      /another one of the same sequence/,
+      /differs from the loaded bundle with the same sequence/,
     ],
     [
       'is for another endpoint',
@@ -541,7 +541,7 @@ describe('the last good bundle stays when what is stored', () => {
     [
       'says nothing of whom it is for',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => delete p.audience }),
-      /does not say whom it is for/,
+      /its audience is missing or invalid/,
     ],
     [
       'is signed as something else',
@@ -569,39 +569,39 @@ describe('the last good bundle stays when what is stored', () => {
     [
       'has a member that nobody knows',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => Object.assign(p, { except: ['prod'] }) }),
-      /members that nobody knows: except/,
+      /unknown fields: except/,
     ],
     [
       'holds no policy',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => Object.assign(p, { policies: [] }) }),
-      /holds no policy/,
+      /contains no policies/,
     ],
     [
       'holds a policy of a kind that nobody knows',
       ({ bundle }) =>
         bundle({ ...NEXT, change: (p) => Object.assign(first(p), { kind: 'DeletingPolicy' }) }),
-      /policies\[0\]: its kind is none that this version knows/,
+      /policies\[0\]: its kind is invalid or not supported by this version/,
     ],
     [
       'holds a policy with a member that nobody knows',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => Object.assign(first(p), { unless: [] }) }),
-      /policies\[0\]: its unless is none/,
+      /policies\[0\]: its unless is invalid/,
     ],
     [
       'holds a policy without validations',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => delete first(p).validations }),
-      /policies\[0\]: its validations is none/,
+      /policies\[0\]: its validations is invalid/,
     ],
     [
       'holds something else among its policies',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => Object.assign(first(p), { attestors: 1 }) }),
-      /something else among its policies|its attestors is none/,
+      /contains an invalid policy|its attestors is invalid/,
     ],
     [
       'holds a policy twice',
       ({ bundle }) =>
         bundle({ ...NEXT, change: (p) => Object.assign(p, { policies: [first(p), first(p)] }) }),
-      /policy tags is in it twice/,
+      /policy tags appears twice/,
     ],
     [
       'holds an expression that calls what nobody knows',
@@ -625,17 +625,17 @@ describe('the last good bundle stays when what is stored', () => {
     [
       'is from the future',
       ({ bundle }) => bundle({ ...NEXT, issuedAt: NOW + 3_600_000 }),
-      /which is still to come/,
+      /which is in the future/,
     ],
     [
       'has a sequence that is none',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => Object.assign(p, { sequence: 6.5 }) }),
-      /its sequence is no whole number/,
+      /its sequence is not a positive integer/,
     ],
     [
       'was signed at no time',
       ({ bundle }) => bundle({ ...NEXT, change: (p) => Object.assign(p, { issuedAt: 'now' }) }),
-      /its issuedAt is no time/,
+      /its issuedAt is not a valid time/,
     ],
     [
       'has pinned keys that are none',
@@ -644,7 +644,7 @@ describe('the last good bundle stays when what is stored', () => {
           ...NEXT,
           change: (p) => Object.assign(p, { pinned: { fetchedAt: '', keys: [{}] } }),
         }),
-      /its pinned keys are none/,
+      /its pinned keys are invalid/,
     ],
   ])('%s', async (_, make, message) => {
     const { config, put, said, settled, clock, told } = await instance()
@@ -809,7 +809,7 @@ describe('the workers of one server', () => {
     released.resolve()
     expect(await started).toMatchObject({ sequence: 8 })
     expect(slow.told()).toEqual([
-      ['refused', expect.stringContaining('it is older')],
+      ['refused', expect.stringContaining('it is outdated')],
       ['swapped', undefined],
     ])
   })

@@ -223,7 +223,7 @@ describe('what goes wrong is never an answer', () => {
     expect(api.requests).toHaveLength(isTransient ? 2 : 1)
   })
 
-  test('no answer in time', async () => {
+  test('no response in time', async () => {
     api.errors.set('/api', 'silence')
     const it = await session({ callTimeoutMs: 50 })
     expect(await fault(it.namespace('shop'))).toBe(

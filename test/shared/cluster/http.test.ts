@@ -186,7 +186,11 @@ describe('what is refused', () => {
       () => ({ url: 'http://2130706433:1/' }),
       '"http://127.0.0.1:1" is not among the hosts of http.allow (https) and http.plainHttp',
     ],
-    ['a login in the URL', () => ({ url: `http://a:b@${plain}/` }), 'plain has a login in its URL'],
+    [
+      'the URL contains credentials',
+      () => ({ url: `http://a:b@${plain}/` }),
+      'plain has a login in its URL',
+    ],
     [
       'another scheme',
       () => ({ url: 'file:///etc/passwd' }),
@@ -266,7 +270,7 @@ describe('what could not be told', () => {
     expect(await fault(send({}))).toBe('HTTP_REFUSED GET plain/a: more than 1048576 bytes')
   })
 
-  test('no answer in time', async () => {
+  test('no response in time', async () => {
     answer = () => undefined
     expect(await fault(send({}, { callTimeoutMs: 30 }))).toBe(
       'HTTP_UNAVAILABLE GET plain/a: no answer in 30 ms',

@@ -119,7 +119,7 @@ test('a silent repository is remembered by the longest wait, not by the last', a
   const open = () => silenceFor({ cluster: 'prod', silent: [], timeMs: 5000 })
   const fail = async () => {
     await null
-    throw new Error('no answer')
+    throw new Error('timed out')
   }
   const target = { service: 'host', repository: 'app', pingUrl: new URL('https://host/v2/') }
   const call = { target, what: 'GET', run: fail, ping: fail }

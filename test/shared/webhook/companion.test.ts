@@ -200,7 +200,7 @@ describe('a policy that keeps users from writing our annotations', () => {
     expect(objects).toEqual([])
     expect(notes.map(({ message }) => message)).toContainEqual(
       expect.stringMatching(
-        /^updates that match conditions or object selectors leave out can write/,
+        /^updates that are excluded by match conditions or object selectors can set/,
       ),
     )
   })
@@ -424,7 +424,7 @@ describe('a policy that keeps users from writing our annotations', () => {
       const { objects, notes } = await companion(row.documents)
       expect(objects).toEqual([])
       expect(notes.map(({ message }) => message)).toEqual([
-        'nothing has to keep users from writing countersign.dev/seal and kyverno.io/image-verification-outcomes: the mutate phase is called for updates of all that its policies are about, and replaces both',
+        'no policy is needed to protect countersign.dev/seal and kyverno.io/image-verification-outcomes: mutate is called for every update that its policies match, and replaces both',
         expect.stringMatching(/no mutating webhook fails open/),
       ])
     },

@@ -314,7 +314,9 @@ async function check(
 async function checkAll(texts: readonly object[], how: WebhookOptions, requests: readonly Asked[]) {
   const policies = await loaded(texts as PolicyText[])
   const { mutating, validating, errors } = await generateWebhooks(policies, how)
-  const others = errors.filter(({ message }) => !message.startsWith('its rules are about nothing'))
+  const others = errors.filter(
+    ({ message }) => !message.startsWith('its rules match no namespaced'),
+  )
   expect(others).toEqual([])
   for (const one of requests) {
     if (how.excludeBootstrap && one.resource === 'nodes') continue

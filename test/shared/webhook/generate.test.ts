@@ -251,7 +251,7 @@ describe('generateWebhooks', () => {
       {
         path: 'policy p (0.yaml:1)',
         message:
-          'match condition "ns" stays with the function: it reads namespaceObject, which the API server does not give to webhooks: where another condition fails, it refuses also what this one leaves out',
+          'match condition "ns" is evaluated by the function only: it reads namespaceObject, which the API server does not provide to webhooks: if another condition fails, requests that this one excludes are denied too',
       },
     ])
   })
@@ -655,46 +655,46 @@ describe('generateWebhooks', () => {
       {
         name: 'a function of Kyverno',
         expression: "image('a').registry() == 'b'",
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
       },
       {
         name: 'a function newer than the oldest Kubernetes',
         expression: "isSemver('1.2.3')",
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
       },
       {
         name: 'a function of the oldest Kubernetes that the one before it has not',
         expression: "isIP('10.0.0.1')",
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
       },
       {
         name: 'a function that came with the version of the cluster, whose API server stores it one version later',
         expression: "isSemver('1.2.3')",
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
         minor: 33,
       },
       {
         name: 'a spelling of a macro that no API server has',
         expression: '[1].existsOne(x, x == 1)',
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
         minor: 38,
       },
       {
         name: 'a conversion that no API server makes',
         expression: "duration(1) < duration('1s')",
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
         minor: 37,
       },
       {
         name: 'a field in back quotes before 1.37',
         expression: 'has(object.metadata.labels.`a-b`)',
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
         minor: 36,
       },
       {
         name: 'the first of a list before 1.33',
         expression: '[1].first().hasValue()',
-        reason: /not known to the API server/,
+        reason: /cannot be evaluated by the API server/,
         minor: 32,
       },
     ])('$name keeps all conditions with the function', async ({ expression, reason, minor }) => {
@@ -889,7 +889,7 @@ describe('generateWebhooks', () => {
         {
           path: 'policy a',
           message:
-            'two policies have this name (0.yaml:1): a webhook would call both by it; rename one',
+            'two policies have this name (0.yaml:1): a webhook URL cannot tell them apart; rename one',
         },
       ])
     })
@@ -902,7 +902,7 @@ describe('generateWebhooks', () => {
         {
           path: 'policy team-a/n (0.yaml:1)',
           message:
-            'its rules are about nothing that is in a namespace, so that the policy would never be enforced: write it as an ImageValidatingPolicy',
+            'its rules match no namespaced resources, so the policy would never be enforced: write it as an ImageValidatingPolicy',
         },
       ])
     })

@@ -82,7 +82,7 @@ describe('imagePolicyFaults', () => {
       'failing open',
       { defaultAllow: true },
       'defaultAllow',
-      'Invalid value: true: pods would be admitted whenever nobody answers',
+      'Invalid value: true: pods would be admitted whenever the backend is unavailable',
     ],
   ])('refuses %s', (_, changes, name, message) => {
     expect(imagePolicyWebhookErrors({ ...fine, ...changes }, URL)).toEqual([

@@ -27,7 +27,7 @@ function errorsOf(trust: unknown) {
 }
 
 const MIRROR =
-  'expected https://host[/path] without user, query or fragment (http:// only for this machine itself)'
+  'expected https://host[/path] without user, query or fragment (http:// only for localhost)'
 
 describe('trust in a config', () => {
   test('is kept as it is', () => {
@@ -87,8 +87,8 @@ describe('trust in a config', () => {
         { mirror: 'https://tuf-repo-cdn.sigstore.dev/', trustedRoot: 'd.json' },
       ],
       errors: [
-        'trust[2]: is for the same mirror as trust[0]: keep the one whose trusted root counts',
-        'trust[3]: is for the same mirror as trust[1]: keep the one whose trusted root counts',
+        'trust[2]: is for the same mirror as trust[0]: remove one of them',
+        'trust[3]: is for the same mirror as trust[1]: remove one of them',
       ],
     },
   ])('is refused when it $name', ({ trust, errors }) => {
@@ -144,7 +144,7 @@ describe('readConfig', () => {
       {
         path: expect.stringMatching(/countersign\.yaml:3:\d+$/),
         message: expect.stringContaining(
-          'its last timestamp authority ends on 2025-06-19; `countersign trust',
+          'its last timestamp authority expires on 2025-06-19; `countersign trust',
         ),
       },
     ])

@@ -128,14 +128,14 @@ describe('loadTrust names every fault, where', () => {
       entry: { trustedRoot: 'root.json' },
       now: CA_ENDS + 1,
       message: () =>
-        `${file('root.json')}: all of its certificate authorities have ended, the last on 2025-07-27; ${command('root.json')} writes it`,
+        `${file('root.json')}: all of its certificate authorities have expired, the last on 2025-07-27; ${command('root.json')} writes it`,
     },
     {
       name: 'every log has ended and nobody makes timestamps',
       entry: { trustedRoot: 'logs-end.json' },
       now: NOW + 1,
       message: () =>
-        `${file('logs-end.json')}: all of its logs and timestamp authorities have ended, the last on 2025-06-15; ${command('logs-end.json')} writes it`,
+        `${file('logs-end.json')}: all of its logs and timestamp authorities have expired, the last on 2025-06-15; ${command('logs-end.json')} writes it`,
     },
   ])('$name', async ({ entry, now, message }) => {
     const loading = load([{ trustedRoot: 'open.json' }, { mirror: GITHUB, ...entry }], now)
@@ -150,8 +150,11 @@ describe('loadTrust names every fault, where', () => {
       root: 'nowhere.json',
       message: /^no file .*nowhere\.json; it is 1\.root\.json or a later one of the mirror$/,
     },
-    { root: 'root.json', message: /^root\.json is no TUF root: it has no signed version and end$/ },
-    { root: 'kept.tuf/timestamp.json', message: /is no TUF root/ },
+    {
+      root: 'root.json',
+      message: /^root\.json is not a TUF root: it has no signed.version and signed.expires$/,
+    },
+    { root: 'kept.tuf/timestamp.json', message: /is not a TUF root/ },
   ])('the TUF root is $root', async ({ root, message }) => {
     await expect(load([{ trustedRoot: 'root.json', root }])).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
@@ -182,14 +185,14 @@ describe('notes', () => {
     {
       name: '30 days before the end',
       now: TSA_ENDS - 30 * DAY,
-      says: ['trust[0].trustedRoot: its last timestamp authority ends on 2025-06-19'],
+      says: ['trust[0].trustedRoot: its last timestamp authority expires on 2025-06-19'],
     },
     {
       name: 'after the end of one and close to that of another',
       now: TSA_ENDS + 10 * DAY,
       says: [
-        'trust[0].trustedRoot: its last certificate authority ends on 2025-07-27',
-        'trust[0].trustedRoot: its last timestamp authority ended on 2025-06-19',
+        'trust[0].trustedRoot: its last certificate authority expires on 2025-07-27',
+        'trust[0].trustedRoot: its last timestamp authority expired on 2025-06-19',
       ],
     },
   ])('say nothing until the root is in use, and then $says $name', async ({ now, says }) => {
@@ -201,7 +204,7 @@ describe('notes', () => {
     { name: 'later', now: NOW + 1, says: true },
   ])('say that a root was not refreshed: $says, $name', async ({ now, says }) => {
     const found = await notesAt({ mirror: GITHUB, trustedRoot: 'kept.json' }, now)
-    const stale = 'trust[0].trustedRoot: the metadata it came with ended on 2025-03-17'
+    const stale = 'trust[0].trustedRoot: its TUF metadata expired on 2025-03-17'
     expect(found.includes(stale)).toBe(says)
   })
 
@@ -213,7 +216,7 @@ describe('notes', () => {
       {
         path: 'trust',
         message: expect.stringMatching(
-          /^the trusted root of the public-good instance that came with this package: the metadata it came with ended on 2026-\d\d-\d\d; `countersign trust` fetches/,
+          /^the trusted root of the public-good instance that came with this package: its TUF metadata expired on 2026-\d\d-\d\d; `countersign trust` fetches/,
         ),
       },
     ])

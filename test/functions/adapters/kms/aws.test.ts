@@ -144,7 +144,7 @@ describe('createAwsKms', () => {
     // Long enough for the request to arrive on a busy machine.
     const message = await errorOf(portOf({ callTimeoutMs: 500 }).getPublicKey(keyOf(id), SIGNAL()))
     expect(message).toBe(
-      `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: no answer in time`,
+      `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: no response in time`,
     )
     expect(kms.calls.GetPublicKey).toBe(before + 1)
   })
@@ -165,10 +165,13 @@ describe('createAwsKms', () => {
     { type: 'DisabledException', reason: 'the key is disabled' },
     {
       type: 'KMSInvalidStateException',
-      reason: 'the state of the key does not allow it, such as pending deletion',
+      reason: 'the key is in an invalid state, such as pending deletion',
     },
-    { type: 'InvalidKeyUsageException', reason: 'the key is not for this use' },
-    { type: 'UnsupportedOperationException', reason: 'this kind of key cannot do it' },
+    { type: 'InvalidKeyUsageException', reason: 'the key usage does not allow this operation' },
+    {
+      type: 'UnsupportedOperationException',
+      reason: 'this key type does not support the operation',
+    },
     { type: 'InvalidArnException', reason: 'the ARN is not valid' },
     {
       type: 'AccessDeniedException',
@@ -262,19 +265,19 @@ describe('describeKmsError', () => {
       name: 'a thrown string',
       thrown: 'odd',
       retry: true,
-      reason: 'no usable answer (unknown error)',
+      reason: 'invalid response (unknown error)',
     },
     {
       name: 'an error whose name is prose',
       thrown: named('token=abc'),
       retry: true,
-      reason: 'no usable answer (unknown error)',
+      reason: 'invalid response (unknown error)',
     },
     {
       name: 'nothing',
       thrown: undefined,
       retry: true,
-      reason: 'no usable answer (unknown error)',
+      reason: 'invalid response (unknown error)',
     },
   ])('takes $name for an outage', ({ thrown, retry, reason }) => {
     expect(describeKmsError(thrown)).toEqual({ code: 'KMS_UNAVAILABLE', reason, retry })

@@ -55,7 +55,7 @@ describe('a key that KMS gave before', () => {
   test.each<Refusal & { says: string }>([
     { status: 408, type: 'RequestTimeoutException', says: 'the request timed out' },
     { status: 400, type: 'RequestTimeout', says: 'the request timed out' },
-    { status: 400, type: 'RequestAbortedException', says: 'the request was cut off' },
+    { status: 400, type: 'RequestAbortedException', says: 'the request was aborted' },
     { status: 408, says: 'HTTP 408' },
     { status: 400, type: 'RequestExpired', says: CLOCK },
     { status: 403, type: 'RequestTimeTooSkewed', says: CLOCK },

@@ -176,43 +176,43 @@ describe('createVault', () => {
     {
       name: 'a page that is not JSON',
       error: { kind: 'body', body: '<html>' },
-      reason: 'no usable answer, it is not JSON',
+      reason: 'invalid response, it is not JSON',
       tries: 1,
     },
     {
       name: 'a key that occurs twice',
       error: { kind: 'body', body: '{"data":{"latest_version":1,"latest_version":2}}' },
-      reason: 'no usable answer, it is not JSON',
+      reason: 'invalid response, it is not JSON',
       tries: 1,
     },
     {
       name: 'nesting without end',
       error: { kind: 'body', body: `{"data":${'['.repeat(1e5)}` },
-      reason: 'no usable answer, it is not JSON',
+      reason: 'invalid response, it is not JSON',
       tries: 1,
     },
     {
       name: 'an answer that is too large',
       error: { kind: 'body', body: ' '.repeat(MAX_VAULT_ANSWER_BYTES + 1) },
-      reason: 'no usable answer, it is too large',
+      reason: 'invalid response, it is too large',
       tries: 1,
     },
     {
       name: 'an answer without content',
       error: { kind: 'status', status: 203, times: 9 },
-      reason: 'no usable answer (HTTP 203)',
+      reason: 'invalid response (HTTP 203)',
       tries: 1,
     },
     {
       name: 'an answer without data',
       error: { kind: 'body', body: '{"data":null}' },
-      reason: 'no usable answer, it has no data',
+      reason: 'invalid response, it has no data',
       tries: 1,
     },
     {
       name: 'data of another kind',
       error: { kind: 'body', body: '{"data":{"keys":["a"]}}' },
-      reason: 'no usable answer, it describes no transit key',
+      reason: 'invalid response, it describes no transit key',
       tries: 1,
     },
     {
@@ -221,7 +221,7 @@ describe('createVault', () => {
         kind: 'body',
         body: '{"data":{"type":"ed25519","latest_version":2,"keys":{"1":{"public_key":"a"}}}}',
       },
-      reason: 'no usable answer, it lacks the latest version of the key',
+      reason: 'invalid response, it lacks the latest version of the key',
       tries: 1,
     },
   ])(
@@ -240,12 +240,12 @@ describe('createVault', () => {
     {
       status: 400,
       reason:
-        'Vault refuses the request, such as for a key that is deleted or a version that is not allowed any more (HTTP 400)',
+        'Vault rejected the request; the key may be deleted or its version no longer allowed (HTTP 400)',
     },
     {
       status: 403,
       reason:
-        'permission denied; the token may have ended, or its policy lacks read on the key (and update on verify) (HTTP 403)',
+        'permission denied; the token may have expired, or its policy lacks read on the key (and update on verify) (HTTP 403)',
     },
     { status: 404, reason: 'no such key, or no transit engine is mounted there (HTTP 404)' },
     { status: 405, reason: 'HTTP 405' },
@@ -292,7 +292,7 @@ describe('createVault', () => {
       vault.fail({ kind: 'body', body })
       const call = { input: MESSAGE, signature: utf8('a'), version: 1 }
       expect(await errorOf(portOf().verify(keyOf(), call, SIGNAL()))).toBe(
-        'KMS_UNAVAILABLE Vault: verify with key release in team-a/transit: no usable answer, it does not say whether the signature is valid',
+        'KMS_UNAVAILABLE Vault: verify with key release in team-a/transit: invalid response, it does not say whether the signature is valid',
       )
     }
   })
@@ -318,14 +318,16 @@ describe('createVault', () => {
     const [message, requests] = await counting(() =>
       errorOf(portOf({ callTimeoutMs: 50 }).getPublicKey(keyOf(), SIGNAL())),
     )
-    expect(message).toBe('KMS_UNAVAILABLE Vault: key release in team-a/transit: no answer in time')
+    expect(message).toBe(
+      'KMS_UNAVAILABLE Vault: key release in team-a/transit: no response in time',
+    )
     expect(requests).toBe(1)
   })
 
   test('does not wait for a platform that ignores its signal', async () => {
     const port = portOf({ callTimeoutMs: 50, fetch: () => new Promise(() => {}) })
     expect(await errorOf(port.getPublicKey(keyOf(), SIGNAL()))).toBe(
-      'KMS_UNAVAILABLE Vault: key release in team-a/transit: no answer in time',
+      'KMS_UNAVAILABLE Vault: key release in team-a/transit: no response in time',
     )
   })
 
@@ -358,7 +360,7 @@ describe('createVault', () => {
           .catch((thrown: unknown) => thrown),
       )
       expect(error).toEqual(
-        new AdmissionError('CONFIG_INVALID', 'the token of Vault has characters that no token has'),
+        new AdmissionError('CONFIG_INVALID', 'the Vault token contains invalid characters'),
       )
       expect(requests).toBe(0)
     },

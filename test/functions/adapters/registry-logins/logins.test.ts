@@ -376,12 +376,12 @@ describe('a provider that gives no login', () => {
     {
       name: 'workload identity federation',
       key: JSON.stringify({ type: 'external_account', credential_source: { url: 's3cr3t' } }),
-      says: 'workload identity federation, which asks a metadata server or reads a file; neither is there in a function',
+      says: 'workload identity federation, which needs a metadata server or a token file; functions have neither',
     },
     {
       name: 'the login of a person',
       key: JSON.stringify({ type: 'authorized_user', refresh_token: 's3cr3t' }),
-      says: "a person's own login; use a service account",
+      says: 'a user account; use a service account',
     },
   ])('because of $name, which it does not repeat', async ({ key, says = '' }) => {
     const internet = await startInternet()
