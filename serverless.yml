@@ -1,9 +1,10 @@
 # The functions of `countersign build` on AWS: `npm ci --prefix infra`, `countersign build`, then
 #   infra/node_modules/.bin/osls deploy --stage prod
-# Packages offline: what other stacks know (keys, topic, certificate) is read by CloudFormation when it deploys, from the parameters
-# that `infra/stack` writes under /countersign/<stage>/, or stands here in `params`, or in --param="name=value". The stack's inputs are CDK context:
+# Packaging works offline. CloudFormation reads the keys, topic and certificate at deploy time from
+# the parameters that `infra/stack` writes under /countersign/<stage>/. Override them in `params` or
+# with --param="name=value". Deploy that stack first:
 #   (cd infra && npx cdk deploy -c stage=prod -c certificateArn=ARN -c signingKey=true -c policyKey=true)
-# and the config names its keys as it prints them: alias/countersign-seal-<stage>, and so on.
+# Use the key names that it prints in the config, such as alias/countersign-seal-<stage>.
 service: countersign
 frameworkVersion: ">=4.3.0 <5"
 configValidationMode: error

@@ -1,54 +1,56 @@
 # yaml-language-server: $schema=./countersign.schema.json
 #
-# Countersign's configuration. `countersign build` checks this file and embeds it, together with the checked policies,
-# in the function bundles. No secret ever stands in it: where one is needed, it is named by the environment variable
-# (Lambda, Node) or binding (Workers) that holds it at run time.
+# Countersign's configuration. `countersign build` validates this file and embeds it, with the
+# policies, in the functions. It contains no secrets, only the names of the environment variables
+# (Lambda, Node) or bindings (Workers) that hold them.
 
 # Folder with the policy documents, relative to this file.
 policies: policies
 
 # Where the clusters reach the functions. A webhook calls <endpoint>/v1/<cluster>/<token>/ivpol/<mutate|validate>/…
 endpoint: https://admission.example.com
-# Or one URL for each function, as Function URLs are:
+# Or one URL for each function, as with Function URLs:
 # endpoint:
 #   mutate: https://abc.lambda-url.eu-central-1.on.aws
 #   validate: https://def.lambda-url.eu-central-1.on.aws
-#   # Where a cluster has imageReview.
+#   # Required if a cluster has imageReview.
 #   imageReview: https://ghi.lambda-url.eu-central-1.on.aws
 
 outcomes:
-  # What mutate proved travels to validate under a seal. Its key is derived once per hour from an HMAC_256 key in KMS …
+  # Mutate passes its results to validate in a seal. The sealing key is derived hourly from an
+  # HMAC_256 key in KMS.
   key:
     kms: awskms:///alias/countersign-seal
-  # … or comes from secrets, where there is no KMS. The first seals, all of them open; each variable holds 32 or more
-  # random bytes in base64, as `openssl rand -base64 32` prints them.
+  # Without KMS, use secrets. The first creates seals, and any of them can verify one. Each variable
+  # holds at least 32 random bytes in base64 (`openssl rand -base64 32`).
   # key:
   #   secrets:
   #     - id: '1'
   #       env: COUNTERSIGN_SEAL_SECRET
-  # How long a seal counts, at most 300.
+  # How long a seal is valid, at most 300.
   lifetimeSeconds: 120
-  # verify: what no seal covers is verified live, within the deadline. deny: the strict two-phase contract.
+  # What validate does with an image that no seal covers: verify it, or deny it.
   onMissing: verify
 
 kms:
   # Region of awskms:// references that are not ARNs.
   region: eu-central-1
-  # Region whose replica is asked for when a reference is the ARN of a multi-region key (mrk-…) in another one.
+  # Region of the replica to use for a multi-region key (mrk-…) whose ARN is in another region.
   # preferRegion: eu-central-1
   # Endpoints an awskms:// reference may name. Signed requests go there, so list only your own.
   # endpoints: [https://kms.eu-central-1.amazonaws.com]
-  # Have the key service verify every signature too, for its audit trail and so that disabling a key counts.
+  # Also have the key service verify each signature, for its audit trail and so that disabling a key
+  # takes effect sooner.
   # verifyRemotely: true
-  # Where keys of hashivault:// and openbao:// are: a transit engine, and the NAME of the variable with a token that may read its
-  # keys. Functions trust the authorities of their platform; on Lambda a private one is added with NODE_EXTRA_CA_CERTS.
+  # The transit engine for hashivault:// and openbao:// keys. tokenEnv names a variable with a token
+  # that may read them. For a private CA on Lambda, set NODE_EXTRA_CA_CERTS.
   # vault:
   #   address: https://vault.example.com:8200
   #   tokenEnv: VAULT_TOKEN
   #   mount: transit
   #   namespace: admin/eu
 # registries:
-#   # Contacted although they are no public names; everything else that is none is refused.
+#   # Non-public hosts that may be contacted. All others are refused.
 #   allow: [registry.internal]
 #   # Development registries without TLS.
 #   plainHttp: [localhost:5000]
@@ -57,114 +59,118 @@ kms:
 #       usernameEnv: GHCR_USERNAME
 #       passwordEnv: GHCR_TOKEN
 #     - dockerConfigEnv: DOCKER_CONFIG_JSON
-#     # Clouds give out logins for their own registries, and nothing is sent to any other.
-#     - provider: amazon # ECR by the role of the function: ecr:GetAuthorizationToken
-#     - provider: google # Artifact and Container Registry by the key of a service account
+#     # Cloud credentials are sent only to that cloud's own registries.
+#     - provider: amazon # ECR, with the role of the function: ecr:GetAuthorizationToken
+#     - provider: google # Artifact and Container Registry, with a service account key
 #       serviceAccountKeyEnv: GOOGLE_KEY
-#     - provider: azure # Container Registry by an application's secret
+#     - provider: azure # Container Registry, with an application secret
 #       tenantEnv: AZURE_TENANT_ID
 #       clientIdEnv: AZURE_CLIENT_ID
 #       clientSecretEnv: AZURE_CLIENT_SECRET
 #       hosts: [shop.azurecr.io]
-#     - provider: github # ghcr.io by a token
+#     - provider: github # ghcr.io, with a token
 #       tokenEnv: GITHUB_TOKEN
-#   # What policies name as credentials.secrets and source.PullSecrets.
+#   # Pull secrets that policies name in credentials.secrets and source.PullSecrets.
 #   secrets:
 #     - name: kyverno/regcred
 #       dockerConfigEnv: REGCRED_JSON
 
-# Sigstore trusted roots that policies name by their TUF mirror (cosign.tuf). Functions never ask a mirror: `countersign trust`
-# refreshes the files. Without an entry the public-good instance is the copy that came with this program.
+# Sigstore trusted roots, which policies select by TUF mirror (cosign.tuf). The functions never
+# contact a mirror: `countersign trust` refreshes the files. Without an entry, the bundled copy of
+# the public-good root is used.
 # trust:
 #   - trustedRoot: trusted_root.json
 #   - mirror: https://tuf-repo.github.com
 #     trustedRoot: github.json
-#     # The TUF root the mirror is trusted by; policies that name one have to name the same.
+#     # The mirror's initial TUF root. Policies that name one must name the same.
 #     root: github-root.json
 
-# Whom policies may ask with http.get and http.post: these hosts and no others; nobody without this section.
+# Hosts that policies may call with http.get and http.post. Without this section, none.
 # http:
 #   allow: [scans.example.com]
 #   # Development hosts without TLS.
 #   plainHttp: [localhost:8080]
-#   # Policies in namespaces, too: whoever may write one can then send what is in its requests to these hosts.
+#   # Allow namespaced policies too. Their authors can then send request data to these hosts.
 #   namespacedPolicies: false
 
-# Policies without a new deployment: functions look for the signed file of `countersign bundle` and go on with what it holds. With
-# serverless.yml also --param=policyBundle=s3 (or url) and --param=policyKey=kms.
+# Update policies without redeploying: the functions poll a file signed by `countersign bundle`.
+# With serverless.yml, also pass --param=policyBundle=s3 (or url) and --param=policyKey=kms.
 # policyBundle:
 #   # Or url: https://…, or for a Worker r2: {binding: POLICIES, key: bundles/prod.json}
 #   s3: s3://countersign-policies/bundles/prod.json
-#   # Whose signature counts: a key in KMS, or file: policies.pub with a public key in PEM.
+#   # The signing key: a KMS key, or file: policies.pub with a PEM public key.
 #   key:
 #     kms: awskms:///alias/countersign-policies-prod
-#   # Each function looks again after this long, with a review and never in its way.
+#   # How often to check for a new bundle. A review triggers the check but does not wait for it.
 #   refreshSeconds: 60
-#   # When nobody has confirmed the policies for this long, an alarm is raised; they go on counting.
+#   # Raise an alarm if no refresh succeeds for this long. The policies stay in force.
 #   maxAgeSeconds: 3600
-#   # What counts before a function has found any: the policies it was built with, or deny.
+#   # Until a bundle is loaded: use the embedded policies, or deny.
 #   onUnavailable: embedded
 
 clusters:
   - name: example
-    # SHA-256 of the token in the URL; `countersign tokens new` makes a token and its hash. Replace this one: it is the
-    # hash of nothing that anybody holds. Two are allowed, so that tokens rotate without downtime.
+    # SHA-256 of the token in the URL. This hash is a placeholder that matches no token: replace it
+    # with one from `countersign tokens new`. Two hashes are allowed, for rotation without downtime.
     tokens:
       - "0000000000000000000000000000000000000000000000000000000000000000"
-    # Callers also send one of these as `Authorization: Bearer` (needs an AdmissionConfiguration on the API server).
+    # SHA-256 of bearer tokens to require as well. Needs an AdmissionConfiguration.
     # bearer: []
-    # Where calls come from, for example the NAT addresses of the control plane.
+    # Allowed source addresses, such as the NAT addresses of the control plane.
     # cidrs: [203.0.113.0/24, 2001:db8::/32]
-    # Client certificates that a front door with mutual TLS has checked: of each list here, the caller's has to be one.
+    # Accepted client certificates, with mutual TLS. A certificate must match each list given.
     # mtls:
     #   fingerprints: [<SHA-256 of the certificate, 64 hex characters>]
     #   subjects: ['CN=kube-apiserver,O=example']
-    # The policies of this cluster, and the exceptions that count in it; all of the folder when absent.
+    # The policies and exceptions for this cluster. Both default to all.
     # policies: [signed-images]
     # exceptions: [shop/legacy-builds]
-    # audit: every verdict is reached and nothing is denied; what would be is a warning and an audit annotation.
+    # In audit mode, denials become warnings and audit annotations.
     # mode: enforce
     # limits:
     #   bodyBytes: 4000000
-    #   # In one isolate, best effort.
+    #   # Per instance, best effort.
     #   concurrentReviews: 50
-    # Version of the API server, for what `countersign webhooks` may make use of.
+    # Version of the API server. Determines which features `countersign webhooks` uses.
     # kubernetes: '1.31'
-    # timeoutSeconds of the two webhooks in this cluster. Deadlines are a second longer when they are known here.
+    # timeoutSeconds of the two webhooks. Setting them here gives the functions one more second.
     timeouts:
       mutateSeconds: 10
       validateSeconds: 5
-    # Read-only access to this cluster, for namespaceSelector in namespaced policies and image reviews, namespaceObject,
-    # resource.get and resource.list; without it such policies are refused for this cluster. The token is that of a service account
-    # that may get namespaces, and get or list what the policies read, as a ClusterRole says:
+    # Read-only access to this cluster. Required for namespaceObject, resource.get, resource.list,
+    # and namespaceSelector in namespaced policies and image reviews. The token belongs to a service
+    # account that may get namespaces and whatever the policies read, for example:
     #   rules:
     #     - {apiGroups: [""], resources: [namespaces], verbs: [get]}
     #     - {apiGroups: [""], resources: [configmaps], verbs: [get, list]}
-    # Nothing of it is sealed: both phases ask. Namespaces are kept for 30 seconds, everything else for one review.
+    # The results are not sealed. Namespaces are cached for 30 seconds, and everything else for one
+    # review.
     # api:
     #   server: https://api.example.com:6443
     #   tokenEnv: EXAMPLE_CLUSTER_TOKEN
-    #   # The cluster's own authority, PEM; part of the bundles. Workers trust public authorities only.
+    #   # The cluster's CA in PEM, embedded at build time. Workers trust only public CAs.
     #   caFile: example-ca.pem
-    # What `countersign webhooks` writes beside the policies. kube-system, kube-node-lease and namespaces with the label
-    # countersign.dev/break-glass are left out already.
+    # Settings for `countersign webhooks`. kube-system, kube-node-lease and namespaces labelled
+    # countersign.dev/break-glass are already excluded.
     # webhooks:
     #   namespaceSelector:
     #     matchExpressions: [{key: tier, operator: NotIn, values: [sandbox]}]
-    #   # Where this cluster reaches the functions, if not at the endpoint above: such as the domain that asks for client certificates.
+    #   # Overrides endpoint for this cluster, such as with the mutual TLS domain.
     #   endpoint: https://mtls.example.com
     #   # Nodes and certificate requests never wait for a webhook.
     #   excludeBootstrap: true
-    #   # By which the endpoint is trusted, if not by public authorities.
+    #   # The CA of the endpoint, if it is not a public one.
     #   caFile: endpoint-ca.pem
-    # Answer what the API server asks with ImagePolicyWebhook: POST <endpoint>/v1/<cluster>/<token>/image-review. A review carries images, the
-    # namespace, and the annotations whose keys contain .image-policy.k8s.io/ and nothing else, so that policies which need more are a
-    # fault until the ones for reviews are listed. With serverless.yml also --param=imageReview=function.
+    # Serve ImagePolicyWebhook at <endpoint>/v1/<cluster>/<token>/image-review. An ImageReview has
+    # only images, the namespace and *.image-policy.k8s.io/* annotations. If some policies need
+    # more, list the others under policies. With serverless.yml, also pass
+    # --param=imageReview=function.
     # imageReview: true
     # imageReview:
-    #   # signed-images is not among them: it looks at volumes, and at what a Pod was before.
+    #   # signed-images cannot be listed, because it reads volumes and the old Pod.
     #   policies: [reviewed-images]
-    #   # How long the API server keeps a yes and a no; 0 keeps none. A policy that changes counts for it that much later.
+    #   # How long the API server caches admissions and denials; 0 disables caching. Policy changes
+    #   # are delayed by up to this long.
     #   allowTTLSeconds: 300
     #   denyTTLSeconds: 30
     # notAfter: 2027-12-31T00:00:00Z

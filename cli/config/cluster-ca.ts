@@ -17,7 +17,7 @@ export async function withAuthorities(
 ): Promise<Config> {
   const errors: Diagnostic[] = []
   const clusters: ClusterConfig[] = []
-  // Sequential, so that faults are reported in config order.
+  // Sequential, so that errors are reported in config order.
   for (const [index, cluster] of config.clusters.entries()) {
     if (cluster.api?.caFile === undefined) {
       clusters.push(cluster)

@@ -13,7 +13,7 @@ export interface FoundConfig {
   shadowed?: string | undefined
 }
 
-/** The config of the project whose folder this is, if it is one. */
+/** Finds the config of the project in this folder, if there is one. */
 export function configIn(folder: string): FoundConfig | undefined {
   const [file, shadowed] = CONFIG_NAMES.map((name) => path.join(folder, name)).filter(existsSync)
   return file === undefined ? undefined : { file, folder, shadowed }
@@ -36,6 +36,6 @@ function isTop(folder: string, home: string | undefined): boolean {
   // In a worktree or a submodule, .git is a file.
   if (parent === full || existsSync(path.join(full, '.git'))) return true
   if (home && full === path.resolve(home)) return true
-  // A config decides what is trusted and where logins go, so it must not be another user's.
+  // A config controls trust and where credentials are sent, so another user's is never used.
   return !existsSync(parent) || (statSync(parent).mode & STICKY) !== 0
 }

@@ -3,7 +3,6 @@ import type { ConfigDocument } from './schema/root.ts'
 
 type Entry = ConfigDocument['events']['sinks'][number]
 
-/** Converts the validated `events` section. */
 export function toEvents(events: ConfigDocument['events']): EventsConfig {
   return { ...events, sinks: events.sinks.map(toSink) }
 }

@@ -7,11 +7,17 @@ import type { PolicyError } from '#shared/policy/types.ts'
 /** The files of a policy folder that are read. Case counts, as it does for kubectl. */
 export const POLICY_NAME = /\.(ya?ml|json)$/
 
-/** Copies by editors, merge tools and `sed -i -e` on macOS, templates, and files that were switched off on purpose. */
+/**
+ * Matches backup copies (from editors, merge tools and macOS `sed -i -e`), templates, and files
+ * that were disabled on purpose.
+ */
 const SET_ASIDE =
   /[~#]$|\.ya?ml-e$|\.(bak|backup|bk|old|orig|rej|save|sw[a-p]|tmp|disabled|off|example|sample|dist|in|j2|tmpl|tpl|template|gotmpl|patch|diff)[\d._-]*$/i
 
-/** Names that were meant to end in `.yaml`: capitals, a blank, or the ending that an editor adds. */
+/**
+ * Matches names that were probably meant to end in `.yaml`, but have capitals, a space or an extra
+ * extension.
+ */
 const MEANT_AS_YAML = /\.ya?ml(\.(txt|text|rtf|docx?|odt))?[\s.]*$/i
 
 /** Pages, scripts and logs, which may well quote a policy. */
@@ -23,8 +29,8 @@ const POLICY_KIND =
   /\bkind["']?\s*:\s*["']?((Namespaced)?ImageValidatingPolicy|PolicyException)(List)?\b/
 
 /**
- * A warning for each of these unread files that seems to be meant as a policy. They stay unread: a
- * forgotten copy would break the build, or bring an exception back.
+ * Warns about skipped files that look like policies. They are not read, because a forgotten copy
+ * could break the build or restore a removed exception.
  */
 export async function leftOutNotes(files: readonly string[]): Promise<PolicyError[]> {
   const notes: PolicyError[] = []
@@ -35,7 +41,7 @@ export async function leftOutNotes(files: readonly string[]): Promise<PolicyErro
   return notes
 }
 
-/** True for a name that says why the file is not read as a policy. */
+/** True if the name shows that the file is not meant as a policy. */
 export function isNoPolicyByName(name: string): boolean {
   return SET_ASIDE.test(name) || QUOTING.test(name)
 }
@@ -60,7 +66,7 @@ export function fileNote(file: string, message: string): PolicyError {
 }
 
 async function holdsPolicy(file: string): Promise<boolean> {
-  // What is not text, or is too large for a policy, holds none.
+  // A binary or oversized file is not a policy.
   const read = await readText(file, 'POLICY_INVALID').catch(() => undefined)
   return POLICY_KIND.test(read?.text ?? '')
 }

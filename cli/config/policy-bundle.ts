@@ -3,7 +3,6 @@ import type { ConfigDocument } from './schema/root.ts'
 
 type Document = NonNullable<ConfigDocument['policyBundle']>
 
-/** Converts the validated `policyBundle` section. */
 export function toPolicyBundle(document: Document): PolicyBundleConfig {
   const { url, s3, region, endpoint, r2, key, ...rest } = document
   const { kms, file = '' } = key

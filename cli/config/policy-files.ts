@@ -8,7 +8,7 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { LoadedPolicies, PolicyError } from '#shared/policy/types.ts'
 import { fileNote, leftOutNotes, POLICY_NAME } from './left-out.ts'
 
-/** The files that were read, and a warning for each file that brings less than it seems to. */
+/** The files that were read, with warnings about empty and skipped ones. */
 export interface PolicyFolder {
   files: TextFile[]
   notes: PolicyError[]
@@ -85,7 +85,7 @@ export async function loadPolicyFolder(
   throw new AdmissionError('POLICY_INVALID', `${where}: ${countErrors(errors)}`, { errors })
 }
 
-/** Converts a policy error to a Error whose path is `file:line:column`. */
+/** Converts a policy error to a diagnostic whose path is `file:line:column`. */
 export function toDiagnostic({
   file,
   line,

@@ -7,7 +7,6 @@ import { parseConfig } from './parse.ts'
 import { knownRegistries } from './registry-logins.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
-/** What a config says about policies: where they are, and how they are read. */
 export interface PolicySettings {
   /** The policy folder, resolved against the config's folder. */
   policies: string

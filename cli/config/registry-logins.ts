@@ -4,7 +4,6 @@ import type { ConfigDocument } from './schema/root.ts'
 
 type Entry = ConfigDocument['registries']['credentials'][number]
 
-/** Converts a validated entry of `registries.credentials`. */
 export function toSource(entry: Entry): CredentialSource {
   const { provider, ...fields } = entry
   const { host = '', usernameEnv = '', passwordEnv = '', tokenHost, dockerConfigEnv } = fields

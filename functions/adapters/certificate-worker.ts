@@ -1,6 +1,6 @@
 import type { ClientCertificate } from './ports.ts'
 
-/** The members we use of `request.cf.tlsClientAuth`. */
+/** The fields we use of `request.cf.tlsClientAuth`. */
 export interface TlsClientAuth {
   certPresented?: string
   certVerified?: string

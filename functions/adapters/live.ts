@@ -11,8 +11,9 @@ import { fetchFrom, type Platform } from './ports.ts'
 import { registryLogins } from './registry-credentials/logins.ts'
 
 /**
- * Registry client and verifier of one isolate. A module of its own because validate loads it only when a seal does not
- * cover an object. Throws `CONFIG_INVALID` when a variable that the config names is missing or wrong.
+ * Registry client and verifier of one instance. A module of its own because validate loads it only
+ * when a seal does not cover an object. Throws `CONFIG_INVALID` when a variable that the config
+ * names is missing or wrong.
  */
 export function createLive(config: Config, platform: Platform, kms: KmsPort): Live {
   const { now = Date.now } = platform

@@ -1,12 +1,12 @@
 import type { FetchPort, TrustingFetch } from '#shared/ports.ts'
 
-/** A bundle has its own copy of this module, so what it is lent goes through the global object. */
+/** The `fetch` override is on `globalThis`, because each bundle has its own copy of this module. */
 const LENT = Symbol.for('countersign.fetch')
 const globals = globalThis as { [LENT]?: FetchPort | undefined }
 
 let usual: FetchPort | undefined
 
-/** Trusts Node's authorities. The client is loaded on first use: a sealed review calls nobody. */
+/** Trusts Node's CAs. The client is loaded on first use, since a sealed review makes no calls. */
 export const nodeFetch: FetchPort = (url, init) => (globals[LENT] ?? usual ?? first)(url, init)
 
 const first: FetchPort = async (url, init) => (await loadNodeFetch())(url, init)
@@ -28,10 +28,9 @@ async function loadNetwork(): Promise<void> {
 export const trustingFetch: TrustingFetch = async (ca) =>
   (await import('./http/fetch.ts')).fetchTrusting(ca)
 
-/** How a Platform on Node calls out. */
 export const nodeNetwork = { fetch: nodeFetch, trustingFetch, loadNetwork }
 
-/** Puts a fetch in the place of every `nodeFetch` of this process, or takes it back. */
+/** Overrides every `nodeFetch` in this process, or removes the override. */
 export function lendFetch(fetch: FetchPort | undefined): void {
   globals[LENT] = fetch
 }

@@ -36,13 +36,13 @@ export interface Platform {
   /** Loads ahead what the first call of `fetch` would load. */
   loadNetwork?: () => Promise<void>
   /**
-   * True if one review may wait for the registry's answer to another. Only for a server: never on
+   * True if one review may wait for the registry's response to another. Only for a server: never on
    * Lambda or Workers, where work does not outlive its request.
    */
   sharesQuestions?: boolean
   /** Only where this process is one of several of a server. */
   serverBundles?: ServerBundles | undefined
-  /** Registers last work, which never rejects. Only where a process knows that it ends. */
+  /** Registers work to run at shutdown, which must not reject. Only servers provide this. */
   beforeEnd?: (work: () => Promise<unknown>) => void
   /** AWS KMS when absent. */
   kms?: KmsPort
@@ -57,7 +57,7 @@ export interface SharedBundle {
   file: string
 }
 
-/** What a server remembers for all its processes. */
+/** State shared by all processes of a server. */
 export interface ServerBundles {
   /** The policy bundle with the highest sequence, which is `offer` if that is higher. Never rejects. */
   newest(offer?: SharedBundle): Promise<SharedBundle | undefined>
@@ -125,7 +125,6 @@ export function vaultFrom(platform: Pick<Platform, 'env' | 'fetch'>, tokenEnv: s
   }
 }
 
-/** FetchPort of the platform. */
 export function fetchFrom(platform: Pick<Platform, 'fetch'>): FetchPort {
   // Called through the global each time: Workers refuse a fetch that is called as a method.
   return platform.fetch ?? ((url, init) => fetch(url, init))

@@ -49,7 +49,6 @@ export interface Config {
   clusters: readonly ClusterConfig[]
 }
 
-/** One cluster that may call. */
 export interface ClusterConfig {
   name: string
   /** SHA-256 hex of the URL tokens, one or two. */
@@ -133,7 +132,7 @@ export interface HttpConfig {
   namespacedPolicies: boolean
 }
 
-/** How the ImageReviews of a cluster are answered. */
+/** How the ImageReviews of a cluster are handled. */
 export interface ImageReviewConfig {
   /** Keys of the cluster's policies that apply to image reviews. Absent means all. */
   policies?: readonly string[]
@@ -142,7 +141,7 @@ export interface ImageReviewConfig {
   denyTTLSeconds?: number
 }
 
-/** Where registry logins come from. */
+/** Where registry credentials come from. */
 export type CredentialSource =
   | { kind: 'basic'; host: string; usernameEnv: string; passwordEnv: string; tokenHost?: string }
   | { kind: 'docker-config'; dockerConfigEnv: string }
@@ -163,7 +162,7 @@ export interface SecretSource {
   dockerConfigEnv: string
 }
 
-/** What `countersign build --pin-keys` puts into a config; nobody writes it by hand. */
+/** The keys that `countersign build --pin-keys` adds to a config. */
 export interface PinnedKeys {
   /** ISO 8601. A key disabled after this time is still trusted until the next build. */
   fetchedAt: string
@@ -191,7 +190,6 @@ export interface EventsConfig {
 
 export type SinkConfig = HttpSinkConfig | EventBridgeSinkConfig
 
-/** An endpoint of the operator that takes events by POST. */
 export interface HttpSinkConfig {
   kind: 'http'
   url: string
@@ -199,7 +197,6 @@ export interface HttpSinkConfig {
   headers: readonly SinkHeader[]
 }
 
-/** A header whose value is in a variable. */
 interface SinkHeader {
   name: string
   valueEnv: string
@@ -215,7 +212,6 @@ export interface EventBridgeSinkConfig {
   source: string
 }
 
-/** Where functions fetch policy bundles from, and which ones they accept. */
 export interface PolicyBundleConfig {
   source: BundleSource
   /** The trusted key: a KMS reference, or a file relative to the config with its contents. */
@@ -226,7 +222,6 @@ export interface PolicyBundleConfig {
   onUnavailable: 'embedded' | 'deny'
 }
 
-/** Where the signed file is. */
 export type BundleSource =
   | { kind: 'url'; url: string }
   | { kind: 's3'; bucket: string; key: string; region?: string; endpoint?: string }

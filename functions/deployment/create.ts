@@ -60,7 +60,7 @@ function missingPolicies(
   )
 }
 
-/** Rejects names of exceptions that no policy has: they are typos that the operator relies on. */
+/** Rejects unknown exception names, which are probably typos. */
 function missingExceptions(
   { exceptions = [] }: ClusterConfig,
   index: number,

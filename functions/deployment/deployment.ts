@@ -38,7 +38,6 @@ export function packPolicies(policies: readonly CompiledPolicy[]): PackedPolicie
   return { policies: withoutShared(placed), roots }
 }
 
-/** The policies that `packPolicies` wrote. */
 export function unpackPolicies({ policies, roots }: PackedPolicies): CompiledPolicy[] {
   return withShared(policies).map((policy) =>
     withRoots(policy, (place) => roots[Number(place)] ?? ''),

@@ -30,7 +30,7 @@ function levelOf({ status }: PolicyEvent): 'info' | 'warn' {
   return status === 'pass' || status === 'skip' ? 'info' : 'warn'
 }
 
-/** The sinks of one isolate, imported lazily so that functions without sinks never load them. */
+/** The sinks of one instance, imported lazily so that functions without sinks never load them. */
 class LazySinks {
   readonly #config: Config
   readonly #platform: Platform

@@ -11,7 +11,10 @@ const CONTENT_TYPES: Readonly<Record<HttpSinkConfig['format'], string>> = {
   cloudevents: 'application/cloudevents-batch+json',
 }
 
-/** A Sink that POSTs to an endpoint of the operator. Its answer is not read, and redirects are not followed. */
+/**
+ * A Sink that POSTs to an endpoint of the operator. Its response is not read, and redirects are not
+ * followed.
+ */
 export function httpSink(
   config: HttpSinkConfig,
   maxEvents: number,

@@ -6,7 +6,7 @@ import type { PolicyEvent } from '#shared/reports/event.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { DeliveryError, type Sink } from './delivery.ts'
 
-/** A sink is left alone this long after a delivery failed, milliseconds: the next request must not wait for it again. */
+/** The pause after a failed delivery, milliseconds, so that the next request does not wait too. */
 export const SINK_PAUSE_MS = 10_000
 
 export interface QueueOptions {

@@ -7,13 +7,11 @@ import { eventBridgeSink } from './eventbridge.ts'
 import { httpSink } from './http.ts'
 import { SinkQueue } from './queue.ts'
 
-/** Every sink of a config. */
 export interface SinkSet {
   /** Queues the events for every sink and flushes the queues. Never rejects. */
   deliver(events: readonly PolicyEvent[]): Promise<void>
 }
 
-/** The sinks of a config on a platform. */
 export function createSinks(config: Config, platform: Platform): SinkSet {
   const { events } = config
   const { now = Date.now, log } = platform

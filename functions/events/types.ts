@@ -6,5 +6,5 @@ import type { Reviewed } from '#shared/reports/event.ts'
  */
 export type AfterAnswer = (work: Promise<void>, leftMs: number) => void
 
-/** Emits the events of an answered review. Never throws and never affects the response. */
+/** Emits the events of a completed review. Never throws and never affects the response. */
 export type EmitEvents = (reviewed: Reviewed, leftMs: number, after?: AfterAnswer) => void

@@ -23,7 +23,6 @@ export interface Refusal {
 type AuthFailure = 'cluster' | 'token' | 'bearer' | 'address' | 'certificate' | 'expired'
 
 export interface AuthenticateVariables {
-  /** The cluster that is calling. */
   cluster: ClusterConfig
   refusal?: Refusal
 }
@@ -50,7 +49,6 @@ export function authenticate(
   }
 }
 
-/** The credentials that a caller presents. */
 interface Credentials extends Pick<Bindings, 'address' | 'certificate'> {
   cluster: string
   token: string

@@ -18,8 +18,8 @@ const DRAIN_FACTOR = 4
 const HEAD_BYTES = 1024
 
 /**
- * The text of a request's JSON body, for which `memory` then holds what parsing it will take. Ends
- * with `DEADLINE_EXCEEDED` when the signal fires first. A compressed body is never unpacked.
+ * Reads a request's JSON body as text, and reserves the memory that parsing it will take. Fails
+ * with `DEADLINE_EXCEEDED` if the signal fires first. A compressed body is never decompressed.
  */
 export async function readBody(
   { type = '', body }: { type: string | undefined; body: Bindings['body'] },
@@ -53,7 +53,7 @@ function checkBody(body: string | Bytes, maxBytes: number): Body {
   return fits ? { status: 'text', text: body } : tooLarge(body.slice(0, HEAD_BYTES), maxBytes)
 }
 
-/** Holds memory for the bytes that have come, so a sender gains nothing by announcing more. */
+/** Reserves memory only for bytes received, so a large `Content-Length` reserves nothing. */
 async function collect(
   source: BodySource,
   maxBytes: number,

@@ -75,7 +75,6 @@ interface Review {
   drop: ((error: AdmissionError) => void) | undefined
 }
 
-/** What one cluster has in flight. */
 interface Load {
   cluster: ClusterConfig
   reviews: number
@@ -131,8 +130,8 @@ export class InFlightReviews {
   }
 
   /**
-   * Large reviews leave a part of the memory to small ones. A cluster's small reviews leave the same
-   * part of what they find, so the next cluster always has room.
+   * Large reviews must leave a share of the memory for small ones. A cluster's small reviews must
+   * leave the same share of the free memory, so that other clusters always have room.
    */
   #fits({ load }: Review, bytes: number): boolean {
     if (bytes > SMALL_REVIEW_BYTES) {
@@ -184,7 +183,6 @@ export class InFlightReviews {
   }
 }
 
-/** The error for a body that is not complete at the deadline. */
 export function bodyTooLate(): AdmissionError {
   return new AdmissionError('DEADLINE_EXCEEDED', 'the body did not arrive in time')
 }

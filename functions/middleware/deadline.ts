@@ -16,7 +16,7 @@ const DEADLINE_GRACE_MS = 100
 /** The API server rounds `?timeout=` up to a whole second, so up to this much of it may not exist. Milliseconds. */
 const TIMEOUT_ROUNDING_MS = 1000
 
-/** A deadline is never shorter than this: enough to answer from the seal or to say why not. Milliseconds. */
+/** The shortest deadline, milliseconds: enough to verify a seal or to return an error. */
 const MIN_DEADLINE_MS = 150
 
 export interface DeadlineOptions {
@@ -56,7 +56,6 @@ export function deadline(
 /** Runs `work` after a delay and returns a function that cancels it. Tests supply their own. */
 export type Schedule = (work: () => void, ms: number) => () => void
 
-/** The platform's timer as a Schedule. */
 export const schedule: Schedule = (work, ms) => {
   const timer = setTimeout(work, ms)
   return () => clearTimeout(timer)
@@ -110,7 +109,6 @@ export function timeLeftMs(input: {
   return Math.max(Math.floor(ms), MIN_DEADLINE_MS)
 }
 
-/** The time budget of one request. */
 export interface Deadline {
   /** Aborted when time is up, or by `stop`. Work in progress should then return what it has. */
   signal: AbortSignal
@@ -125,7 +123,6 @@ export interface Deadline {
   stop(): void
 }
 
-/** Starts a Deadline that expires after `ms`. */
 function startDeadline(ms: number, timer: Schedule): Deadline {
   const controller = new AbortController()
   const cancels: (() => void)[] = []

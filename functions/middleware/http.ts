@@ -53,7 +53,6 @@ export interface Env<Variables extends object = object> {
   Variables: Variables
 }
 
-/** A response. */
 export interface Reply {
   status: number
   /** By lower-case name. */
@@ -92,12 +91,10 @@ export function respond(reply: Reply): Response {
 const TEXT_HEADERS = { 'content-type': 'text/plain; charset=utf-8' }
 const JSON_HEADERS = { 'content-type': 'application/json' }
 
-/** A plain-text response. */
 export function textReply(status: number, body: string): Reply {
   return { status, headers: TEXT_HEADERS, body }
 }
 
-/** A successful response with this JSON text. */
 export function jsonReply(body: string): Reply {
   return { status: 200, headers: JSON_HEADERS, body }
 }

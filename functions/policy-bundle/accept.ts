@@ -9,7 +9,7 @@ import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
 import { refused } from './errors.ts'
 import { type Audience, audienceOf, type PolicyPayload, readPayload } from './payload.ts'
 
-/** Clock difference between whoever signs a policy bundle and a function, milliseconds. */
+/** The allowed clock skew between the signer of a policy bundle and a function, milliseconds. */
 const POLICY_BUNDLE_SKEW_MS = 300_000
 
 /** A policy bundle that has passed every check. */
@@ -48,8 +48,8 @@ export async function acceptPayload(
 }
 
 /**
- * Like `acceptPayload`, for a payload that another process of this server has accepted. Its times
- * were checked then: one that has expired since counts here as it does there.
+ * Like `acceptPayload`, for a payload that another process of this server has accepted. Its
+ * validity period was checked then, and is not checked again, so that all processes agree.
  */
 export async function adoptPayload(bytes: Uint8Array, config: Config): Promise<Accepted> {
   const payload = readPayload(bytes)
@@ -121,7 +121,7 @@ export function checkExpiry({ expiresAt }: Pick<PolicyPayload, 'expiresAt'>, now
 
 /**
  * Repeats the compiler's checks that `createDeployment` omits: names must be unique, and keys and
- * logins must resolve under this function's config.
+ * credentials must resolve under this function's config.
  */
 function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): void {
   const seen = new Set<string>()

@@ -6,7 +6,6 @@ import type { ServerBundles, SharedBundle } from '#functions/adapters/ports.ts'
  */
 const SHARED_BUNDLE_RETRY_MS = 1000
 
-/** What catching up needs from the refresher. */
 export interface Follower {
   /** The sequence of the policy bundle in use. */
   sequence(): number | undefined
@@ -17,8 +16,8 @@ export interface Follower {
 }
 
 /**
- * Keeps one process of a server on the newest policy bundle that any of them has accepted. Requests
- * wait for the same attempt, which belongs to none of them; only a server may work that way.
+ * Keeps a server process on the newest policy bundle that any process has accepted. Concurrent
+ * requests share one attempt, which is safe only on a server, where work outlives a request.
  */
 export class CatchUp {
   readonly #server: ServerBundles

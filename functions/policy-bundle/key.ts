@@ -7,7 +7,6 @@ import { AdmissionError } from '#shared/errors.ts'
 import { importVerifyingKey, type VerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 
-/** The key that policy bundles are signed with. */
 export interface BundleKey {
   /** For messages. */
   name: string

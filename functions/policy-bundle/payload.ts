@@ -7,10 +7,9 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { refused } from './errors.ts'
 import { policyError } from './shape/policy.ts'
 
-/** Values in it: an expression of fifty characters has about two hundred. */
+/** The most JSON values in a payload. A 50-character expression compiles to about 200. */
 const MAX_POLICY_BUNDLE_VALUES = 1_000_000
 
-/** DSSE payload type of a policy bundle. */
 export const PAYLOAD_TYPE = 'application/vnd.countersign.policies.v1+json'
 
 /**
@@ -40,7 +39,6 @@ export interface PolicyPayload {
   policies: readonly CompiledPolicy[]
 }
 
-/** The audience of this config's policy bundles. */
 export function audienceOf({
   endpoint,
   clusters,

@@ -23,7 +23,6 @@ import { type BundleKey, bundleKey } from './key.ts'
 import { bundleRecord, outcomeOf, type RefreshResult } from './report.ts'
 import { fetchBundle, nameOf } from './source/fetch.ts'
 
-/** The inputs of an app that follows policy bundles. */
 export interface FollowOptions {
   /** The deployment embedded at build time. */
   deployment: Deployment
@@ -34,13 +33,11 @@ export interface FollowOptions {
   build: (deployment: Deployment) => App
 }
 
-/** An app that follows policy bundles. */
 export interface RefreshableApp extends App {
   /** Fetches the policy bundle if that is due, for a server that has time between requests. */
   refresh(): Promise<BundleState>
 }
 
-/** The state of an app that follows policy bundles. */
 export interface BundleState {
   /** False while it has no valid policies. */
   hasPolicies: boolean
@@ -308,7 +305,6 @@ function policiesUnavailable(): AdmissionError {
   )
 }
 
-/** The raw `?timeout=` that the API server appends. */
 function readTimeout({ url }: RequestLike): string | undefined {
   const timeout = getQueryParam(url, 'timeout')
   return typeof timeout === 'string' ? timeout : undefined

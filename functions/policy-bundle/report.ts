@@ -7,7 +7,6 @@ export type RefreshResult =
   | { kind: 'swapped' | 'current'; accepted: Accepted | undefined }
   | { kind: 'refused' | 'failed'; error: AdmissionError; accepted: Accepted | undefined }
 
-/** The result of a refresh that threw. */
 export function outcomeOf(error: AdmissionError, accepted: Accepted | undefined): RefreshResult {
   const kind = error.code === 'POLICY_BUNDLE_REFUSED' ? 'refused' : 'failed'
   return { kind, error, accepted }

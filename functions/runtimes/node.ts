@@ -22,21 +22,20 @@ export interface NodeServerOptions {
   port?: number
 }
 
-/** Answers the connections that it is given. */
+/** A server that handles connections accepted by another process. */
 export interface ConnectionServer {
-  /** Takes over a connection that nobody has read from. False once it is closing. */
+  /** Takes over an unread connection. False once the server is closing. */
   accept(socket: Socket): boolean
   requests: Pick<RequestsInFlight, 'size' | 'drained'>
-  /** For the connections to come; open ones go on as they began. */
+  /** Applies to new connections only. */
   useTls(tls: ServerTls): void
   /** Stops accepting connections and resolves once in-flight responses are sent. */
   close(): Promise<void>
-  /** Breaks every connection off, which ends the wait of `close`. */
+  /** Destroys every connection, so that `close` resolves. */
   hangUp(): void
 }
 
 export interface NodeServer extends Omit<ConnectionServer, 'accept'> {
-  /** Port it listens on. */
   port: number
 }
 

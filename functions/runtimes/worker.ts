@@ -14,12 +14,14 @@ import { handleRequest } from './web.ts'
 const deployment = parseDeployment(text)
 const log = jsonLog((line) => console.log(line))
 
-/** The member we use of a Worker's execution context. */
 interface Context {
   waitUntil(work: Promise<void>): void
 }
 
-/** Made with the first request, because bindings come with requests; the bindings of an isolate never change. */
+/**
+ * Made with the first request, because bindings come with requests; the bindings of an instance
+ * never change.
+ */
 let app: App | undefined
 
 /** Both phases and image reviews in one Worker. Cloudflare overwrites `CF-Connecting-IP`, so callers cannot write it. */

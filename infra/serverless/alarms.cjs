@@ -12,7 +12,7 @@ const METRICS = {
   SealsAbsent: '($.event = "decision") && ($.seal = "absent")',
   SealsRefused: '($.event = "decision") && ($.seal = "refused*")',
   RefusedCallers: '$.event = "refused"',
-  // Unset variables at start-up, and faults outside any review. These lines have no phase.
+  // Unset variables at start-up, and errors outside any review. These lines have no phase.
   Faults: '($.event = "start") || ($.event = "fault")',
 }
 

@@ -90,7 +90,8 @@ Resources:
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
-          # An ECR login cannot be scoped to a resource. The read permissions are scoped instead.
+          # GetAuthorizationToken cannot be scoped to a resource. The read permissions are scoped
+          # instead.
           - Effect: Allow
             Action: ecr:GetAuthorizationToken
             Resource: "*"

@@ -19,7 +19,7 @@ export interface AlarmsProps {
 
 /** Refused callers in five minutes. Indicates an incomplete token rotation, or probing. */
 const REFUSED_CALLERS = 20
-/** Seals in five minutes that did not open. */
+/** Invalid seals in five minutes. */
 const REFUSED_SEALS = 5
 /** ACM renews a certificate 60 days before expiry. With this few left, renewal has failed. */
 const CERTIFICATE_DAYS = 21

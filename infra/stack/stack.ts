@@ -6,7 +6,6 @@ import { Bundles } from './bundles.ts'
 import { addDashboard } from './dashboard.ts'
 import { Keys } from './keys.ts'
 
-/** Per-stage settings. */
 export interface CountersignStackProps extends StackProps {
   /** As in `osls deploy --stage`: names the parameters that `serverless.yml` reads. */
   stage: string

@@ -3,7 +3,6 @@ import { type ImagePolicyWebhookConfig, REVIEW_PLUGIN } from './image-policy-web
 import { type CallerCredential, userOf } from './kubeconfig-user.ts'
 import type { WebhookTarget } from './types.ts'
 
-/** Inputs for the API server's admission configuration files. */
 export interface ServerOptions {
   /** What its webhooks call. */
   target: WebhookTarget
@@ -13,7 +12,7 @@ export interface ServerOptions {
   credentials: readonly CallerCredential[]
   /** Subfolders for manifest-based admission, by plugin. Absent when applying API objects. */
   manifests?: { mutating: string; validating: string; policies?: string }
-  /** The review plugin's configuration. If absent, the plugin is not configured. */
+  /** ImagePolicyWebhook's configuration. If absent, the plugin is not configured. */
   imagePolicy?: ImagePolicyWebhookConfig
 }
 

@@ -70,7 +70,7 @@ export async function neededWebhooks(
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
     for (const policy of phase === 'mutate' ? inMutate(prepared, options) : prepared) {
-      // One that only keeps digests would come second.
+      // The digest-keeping webhook, if any, comes second and is not needed here.
       const [webhook] = (await configurationFor(phase, [policy], options)).webhooks
       if (webhook !== undefined) needed.push({ source: policy.source, phase, webhook })
     }

@@ -3,7 +3,7 @@ import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits/review.ts'
 import { urlErrors } from './client-config.ts'
 import { type CallerCredential, userOf } from './kubeconfig-user.ts'
 
-/** What the review plugin (ImagePolicyWebhook) needs in order to send image reviews. */
+/** What ImagePolicyWebhook (ImagePolicyWebhook) needs in order to send image reviews. */
 export interface ImagePolicyWebhookTarget {
   /** `<endpoint>/v1/<cluster>/<token>/image-review`. */
   url: string

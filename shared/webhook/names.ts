@@ -21,7 +21,6 @@ export interface EntryIdentity {
   of: { policy: PolicySource } | { selectors: string; isOnly: boolean }
 }
 
-/** A naming scheme for webhooks and their configurations. */
 interface NamingScheme {
   /** `tail` is a hash, given when the plain name would collide or be too long. */
   name: (identity: EntryIdentity, phase: WebhookPhase, tail?: string) => string

@@ -5,7 +5,7 @@ import { DEFAULT_TIMEOUT_SECONDS } from '../limits/review.ts'
 import type { LabelSelector, ResourceRule } from '../policy/types.ts'
 import type { Webhook, WebhookCondition } from './types.ts'
 
-/** What decides which requests reach a webhook, and what becomes of them without an answer. */
+/** The settings that decide which requests reach a webhook, and what happens if the call fails. */
 export interface WebhookReach
   extends Pick<
     Webhook,

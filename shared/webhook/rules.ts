@@ -101,7 +101,6 @@ function compareLists(a: readonly string[], b: readonly string[]): number {
   return 0
 }
 
-/** True if the rule matches UPDATE. */
 export function hasUpdate({ operations }: WebhookRule): boolean {
   return operations.includes('UPDATE') || operations.includes('*')
 }

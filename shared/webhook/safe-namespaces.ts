@@ -1,6 +1,8 @@
 import type { LabelSelector } from '../policy/types.ts'
 
-/** Whoever can label a namespace can take it out of image verification; that is what the label is for. */
+/**
+ * This label exempts a namespace from verification, so anyone who can label namespaces can opt out.
+ */
 export const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'
 export const UNVERIFIED_NAMESPACES = ['kube-node-lease', 'kube-system']
 

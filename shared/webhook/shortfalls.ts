@@ -8,18 +8,18 @@ import type { Webhook } from './types.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
 
-/** How applied webhooks fall behind the one that a policy needs. */
+/** The differences between the applied webhooks and the one that a policy needs. */
 export interface Shortfalls {
   /** Why some requests do not reach the policy. */
   unsent: string[]
-  /** How the others are treated more leniently. */
+  /** Settings that are weaker than needed for the requests that do reach it. */
   weaker: string[]
 }
 
 /**
- * Compares a webhook with those that a cluster has for its policy and phase. It goes by meaning:
- * order, spelling and webhooks that send more make no difference. Only match conditions are
- * compared as text, so one that cannot be shown to be harmless counts as a shortfall.
+ * Compares the needed webhook with those applied for its policy and phase. Order, spelling and
+ * broader webhooks make no difference. Match conditions are compared as text, so one that is not
+ * known to be harmless is reported.
  */
 export function shortfallsOf(needed: Webhook, applied: readonly WebhookReach[]): Shortfalls {
   const enforcing = applied.filter((each) => !keepsDigestsOnly(each))
@@ -43,7 +43,7 @@ export function shortfallsOf(needed: Webhook, applied: readonly WebhookReach[]):
 
 const OPERATIONS = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']
 
-/** A rule taken apart, since several applied rules may cover it between them. */
+/** Expands a rule into single combinations, since several applied rules may cover it together. */
 function singleRules(rule: ResourceRule): ResourceRule[] {
   const operations = rule.operations.includes('*') ? OPERATIONS : rule.operations
   const resources = rule.apiGroups.flatMap((group) =>
@@ -135,7 +135,7 @@ const OPPOSITES = {
   DoesNotExist: 'Exists',
 } as const
 
-/** The terms of `selector` that leave out something which `other` selects, as kubectl writes them. */
+/** Lists the terms of `selector` that exclude something `other` selects, in kubectl's syntax. */
 export function narrowingTerms(
   selector: LabelSelector,
   other: LabelSelector,

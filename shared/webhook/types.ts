@@ -1,6 +1,5 @@
 import type { LabelSelector } from '../policy/types.ts'
 
-/** The two phases, which are the two kinds of configurations. */
 export type WebhookPhase = 'mutate' | 'validate'
 
 /** `RuleWithOperations` of admissionregistration, with its scope. */
@@ -26,7 +25,7 @@ export interface ClientConfig {
   caBundle?: string
 }
 
-/** One entry of a configuration. Nothing is left to the API server's defaults, so that what is stored is what is written. */
+/** A webhook with every field set, so that the API server adds no defaults to what is applied. */
 export interface Webhook {
   name: string
   clientConfig: ClientConfig
@@ -60,7 +59,6 @@ export type WebhookTarget =
   | { kind: 'url'; base: ByPhase }
   | { kind: 'service'; namespace: string; name: string; port?: number; path?: ByPhase }
 
-/** How webhook configurations are made for one cluster. */
 export interface WebhookOptions {
   target: WebhookTarget
   /** The suffix of generated names. `kyverno.svc` selects Kyverno's naming scheme. */
@@ -93,7 +91,6 @@ export interface WebhookOptions {
   isStatic?: boolean
 }
 
-/** A warning or error for the operator. */
 export interface WebhookNote {
   /** `policy <key> (<file:line>)`, or the path in a configuration. */
   path: string

@@ -11,8 +11,8 @@ import { STATIC_SUFFIX } from './names.ts'
 import type { WebhookConfiguration, WebhookOptions } from './types.ts'
 
 /**
- * Every reason for which the API server would not take a generated configuration, or could not
- * call its webhooks. Paths begin with the kind.
+ * Lists every reason why the API server would reject a generated configuration, or could not call
+ * its webhooks. Paths begin with the kind.
  */
 export function validateWebhookConfiguration(
   configuration: WebhookConfiguration,

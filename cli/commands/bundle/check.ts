@@ -14,7 +14,6 @@ import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 
-/** A policy bundle's metadata, as the command prints it. */
 export interface BundleSummary {
   file: string
   bytes: number
@@ -68,7 +67,7 @@ function tooLarge(file: string, size: string): AdmissionError {
   return new AdmissionError('POLICY_BUNDLE_REFUSED', message)
 }
 
-/** Devices and pipes have no size, and may have no end. */
+/** Devices and pipes report no size and may be endless, so the read is bounded. */
 async function readAtMost(file: string, bytes: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   for await (const chunk of createReadStream(file, { end: bytes - 1 })) chunks.push(chunk)

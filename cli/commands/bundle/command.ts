@@ -31,7 +31,6 @@ interface BundleOptions {
   output: Format
 }
 
-/** `countersign bundle`: compiles and signs a policy bundle for running functions to load. */
 export function bundleCommand(cli: Cli): Command {
   return new Command('bundle')
     .description(

@@ -1,7 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
 import type { BundleSummary, PolicyBundleVerdict } from './check.ts'
 
-/** Formats the verdict for `--output text`. */
 export function bundleText(io: Io, result: PolicyBundleVerdict): string {
   const { bold, green, red } = io.colors
   const { verdict, summary } = result

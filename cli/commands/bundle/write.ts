@@ -5,7 +5,6 @@ import { type Bytes, toBase64, utf8 } from '#shared/bytes.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 
-/** A policy bundle's sequence number and validity period. */
 export interface BundleTimes {
   sequence: number
   /** Epoch milliseconds. */
@@ -14,7 +13,6 @@ export interface BundleTimes {
   expiresAt?: number
 }
 
-/** Signs policy bundles. */
 export interface BundleSigner {
   /** Informational only; verifiers never select a key by it. */
   keyId: string

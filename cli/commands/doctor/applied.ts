@@ -21,8 +21,9 @@ const PHASES = new Map([
 const ROUTE = /\/v1\/([^/]+)\/[^/]+\/(n?ivpol)\/(mutate|validate)(?:\/.*)?$/
 
 /**
- * The webhooks of a file, and those that the policies need. The needs include kube-system and the
- * like if the webhooks were written with `--no-safe-selectors`. Throws `CONFIG_INVALID`.
+ * Reads the applied webhooks from a file, and computes those that the policies need. System
+ * namespaces are included if the webhooks were generated with `--no-safe-selectors`. Throws
+ * `CONFIG_INVALID`.
  */
 export async function appliedAndNeeded(
   file: string,
@@ -34,7 +35,7 @@ export async function appliedAndNeeded(
   return { ...applied, needed }
 }
 
-/** Either exclusion counts, so that removing the other by hand is not taken for the option. */
+/** One exclusion is enough: removing the other by hand must not look like `--no-safe-selectors`. */
 function hasSafeSelector({ reach }: AppliedWebhook): boolean {
   return (reach?.namespaceSelector.matchExpressions ?? []).some(
     ({ key, operator, values = [] }) =>

@@ -2,7 +2,6 @@ import { Agent, request } from 'node:https'
 import { performance } from 'node:perf_hooks'
 import type { ProbeTarget } from './types.ts'
 
-/** An HTTP response and its latency. */
 export interface TimedResponse {
   status: number
   text: string

@@ -38,7 +38,6 @@ interface DoctorOptions {
   output: Format
 }
 
-/** `countersign doctor`: probes the deployed endpoint as a cluster's API server would call it. */
 export function doctorCommand(cli: Cli): Command {
   return new Command('doctor')
     .description(

@@ -17,8 +17,8 @@ interface Difference {
 }
 
 /**
- * Checks that the cluster sends each policy all that `countersign webhooks` would have it send now.
- * The functions cannot notice a request that never comes.
+ * Checks that the applied webhooks match every request that `countersign webhooks` would match now.
+ * The functions cannot detect a request that is never sent.
  */
 export function checkCoverage(cluster: ClusterConfig, applied: AppliedWebhooks): Diagnosis[] {
   const compared = applied.needed.filter(({ phase }) => phase === 'validate' || applied.hasMutating)
@@ -50,7 +50,7 @@ export function checkCoverage(cluster: ClusterConfig, applied: AppliedWebhooks):
     : [ok(CHECK, 'the webhooks cover all requests that the policies match')]
 }
 
-/** A URL without names asks about all policies of its scope. */
+/** Finds the applied webhooks that call this policy. A URL without names calls all of its scope. */
 function askingAbout(need: NeededWebhook, { webhooks }: AppliedWebhooks): WebhookReach[] {
   const { route, base } = need.source
   return webhooks
@@ -59,7 +59,7 @@ function askingAbout(need: NeededWebhook, { webhooks }: AppliedWebhooks): Webhoo
     .flatMap(({ reach }) => reach ?? [])
 }
 
-/** Without access to the cluster, only its webhook keeps a policy to the labels that it selects. */
+/** Without cluster access, only the webhook enforces the policy's namespace selector. */
 function judgedBeyond({ source }: NeededWebhook, asking: readonly WebhookReach[]): string[] {
   const { namespaceSelector: own = {} } = source.base.matchConstraints
   return asking

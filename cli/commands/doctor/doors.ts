@@ -39,7 +39,7 @@ export function routeUrl(
   return `${url}/v1/${cluster.name}/${token}/${route === 'image-review' ? route : webhook}`
 }
 
-/** The door of a route; `doorsOf` has one for each that a cluster calls. */
+/** Finds the endpoint that serves a route. */
 export function doorFor(doors: readonly Door[], route: Route): Door {
   const door = doors.find(({ routes }) => routes.includes(route))
   if (door === undefined) throw new TypeError(`no endpoint serves ${route}`)

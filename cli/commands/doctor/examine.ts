@@ -19,19 +19,18 @@ import {
 import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
 
 /**
- * Clock skew that distorts seals and log times, milliseconds. The `Date` header's resolution of one
- * second makes less meaningless.
+ * Clock skew that distorts seals and log times, milliseconds. The `Date` header has a resolution of
+ * one second, so a smaller skew cannot be measured.
  */
 const SKEW_WARN_MS = 5000
 /** Clock skew at which services such as AWS may reject signed requests, milliseconds. */
 const SKEW_FAIL_MS = 60_000
 
-/** The state of one door during the examination. */
 interface DoorState {
   door: Door
-  /** Appended to check names to distinguish doors; empty if there is only one. */
+  /** Appended to check names to distinguish endpoints; empty if there is only one. */
   suffix: string
-  /** The failed check that rules out further calls to this door. */
+  /** The failed check that rules out further calls to this endpoint. */
   closedBy?: string
 }
 
@@ -69,7 +68,7 @@ export async function examine(
   return hosts.length === 0 ? diagnoses : [...diagnoses, checkEgress(target, hosts)]
 }
 
-/** The checks of a door, in the order they are made. */
+/** The checks of an endpoint, in the order they are made. */
 const DOOR_CHECKS = ['dns', 'tls', 'health', 'auth']
 
 /** The checks that depend on each route. */
@@ -86,7 +85,9 @@ async function checkConnection(target: ProbeTarget, door: Door): Promise<Diagnos
   return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(target, door))]
 }
 
-/** Checks health and authentication of each open door, and closes those that fail the latter. */
+/**
+ * Checks health and authentication. An endpoint that fails authentication gets no further calls.
+ */
 async function checkAccess(
   caller: Caller,
   target: ProbeTarget,
@@ -101,7 +102,7 @@ async function checkAccess(
   }
 }
 
-/** Sends reviews to the functions behind the open doors and checks the responses. */
+/** Sends reviews to the reachable endpoints and checks the responses. */
 async function checkFunctions(
   probe: Probe,
   image: string | undefined,
@@ -141,7 +142,7 @@ async function checkFunctions(
   diagnoses.push(...(closing('image-review') || (await checkImageReview(probe, imageOf(pod)))))
 }
 
-/** Asks the other groups of policies, and checks that some policy has judged `--image`. */
+/** Tests the remaining groups of policies, and checks that some policy has evaluated `--image`. */
 async function checkRemainingPolicies(
   probe: Probe,
   image: string | undefined,

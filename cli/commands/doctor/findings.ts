@@ -1,14 +1,14 @@
 import { AUDIT_FAILED_OPEN, AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
-/** Where a policy's sentence starts: in a denial, a warning or an audit annotation. */
+/** Matches the start of a policy's message in a denial, a warning or an audit annotation. */
 const SENTENCE = /(?=\bPolicy \S+ (?:failed|error|not applied): )/
 const MAX_QUOTED_CHARS = 600
 
-/** A kind of sentence that is no plain verdict on the test Pod. */
+/** A known kind of policy message, and how to report it. */
 interface Trouble {
   pattern: RegExp
-  /** It applies only to the image that doctor made up, which need not exist. */
+  /** The rule applies only to the image that doctor generated, which need not exist. */
   isForMadeUpImage?: true
   status: 'ok' | 'warn' | 'fail'
   fix: string
@@ -16,7 +16,7 @@ interface Trouble {
 
 const NAME_AN_IMAGE = 'pass one of your signed images with --image'
 
-/** The first that matches a sentence counts. */
+/** The first matching rule wins. */
 const TROUBLES: readonly Trouble[] = [
   {
     pattern: /^Policy \S+ failed: policy not evaluated/,
@@ -69,9 +69,9 @@ const TROUBLES: readonly Trouble[] = [
 ]
 
 /**
- * Judges what the policies said of the test Pod, whatever their actions and the cluster's mode: an
- * error that Audit lets in today denies good Pods after the switch to Deny. `texts` are the parts
- * of the answer that hold their sentences, and `found` describes the answer.
+ * Classifies the policies' messages about the test Pod, regardless of their actions and the
+ * cluster's mode: an error that Audit admits today will deny valid Pods under Deny. `texts` are the
+ * parts of the response that hold the messages, and `found` summarizes the response.
  */
 export function diagnoseFindings(
   check: string,
@@ -93,7 +93,7 @@ export function diagnoseFindings(
     troubles.find(({ status }) => status === 'warn')
   if (worst === undefined) return ok(check, found)
   const { sentence, status, fix = '' } = worst
-  // `found` is cut short, and the cause of an error stands at its end.
+  // `found` may be truncated, and the cause of an error is at its end.
   const text = found.includes(sentence)
     ? found
     : `${found.split(/[;:]/, 1)[0]}; ${shortened(sentence)}`
@@ -105,7 +105,7 @@ export function findingsIn(annotations: Readonly<Record<string, unknown>>): unkn
   return [AUDIT_FINDINGS, AUDIT_MODE, AUDIT_FAILED_OPEN].map((key) => annotations[key])
 }
 
-/** A text without any policy's sentence is an error of the function, and counts as one sentence. */
+/** Splits a text into policy messages. A text without any is an error of the function itself. */
 function sentencesOf(text: string): string[] {
   const sentences = text.split(SENTENCE).filter((each) => each.search(SENTENCE) === 0)
   return sentences.length === 0 ? [text] : sentences.map((each) => each.replace(/; $/, ''))

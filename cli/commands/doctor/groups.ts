@@ -4,9 +4,9 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { NamedPolicies } from './types.ts'
 
 /**
- * The policies that have to be asked about apart, as their webhooks do; none if one URL serves for
- * all. Without access to the cluster, a policy that selects namespaces by labels judges only at a
- * URL that names policies of its selector alone.
+ * Groups the policies that must be called separately, as their webhooks are. Without cluster
+ * access, a policy with a namespace label selector is evaluated only at a URL whose policies all
+ * share that selector. Empty if one URL covers every policy.
  */
 export function selectorGroups(
   { api }: ClusterConfig,

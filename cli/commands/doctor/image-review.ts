@@ -14,7 +14,7 @@ const TIMEOUT_QUERY = '?timeout=30s'
 
 /**
  * Checks that image reviews get 404 with a wrong token, and with the cluster's token a response
- * that the review plugin accepts. Rejects on connection failure.
+ * that ImagePolicyWebhook accepts. Rejects on connection failure.
  */
 export async function checkImageReview(
   probe: Probe,

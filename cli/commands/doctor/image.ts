@@ -12,8 +12,8 @@ import { type Diagnosis, skip, warn } from './types.ts'
 const WITH_HOST = /^(?:[a-z0-9-]+(?:\.[a-z0-9-]+)+|localhost)(?::\d+)?\/[\w./:@-]*/
 
 /**
- * An image in the first registry that the policies name, so that the functions ask no host that
- * their operator did not choose. Where the glob ends in a wildcard, the image need not exist.
+ * Picks an image in the first registry that the policies name, so that the functions contact only
+ * hosts that the operator chose. If the glob ends in a wildcard, the image need not exist.
  */
 export function projectImage(policies: readonly CompiledPolicy[]): string | undefined {
   const start = policies
@@ -23,7 +23,7 @@ export function projectImage(policies: readonly CompiledPolicy[]): string | unde
   return start?.replace(/(@(sha256:?)?|:)$/, '').replace(/[/._-]$/, '$&countersign-doctor')
 }
 
-/** Says that no registry or key was tried, where there was no image to ask about. */
+/** Reports that registries and keys were not tested, because there was no image. */
 export const NO_IMAGE: Diagnosis = skip(
   'image',
   'the test Pod had no image, since no policy names a registry: registries and keys were not tested',

@@ -34,7 +34,6 @@ export function dryRunReview(object: Readonly<Record<string, unknown>>): {
   return { uid, body: JSON.stringify(body) }
 }
 
-/** A minimal Pod with this image, if any, and these annotations. */
 export function doctorPod(
   image?: string,
   annotations?: Readonly<Record<string, string>>,

@@ -25,7 +25,6 @@ import {
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
 const MAX_QUOTED_CHARS = 300
 
-/** The client, settings and doors that the review checks share. */
 export interface Probe {
   caller: Caller
   target: ProbeTarget
@@ -100,7 +99,7 @@ export async function checkValidate(
   return mode === undefined ? diagnoses : [...diagnoses, mode]
 }
 
-/** Checks both phases for each group of policies after the first, which the other checks ask. */
+/** Checks both phases for each group of policies but the first, which the other checks cover. */
 export async function checkOtherGroups(
   probe: Probe,
   image: string | undefined,
@@ -152,13 +151,13 @@ function diagnosePhase(
     return fail(phase, what, 'the function failed: check its log')
   }
   const told = warnings.length === 0 ? '' : `; warns: ${truncated(warnings.join('; '))}`
-  // Under Audit, a registry that cannot be reached shows nowhere else in the answer.
+  // Under Audit, an unreachable registry appears only in this annotation.
   const findings = allowed && told === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
   const audited =
     findings === undefined ? '' : `; admitted under Audit: ${truncated(String(findings))}`
   const texts = [
     ...errors,
-    // What mutate finds against the Pod, validate reports too.
+    // Validate reports everything that mutate finds, so findings are read from it alone.
     ...(phase === 'validate' ? [status?.message, ...findingsIn(auditAnnotations)] : []),
     ...warnings.filter((each) => /^(Policy \S+ error|images were not pinned): /.test(each)),
   ]
@@ -266,7 +265,6 @@ function timeoutOf({ timeouts }: ClusterConfig, phase: Phase): number {
   return timeouts[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
 }
 
-/** Truncates a string for quoting in a diagnosis. */
 export function truncated(text: string): string {
   return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, MAX_QUOTED_CHARS - 1)}…`
 }

@@ -8,10 +8,8 @@ const MARKS: Readonly<Record<DiagnosisStatus, string>> = {
   skip: 'skip',
 }
 
-/** Minimum width of the column of check names. */
 const NAME_CHARS = 8
 
-/** Formats one line per diagnosis, another for its fix, and a summary. */
 export function doctorText(io: Io, cluster: string, diagnoses: readonly Diagnosis[]): string {
   const { green, yellow, red, dim, bold } = io.colors
   const paint = { ok: green, warn: yellow, fail: red, skip: dim }

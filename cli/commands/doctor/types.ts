@@ -17,22 +17,20 @@ export interface Diagnosis {
   fix?: string
 }
 
-/** A client certificate for a door with mutual TLS, PEM. */
+/** A client certificate for an endpoint with mutual TLS, PEM. */
 export interface ClientIdentity {
   cert: string
   key: string
 }
 
-/** The policies that one URL names. */
 export interface NamedPolicies {
   scope: keyof ClusterPolicies['names']
   names: readonly string[]
 }
 
-/** A webhook that is applied in the cluster. */
 export interface AppliedWebhook extends NamedPolicies {
   phase: WebhookPhase
-  /** Absent if it stands in the other phase's configuration, where it cannot do its work. */
+  /** Absent if the webhook is in the wrong kind of configuration, where it has no effect. */
   reach?: WebhookReach
 }
 
@@ -52,7 +50,7 @@ export interface ProbeTarget {
   token: string
   bearer?: string
   client?: ClientIdentity
-  /** PEM certificates to trust in place of public authorities. */
+  /** PEM certificates to trust in place of public CAs. */
   ca?: string
   /** What the audit annotation `image-policy-set` has to be. */
   policySet: string
@@ -60,11 +58,9 @@ export interface ProbeTarget {
   reviewedPolicySet: string
   /** The policies that the local files grant to the cluster. */
   names: ClusterPolicies['names']
-  /** The same policies, compiled. */
   policies: readonly CompiledPolicy[]
-  /** Policies that are asked about apart; empty where a URL without names serves for all. */
+  /** Policies that must be called separately. Empty if a URL without names covers them all. */
   groups: readonly NamedPolicies[]
-  /** Absent without `--applied`. */
   applied?: AppliedWebhooks
   /** True if `--image` named the image, which is then expected to exist and to pass. */
   isImageNamed: boolean
@@ -75,7 +71,6 @@ export interface ProbeTarget {
   signal: AbortSignal
 }
 
-/** A passed check. */
 export function ok(check: string, found: string): Diagnosis {
   return { check, status: 'ok', found }
 }

@@ -1,12 +1,14 @@
 import type { ServerBundles, SharedBundle } from '#functions/adapters/ports.ts'
 
-/** A worker asks for the server's newest policy bundle, and may offer one that it has verified. */
+/** A worker's request for the newest policy bundle. It may include one that the worker verified. */
 export interface BundleQuestion {
   kind: 'bundle'
   offer: SharedBundle | undefined
 }
 
-/** The primary answers each question, in order. It sends a worker each policy bundle only once. */
+/**
+ * The primary replies to each request in order, and sends a worker each policy bundle only once.
+ */
 export interface BundleAnswer {
   kind: 'bundle'
   changed: SharedBundle | undefined
@@ -28,8 +30,8 @@ export class NewestBundle {
 }
 
 /**
- * A worker's side. It asks before every review, because a notice from the primary could still be on
- * its way when a review arrives that was sent after a sibling had switched.
+ * The worker's side. It queries the primary before every review, because a push notification could
+ * arrive after a review that was sent once another worker had already switched.
  */
 export class PrimaryBundles implements ServerBundles {
   readonly #ask: (question: BundleQuestion) => void

@@ -4,10 +4,11 @@ import type { Cli } from '#cli/common/io.ts'
 import { DEFAULT_SHUTDOWN_TIMEOUT_SECONDS } from '#shared/limits/server.ts'
 import type { ServeOptions } from './settings.ts'
 
-/** How long a stopping server goes on answering, seconds: load balancers have to notice first. */
+/**
+ * How long the server keeps serving after SIGTERM, seconds, so that load balancers can remove it.
+ */
 const DEFAULT_SHUTDOWN_DELAY_SECONDS = 5
 
-/** `countersign serve`: the functions as a server for production. */
 export function serveCommand(cli: Cli): Command {
   return new Command('serve')
     .description('Run the webhooks as a server, for production.')

@@ -12,9 +12,9 @@ export class Dispatcher<Worker> {
     this.#dispatch()
   })
   readonly #waiting: Socket[] = []
-  /** In the order of their turns. */
+  /** Idle workers, in round-robin order. */
   readonly #free = new Set<Worker>()
-  /** A worker is handed one connection at a time, so one that is stuck holds up no more than that. */
+  /** A worker gets one connection at a time, so a stuck worker blocks at most one. */
   readonly #handed = new Map<Worker, Socket>()
 
   /** `send` must keep the socket open. The worker's reply goes to `confirm`. */
@@ -50,7 +50,7 @@ export class Dispatcher<Worker> {
     this.#dispatch()
   }
 
-  /** For a worker that has ended. It may have read from its connection, so no other can take that. */
+  /** Removes a worker that has exited. Its connection is closed, since it may be partly read. */
   remove(worker: Worker): void {
     this.#handed.get(worker)?.destroy()
     this.#handed.delete(worker)
@@ -58,7 +58,6 @@ export class Dispatcher<Worker> {
     this.#dispatch()
   }
 
-  /** Closes the port. */
   close(): void {
     this.#server.close()
   }

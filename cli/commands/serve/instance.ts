@@ -18,22 +18,21 @@ import { WorkerMetrics } from './metrics.ts'
 import type { Samples } from './samples.ts'
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 
-/** How often a server looks whether its policy bundle is due, milliseconds. */
+/** How often the server checks whether a bundle refresh is due, milliseconds. */
 const BUNDLE_TICK_MS = 1000
 
-/** What a process needs to answer reviews. */
 export interface InstancePlan {
   deployment: Deployment
   settings: ServeSettings
   tls: ServerTls | undefined
 }
 
-/** One process that answers reviews, or several as one. */
+/** A running server: one process, or a pool of them. */
 export interface Answering {
   port: number
   useTls(tls: ServerTls): void
   samples(): Promise<Samples>
-  /** Ends within the settings' bounds. False if reviews or events were cut off. */
+  /** Shuts down within the configured timeouts. False if reviews or events were interrupted. */
   stop(): Promise<boolean>
 }
 
@@ -43,7 +42,7 @@ export interface WorkerInstance extends Omit<Answering, 'port'> {
   accept(socket: Socket): boolean
 }
 
-/** Answers reviews in this process. Throws `CONFIG_INVALID` if it cannot listen. */
+/** Serves reviews in this process. Throws `CONFIG_INVALID` if it cannot listen. */
 export async function startInstance(
   plan: InstancePlan,
   env: EnvVars,
@@ -55,7 +54,7 @@ export async function startInstance(
   return { ...run(server), port: server.port }
 }
 
-/** Answers reviews in this process, as one of several. */
+/** Serves reviews in this process, as one worker of a pool. */
 export async function startWorkerInstance(
   plan: InstancePlan,
   env: EnvVars,
@@ -67,7 +66,7 @@ export async function startWorkerInstance(
   return { ...run(server), accept: server.accept }
 }
 
-/** Makes the app ready. `run` takes the server that it is then given to. */
+/** Prepares the app. The caller passes the server that it starts for the app to `run`. */
 async function prepare(
   { deployment, settings }: InstancePlan,
   env: EnvVars,

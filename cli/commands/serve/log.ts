@@ -4,8 +4,8 @@ import { MAX_LOG_BACKLOG_CHARS } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 
 /**
- * JSON lines on standard output, written once per turn of the event loop: after the answers, and
- * with one system call for all of them. A reader that stalls costs lines, not memory.
+ * Writes JSON lines to standard output in one system call per event loop turn, after the responses.
+ * If the reader stalls, lines are dropped rather than buffered without limit.
  */
 export class ServerLog {
   readonly #io: Pick<Io, 'out' | 'drained'>
@@ -19,7 +19,6 @@ export class ServerLog {
 
   readonly log: LogPort = jsonLog((line) => this.write(`${line}\n`))
 
-  /** Takes whole lines. */
   write(lines: string): void {
     if (this.#waiting.length < MAX_LOG_BACKLOG_CHARS) this.#waiting += lines
     else this.#dropped += lines.split('\n').length - 1
@@ -28,7 +27,7 @@ export class ServerLog {
     setImmediate(() => void this.#send())
   }
 
-  /** Hands over what waits, whether or not the reader keeps up. */
+  /** Writes the buffered lines, even if the reader is behind. */
   flush(): void {
     const dropped = this.#dropped
     const notice =

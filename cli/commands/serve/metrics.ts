@@ -24,7 +24,6 @@ interface Decided {
   policies?: readonly { policy: string; status: string }[]
 }
 
-/** Declares the number of workers, to which each adds one. */
 export function declareWorkers(metrics: Metrics): Gauge {
   return metrics.gauge('workers', 'Processes that handle reviews.')
 }
@@ -32,8 +31,8 @@ export function declareWorkers(metrics: Metrics): Gauge {
 const PHASE = ['cluster', 'phase']
 
 /**
- * The metrics of a process that answers reviews, counted from its log records. Labels are names from
- * the config and the policies, or words of our own: nothing that a caller chooses.
+ * The metrics of one worker, derived from its log records. Label values come from the config, the
+ * policies or fixed lists, never from a caller.
  */
 export class WorkerMetrics {
   readonly #all = new Metrics()
@@ -92,7 +91,9 @@ export class WorkerMetrics {
     'Resident memory of the processes that handle reviews.',
   )
 
-  /** What alerts watch starts at zero: `rate` cannot see the first step of a new series. */
+  /**
+   * Series used in alerts start at zero, because `rate` misses the first increment of a new one.
+   */
   constructor({ clusters, policyBundle, events }: Config) {
     for (const { name: cluster, imageReview } of clusters) {
       for (const phase of ['mutate', 'validate', ...(imageReview ? ['image-review'] : [])]) {

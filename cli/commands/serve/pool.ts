@@ -13,13 +13,15 @@ import { Metrics, mergeSamples, type Samples, withoutGauges } from './samples.ts
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 import { type FromWorker, type ToWorker, WORKER_VARIABLE } from './worker.ts'
 
-/** A worker that lived this long starts the doubling afresh, milliseconds. */
+/** The restart backoff is reset after a worker has run this long, milliseconds. */
 const WORKER_HEALTHY_MS = 60_000
 
-/** How long a scrape waits for a busy worker before it takes its last figures, milliseconds. */
+/** How long a scrape waits for a busy worker before using its previous values, milliseconds. */
 const WORKER_METRICS_MS = 1000
 
-/** Answers reviews in several processes on one port. Throws `CONFIG_INVALID` if one does not start. */
+/**
+ * Serves reviews from several processes on one port. Throws `CONFIG_INVALID` if one fails to start.
+ */
 export async function startPool(
   plan: InstancePlan,
   output: ServerLog,
@@ -30,7 +32,6 @@ export async function startPool(
   return pool
 }
 
-/** A worker, as the primary knows it. */
 interface Member {
   worker: Worker
   /** False until it listens to messages; earlier ones would be lost. */
@@ -39,7 +40,7 @@ interface Member {
   samples: Samples
   /** Called with its next report. */
   onSamples: Set<() => void>
-  /** Whether it ended in good order. */
+  /** True if it exited cleanly. */
   ended: Promise<boolean>
 }
 
@@ -53,7 +54,7 @@ class Pool implements Answering {
   readonly #bundle = new NewestBundle()
   readonly #dispatcher = new Dispatcher<Member>((member, socket) => {
     const message: ToWorker = { kind: 'connection' }
-    // If the worker has just died, its end closes the connection.
+    // If the worker has just died, its exit handler closes the connection.
     member.worker.send(message, socket, { keepOpen: true }, () => undefined)
     tell(member, { kind: 'confirm' })
   })
@@ -69,7 +70,7 @@ class Pool implements Answering {
     this.#settings = settings
     this.#tls = tls
     this.#output = output
-    // Both are there even while no worker is.
+    // Both metrics are reported even when no worker is running.
     this.#exits.inc(0)
     declareWorkers(this.#metrics).set(0)
   }
@@ -187,13 +188,13 @@ class Pool implements Answering {
     }
     const timer = setTimeout(() => {
       this.#restarts.delete(timer)
-      // Its end is logged and followed up like this one.
+      // The next worker's exit is logged and handled in the same way.
       this.#fork(failures + 1).catch(() => undefined)
     }, restartMs)
     this.#restarts.add(timer)
   }
 
-  /** Half a line of a worker that is killed is left out. */
+  /** The incomplete last line of a killed worker is dropped. */
   #passLines({ process: { stdout } }: Worker): void {
     let rest = ''
     stdout?.setEncoding('utf8').on('data', (text: string) => {
@@ -205,7 +206,7 @@ class Pool implements Answering {
 }
 
 function tell({ worker, hears }: Member, message: ToWorker): void {
-  // A worker that has just died cannot be told, and need not be.
+  // Sending to a worker that has just died fails, which is harmless.
   if (hears) worker.send(message, () => undefined)
 }
 

@@ -6,8 +6,8 @@ import { secretKeyRing } from '#shared/seal/keyring.ts'
 import type { TlsFiles } from './tls.ts'
 
 /**
- * Throws `CONFIG_INVALID` with all that would make this server fail reviews. A function starts
- * anyway, so that it can deny; a server that does not start leaves the old replicas in place.
+ * Throws `CONFIG_INVALID` listing everything that would make reviews fail. Unlike a function, which
+ * starts anyway so that it can deny, a server that fails to start leaves the old replicas running.
  */
 export function refuseUnfit(config: Config, env: EnvVars, tls: TlsFiles | undefined): void {
   const missing = new Set(missingVariables(config, env))

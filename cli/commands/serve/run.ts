@@ -20,9 +20,9 @@ import { type ServeOptions, type ServeSettings, settingsOf } from './settings.ts
 import { followTls, readTls } from './tls.ts'
 import { isWorker, work } from './worker.ts'
 
-/** Serves until `io.signal` fires. Throws what keeps it from starting. */
+/** Serves until `io.signal` fires. Throws if the server cannot start. */
 export async function serve(io: Io, options: ServeOptions): Promise<ExitCode> {
-  // A server whose log nobody reads any more has failed, and should be restarted.
+  // A server that can no longer write its log has failed, and should be restarted.
   io.presetExitCode(1)
   const code = isWorker(io) ? await work(io) : await lead(io, options)
   // Calls that were cut off would keep the process alive until their own timeouts.
@@ -30,7 +30,10 @@ export async function serve(io: Io, options: ServeOptions): Promise<ExitCode> {
   return code
 }
 
-/** The first process: it reads the files and serves the metrics. With one worker it is that, too. */
+/**
+ * Runs the primary process, which reads the files and serves the metrics. With a single worker, it
+ * serves the reviews too.
+ */
 async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
   const settings = settingsOf(options)
   const { tlsFiles } = settings

@@ -45,7 +45,7 @@ export class Metrics {
 
 interface GaugeOptions {
   labelNames?: string[]
-  /** How the values of several workers become one. */
+  /** How the values of several workers are combined. */
   aggregator?: Aggregator
 }
 
@@ -60,7 +60,9 @@ export function formatSamples(all: Samples[]): Promise<string> {
   return AggregatorRegistry.aggregate(all).metrics()
 }
 
-/** Keeps what still counts of a process that has ended: a total that fell would read as a restart. */
+/**
+ * Keeps the counters of a process that has exited, because a falling total looks like a restart.
+ */
 export function withoutGauges(samples: Samples): Samples {
   // The library declares an enum of numbers, and gives the name.
   return samples.filter(({ type }) => String(type) !== 'gauge')

@@ -3,10 +3,12 @@ import { badInput } from '#cli/common/errors.ts'
 import { parseHost, parsePort, parseWholeNumber } from '#cli/common/listen.ts'
 import type { TlsFiles } from './tls.ts'
 
-/** Processes of one server: more than any machine has cores for, and less than a mistyped port. */
+/** The limit on workers: above any core count, and below a port number given by mistake. */
 const MAX_WORKERS = 256
 
-/** The most that either may be, seconds: a larger number was meant as milliseconds. */
+/**
+ * The limit on both shutdown options, seconds. A larger value was probably meant as milliseconds.
+ */
 const MAX_SHUTDOWN_SECONDS = 600
 
 /** The options of `serve`, as they were typed. */
@@ -25,7 +27,7 @@ export interface ServeOptions {
   shutdownTimeout: string
 }
 
-/** The same, checked. */
+/** The validated options of `serve`. */
 export interface ServeSettings {
   /** Undefined for plain HTTP. */
   tlsFiles: TlsFiles | undefined
@@ -37,13 +39,13 @@ export interface ServeSettings {
   shutdownTimeoutMs: number
 }
 
-/** The options that choose where reviews are answered. */
+/** The flags that set the address of the webhooks. */
 export const ADDRESS_FLAGS = { host: '--host', port: '--port' }
 
 /** Throws `CONFIG_INVALID`. */
 export function settingsOf(options: ServeOptions): ServeSettings {
   const { workers, metricsPort, metricsHost } = options
-  // Tokens are in the URL, so they cross a network in the clear only if somebody says so.
+  // URLs contain tokens, so plain HTTP listens on loopback unless `--host` says otherwise.
   const host = parseHost('--host', options.host) ?? (options.plainHttp && '127.0.0.1')
   if (metricsHost !== undefined && metricsPort === undefined) {
     throw badInput('--metrics-host needs --metrics-port')

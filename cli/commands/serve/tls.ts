@@ -8,7 +8,7 @@ import type { ServerTls } from '#functions/runtimes/node.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
 
-/** How often TLS files are read, milliseconds. A change counts once two readings agree. */
+/** How often the TLS files are polled, milliseconds. A change applies once two reads agree. */
 const TLS_POLL_MS = 500
 
 /** Paths. */
@@ -18,10 +18,10 @@ export interface TlsFiles {
   clientCa: string | undefined
 }
 
-/** The files' contents, found fit to serve with. */
+/** The validated contents of the TLS files. */
 export interface CheckedTls {
   pem: ServerTls
-  /** What the log says of the server's certificate. */
+  /** The certificate details that are logged. */
   certificate: { subject: string; names: string | undefined; serial: string; notAfter: string }
 }
 
@@ -31,8 +31,8 @@ export async function readTls(files: TlsFiles): Promise<CheckedTls> {
 }
 
 /**
- * Calls `use` whenever the files hold something new and good, until the signal fires. It reads them
- * by their paths at intervals: watching misses swapped symlinks and network file systems.
+ * Calls `use` whenever the files change and are valid, until the signal fires. It polls, because
+ * file watchers miss swapped symlinks and network file systems.
  */
 export async function followTls(
   files: TlsFiles,
@@ -46,7 +46,7 @@ export async function followTls(
     try {
       const pem = await contentsOf(files)
       const now = JSON.stringify(pem)
-      // A chain that is being written can end after any of its certificates and look whole.
+      // A partly written chain can look complete, so wait until the contents stop changing.
       const isSettled = now === before
       before = now
       if (!isSettled) continue
@@ -111,7 +111,7 @@ function checked(files: TlsFiles, pem: ServerTls): CheckedTls {
   return { pem, certificate: { subject, names, serial, notAfter } }
 }
 
-/** Parses all of them, because OpenSSL stops without a word at a CA that is cut off. */
+/** Parses every certificate, because OpenSSL silently stops at a truncated one. */
 function firstCertificate(where: string, text: string): X509Certificate {
   const blocks = text.split(/(?=-----BEGIN )/).filter((each) => /^-----BEGIN CERT/.test(each))
   const [first] = blocks.map((block, at) => {

@@ -10,15 +10,16 @@ import { ServerLog } from './log.ts'
 import type { Samples } from './samples.ts'
 import type { ServeSettings } from './settings.ts'
 
-/** Tells our workers from those of a process manager, which are Node's cluster workers too. */
+/** Distinguishes our workers from those of a process manager, which are cluster workers too. */
 export const WORKER_VARIABLE = 'COUNTERSIGN_SERVE_WORKER'
 
-/** A worker reads no file: one that starts a month later gets the same policies as the others. */
+/** Workers read no files, so one that restarts later gets the same policies as the others. */
 export type ToWorker =
   | { kind: 'start'; deployment: string; settings: ServeSettings; tls: ServerTls | undefined }
   | { kind: 'tls'; tls: ServerTls }
   | { kind: 'connection' }
-  // It follows each connection, because Node drops that message if the worker is out of file descriptors.
+  // Sent after each connection, because Node drops the connection's message if the worker has run
+  // out of file descriptors.
   | { kind: 'confirm' }
   | { kind: 'samples' }
   | { kind: 'stop' }
@@ -36,7 +37,7 @@ export function isWorker(io: Io): boolean {
   return cluster.isWorker && io.env[WORKER_VARIABLE] !== undefined
 }
 
-/** The life of one worker. It ends when it is told to, or on a signal of its own. */
+/** Runs one worker until the primary stops it or it receives a signal. */
 export async function work(io: Io): Promise<ExitCode> {
   const output = new ServerLog(io)
   process.once('exit', () => output.flush())

@@ -14,7 +14,6 @@ import {
 } from 'yaml'
 import type { YamlFile } from '#cli/files/yaml.ts'
 
-/** One replacement in a text. */
 interface Edit {
   start: number
   end: number

@@ -18,7 +18,6 @@ interface WebhooksOptions extends SetupOptions {
   check?: true
 }
 
-/** `countersign webhooks`: the webhook configurations of one cluster, from its policies. */
 export function webhooksCommand(cli: Cli): Command {
   return new Command('webhooks')
     .description('Generate the webhook configurations for the policies of one cluster.')

@@ -8,7 +8,6 @@ import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/image-p
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'
 
-/** A generated YAML file. */
 export interface OutputFile {
   /** Relative, with `/`. */
   name: string
@@ -202,7 +201,6 @@ function webhookComments({ cluster, token, notes }: ClusterSetup): string[] {
   ]
 }
 
-/** The YAML text of a file. */
 export function yamlOf({ comments, objects }: Pick<OutputFile, 'comments' | 'objects'>): string {
   const head = comments.map((line) => `# ${line}\n`).join('')
   const documents = objects.map(kubernetesYaml)

@@ -15,7 +15,7 @@ import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
 import type { SetupOptions } from './options.ts'
 
-/** The configuration that makes the API server's review plugin send image reviews. */
+/** The configuration that makes ImagePolicyWebhook send image reviews. */
 export interface ImagePolicyWebhookSetup {
   config: ImagePolicyWebhookConfig
   /** Holds the token of the cluster. */
@@ -24,7 +24,7 @@ export interface ImagePolicyWebhookSetup {
   notes: readonly string[]
 }
 
-/** The cluster settings from which the review plugin is configured. */
+/** The cluster settings from which ImagePolicyWebhook is configured. */
 export interface ImagePolicyWebhookInput {
   cluster: ClusterConfig
   /** The policies granted to the cluster. */
@@ -38,7 +38,7 @@ export interface ImagePolicyWebhookInput {
   folder: string
 }
 
-/** All conflicts between the review plugin and these options or this cluster's config. */
+/** All conflicts between ImagePolicyWebhook and these options or this cluster's config. */
 export function imagePolicyWebhookRefusals(
   options: SetupOptions,
   { name, imageReview }: ClusterConfig,
@@ -66,7 +66,7 @@ export function imagePolicyWebhookRefusals(
   return errors
 }
 
-/** The review plugin's configuration and kubeconfig, with errors the API server would reject. */
+/** ImagePolicyWebhook's configuration and kubeconfig, with errors the API server would reject. */
 export function setUpImagePolicyWebhook(
   input: ImagePolicyWebhookInput,
 ): ImagePolicyWebhookSetup & { errors: Diagnostic[] } {
@@ -108,7 +108,7 @@ function notesOn(
   ]
 }
 
-/** Warns about policies that require digests, because the review plugin cannot pin tags. */
+/** Warns about policies that require digests, because ImagePolicyWebhook cannot pin tags. */
 function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[]): string[] {
   if (cluster.mode === 'audit') return []
   const listed = reviewedCluster(cluster).policies

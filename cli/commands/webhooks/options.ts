@@ -1,6 +1,5 @@
 import type { TokenSource } from './token.ts'
 
-/** The command's options that determine the generated content. */
 export interface SetupOptions extends TokenSource {
   config: string
   cluster: string
@@ -12,11 +11,10 @@ export interface SetupOptions extends TokenSource {
   forceIgnore?: true
   safeSelectors: boolean
   companion?: true
-  /** `--image-policy`: also configure the review plugin. */
+  /** `--image-policy`: also configure ImagePolicyWebhook. */
   imagePolicy?: true
   /** Where files of the API server will be on its machine. */
   serverFolder: string
 }
 
-/** How the configurations get to the API server. */
 export type Flavour = 'url' | 'static' | 'kustomize' | 'image-policy'

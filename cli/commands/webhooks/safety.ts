@@ -37,7 +37,7 @@ export function safetyNotes(
   return notes
 }
 
-/** Warnings for the operator about the review plugin. */
+/** Warnings for the operator about ImagePolicyWebhook. */
 export function imagePolicyWebhookNotes(
   { service }: SetupOptions,
   { notes }: ImagePolicyWebhookSetup,

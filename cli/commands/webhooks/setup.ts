@@ -43,7 +43,7 @@ export interface ClusterSetup {
   target: WebhookTarget
   flavour: Flavour
   token: UrlToken
-  /** Absent if only the review plugin is configured. */
+  /** Absent if only ImagePolicyWebhook is configured. */
   webhooks?: Pick<GeneratedWebhooks, 'mutating' | 'validating'>
   companion: Companion['objects']
   imagePolicyWebhook?: ImagePolicyWebhookSetup
@@ -219,8 +219,8 @@ export function defaultWebhooks(
 }
 
 /**
- * What each policy needs of those configurations. They are made for the newest Kubernetes, which
- * takes the most match conditions, so that those written for any `--kubernetes` are among them.
+ * Computes the webhooks that each policy needs. It targets the newest Kubernetes, which accepts the
+ * most match conditions, so the result includes those generated for any `--kubernetes`.
  */
 export function defaultNeeds(
   deployment: Deployment,

@@ -16,12 +16,11 @@ export interface TokenSource {
 /** The token segment of the generated URLs: the real token or a placeholder. */
 export interface UrlToken {
   text: string
-  /** It is to be replaced by the token before anything is applied. */
+  /** True if the text must be replaced with the token before the output is applied. */
   isPlaceholder: boolean
   notes: readonly string[]
 }
 
-/** The variable that may hold the token. */
 export const TOKEN_VARIABLE = 'COUNTERSIGN_TOKEN'
 const PLACEHOLDER = `\${${TOKEN_VARIABLE}}`
 

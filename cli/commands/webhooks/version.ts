@@ -24,7 +24,7 @@ function writtenMinor(version: string): number {
   return Number(/^v?1\.(\d{1,2})(\.\d+)?([-+][\w.+-]*)?$/.exec(version)?.[1])
 }
 
-/** Says so if `minorOf` caps this version. */
+/** Returns a note if the version is newer than the newest known one. */
 export function versionNotes(version = ''): string[] {
   return writtenMinor(version) > NEWEST_MINOR
     ? [`Kubernetes ${version} is treated as 1.${NEWEST_MINOR}, the newest known version`]

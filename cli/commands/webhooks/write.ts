@@ -3,7 +3,7 @@ import { readTextIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { FILE_NAMES, type OutputFile, yamlOf } from './files.ts'
 
-/** Secrets are for their owner alone. */
+/** Files with secrets are readable only by their owner. */
 const SECRET_MODE = 0o600
 const FILE_MODE = 0o644
 

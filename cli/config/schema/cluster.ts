@@ -10,10 +10,12 @@ import {
 import { ENV_NAME, either, file, formatted, integer, OBJECT_NAME, set, text } from './values.ts'
 import { WEBHOOKS } from './webhooks.ts'
 
-/** Most reviews of one cluster at once that its limit may allow in one isolate: memory is shared with every other cluster. */
+/** Upper bound for `limits.concurrentReviews`, because all clusters share an instance's memory. */
 const MAX_CONCURRENT_REVIEWS = 1000
 
-/** Client certificates of one cluster: an API server has a handful, and two each while they are renewed. */
+/**
+ * Upper bound for a cluster's client certificates: a few API servers, with two each during renewal.
+ */
 const MAX_CLIENT_CERTIFICATES = 20
 
 export const CLUSTER_NAME = text(
@@ -21,7 +23,6 @@ export const CLUSTER_NAME = text(
   'expected lower-case letters, digits, - and ., at most 63 characters',
 )
 
-/** Where digests are written. */
 export const PIN = z.enum(['workloads', 'pods'])
 
 const SHA256 = /^[0-9a-f]{64}$/
@@ -140,7 +141,6 @@ const IMAGE_REVIEW = z.strictObject({
   ),
 })
 
-/** An entry of `clusters`. */
 export const CLUSTER = z.strictObject({
   name: CLUSTER_NAME.describe('Identifies the cluster in URLs, seals and logs.'),
   tokens: set(TOKEN_HASH)

@@ -14,7 +14,7 @@ import {
 } from './values.ts'
 
 /**
- * Shortest interval between refreshes of a policy bundle, milliseconds: every isolate refreshes on
+ * Shortest interval between refreshes of a policy bundle, milliseconds: every instance refreshes on
  * its own.
  */
 const MIN_POLICY_BUNDLE_REFRESH_MS = 10_000

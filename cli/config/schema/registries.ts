@@ -15,7 +15,7 @@ import {
   text,
 } from './values.ts'
 
-/** The most that the config may make of it, milliseconds: a pipeline moves a tag and deploys it. */
+/** Upper bound for the tag cache TTL, milliseconds: pipelines deploy a tag soon after moving it. */
 const MAX_TAG_TTL_MS = 60_000
 
 const PROVIDER = z.enum(['amazon', 'azure', 'google', 'github'])

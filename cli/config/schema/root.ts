@@ -48,7 +48,6 @@ const HTTP = z.strictObject({
     ),
 })
 
-/** `countersign.yaml`. */
 export const CONFIG = z
   .strictObject({
     policies: text(/\S/, 'expected a folder, such as policies').describe(

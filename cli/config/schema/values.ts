@@ -15,7 +15,6 @@ export function formatted(format: string, isValid: (text: string) => boolean, hi
   return z.string().refine(isValid, hint).meta({ format, patternErrorMessage: hint })
 }
 
-/** The path of a file. */
 export function file(example: string) {
   return text(/\S/, `expected a file, such as ${example}`)
 }

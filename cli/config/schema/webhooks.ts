@@ -23,7 +23,6 @@ const SELECTOR = z.strictObject({
     ),
 })
 
-/** `webhooks` of a cluster. */
 export const WEBHOOKS = z.strictObject({
   namespaceSelector: SELECTOR.exactOptional().describe(
     'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',

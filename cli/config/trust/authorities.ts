@@ -13,7 +13,6 @@ export type AuthorityKind =
   | 'certificate log'
   | 'timestamp authority'
 
-/** One key or chain of a trusted root. */
 export interface TrustedAuthority {
   kind: AuthorityKind
   /** Its URL, or else its subject name. */
@@ -26,7 +25,6 @@ export interface TrustedAuthority {
   until?: string
 }
 
-/** A difference between two trusted roots. */
 export type Change =
   | ({ change: 'added' | 'removed' } & TrustedAuthority)
   | ({ change: 'validity'; was: { from: string; until?: string } } & TrustedAuthority)

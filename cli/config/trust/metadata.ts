@@ -14,14 +14,12 @@ const TRUST_STALE_DAYS = 90
 export const ROLES = ['root', 'timestamp', 'snapshot', 'targets'] as const
 export type Role = (typeof ROLES)[number]
 
-/** The version and expiry of one role's metadata. */
 export interface RoleState {
   version: number
   /** RFC 3339. */
   expires: string
 }
 
-/** What is known of a repository's metadata. */
 export type RepositoryState = Partial<Record<Role, RoleState>>
 
 const DAY_MS = 86_400_000

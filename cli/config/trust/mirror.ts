@@ -10,7 +10,9 @@ export function mirrorOf(mirror: string | undefined): string {
   return url.replace(/\/+$/, '')
 }
 
-/** True for `https://host[/path]`, or `http://` on loopback, without login, query or fragment. */
+/**
+ * True for `https://host[/path]`, or `http://` on loopback, without credentials, query or fragment.
+ */
 export function isMirror(text: string): boolean {
   if (!URL.canParse(text)) return false
   const { protocol, hostname, username, password, search, hash } = new URL(text)

@@ -9,7 +9,6 @@ import { createFetcher, type MirrorFetcher } from './fetcher.ts'
 import { metadataFolder, type RepositoryState, ROLES, readState } from './metadata.ts'
 import { TRUSTED_ROOT } from './seed.ts'
 
-/** What to refresh, and from where. */
 export interface RefreshRequest {
   mirror: string
   /** The initial TUF root, which is the trust anchor. */

@@ -8,7 +8,6 @@ import { PUBLIC_GOOD } from './mirror.ts'
 /** The target of a Sigstore TUF repository that holds its trusted root. */
 export const TRUSTED_ROOT = 'trusted_root.json'
 
-/** What a client of a TUF repository starts from. */
 export interface Seed {
   /** The TUF root, which lists the keys that may sign the repository's metadata. */
   root: Bytes

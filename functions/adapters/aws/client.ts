@@ -2,19 +2,19 @@ import { Cache } from '#shared/cache.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRequestHandler, type ResponseRules } from './transport.ts'
 
-/** SDK clients that are kept, one for each service and region: an image's name chooses ECR's region. */
+/**
+ * The most SDK clients to cache. There is one per service and region, and image names select ECR's.
+ */
 const MAX_AWS_CLIENTS = 64
 
 type EnvVars = Readonly<Record<string, unknown>>
 
-/** Long-lived or session credentials of AWS. */
 export interface AwsCredentials {
   accessKeyId: string
   secretAccessKey: string
   sessionToken?: string
 }
 
-/** What AWS's clients need of a Platform. */
 export interface AwsPlatform {
   env?: EnvVars
   /** The global one when absent. */
@@ -23,7 +23,6 @@ export interface AwsPlatform {
   credentials?: AwsCredentials | (() => Promise<AwsCredentials>)
 }
 
-/** Where a client calls. */
 export interface AwsTarget {
   region: string
   /** An endpoint that the config names. It wins over all of AWS's endpoint settings. */
@@ -34,7 +33,6 @@ export interface AwsTarget {
   dualStack?: boolean
 }
 
-/** One service of AWS, and how its client is made. */
 export interface AwsService<Client> extends ResponseRules {
   /** As in `AWS_ENDPOINT_URL_<id>`. */
   id: string
@@ -53,7 +51,6 @@ type ClientConfig = EndpointConfig &
     requestHandler: ReturnType<typeof createRequestHandler>
   }
 
-/** What the clients of all services have. */
 interface SdkClient {
   config: { credentials: () => Promise<AwsCredentials> }
 }
@@ -61,9 +58,9 @@ interface SdkClient {
 const clients = new WeakMap<AwsPlatform, Cache<SdkClient>>()
 
 /**
- * The SDK's client for a service and region, kept as long as the platform. Without keys in the
- * environment it uses the SDK's default provider chain. That asks the STS of the environment's
- * region, which a private network may be limited to, or else the STS of the service's region.
+ * Returns the cached SDK client for a service and region. Without keys in the environment it uses
+ * the SDK's default provider chain, with the STS of the environment's region (a private network may
+ * allow no other), or else of the service's region.
  */
 export function awsClient<Client extends SdkClient>(
   platform: AwsPlatform,

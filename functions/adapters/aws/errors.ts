@@ -4,8 +4,8 @@ import { networkCodeOf } from '#shared/registry/fetch.ts'
 /** Why a call of the SDK failed. */
 export interface AwsFailure {
   /**
-   * `config`: credentials or settings are missing or wrong here. `refused`: AWS said no.
-   * `throttled` and `unavailable` may pass.
+   * `config`: credentials or settings are missing or wrong. `refused`: AWS rejected the call.
+   * `throttled` and `unavailable` are transient.
    */
   kind: 'config' | 'refused' | 'throttled' | 'unavailable'
   /** Never the SDK's message, which may echo parts of the signed request. */
@@ -18,7 +18,6 @@ const THROTTLING = ['ThrottlingException', 'TooManyRequestsException', 'RequestL
 export const NO_ENDPOINT =
   'AWS has no endpoint for these settings: check the region, AWS_ENDPOINT_URL, AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT'
 
-/** Classifies what the SDK threw. */
 export function describeAwsError(thrown: unknown): AwsFailure {
   if (thrown instanceof AdmissionError) {
     const kind = thrown.code === 'CONFIG_INVALID' ? 'config' : 'unavailable'

@@ -7,8 +7,8 @@ import { readResponseBody, readStart } from '#shared/registry/body.ts'
 import { withTimeout } from '#shared/timeout.ts'
 
 /**
- * One request for role credentials without a response, milliseconds. The SDK sets no limit, and
- * every call of a client waits for the same request.
+ * Timeout of a request for role credentials, milliseconds. The SDK sets none, and all calls of a
+ * client wait for that one request.
  */
 export const AWS_CREDENTIALS_TIMEOUT_MS = 3000
 

@@ -3,7 +3,7 @@ import type { Readable, Transform } from 'node:stream'
 import { BODY_READ_AHEAD_BYTES } from '#shared/limits/registry.ts'
 import type { ChunkReader } from '#shared/ports.ts'
 
-/** Content codings of one response: servers use one, and each takes memory to unpack. */
+/** The most content codings in one response. Servers use one, and each takes memory to decode. */
 const MAX_CONTENT_CODINGS = 5
 
 type Chunk = Awaited<ReturnType<ChunkReader['read']>>
@@ -15,10 +15,7 @@ const UNPACKERS = new Map<string, 'createUnzip' | 'createBrotliDecompress'>([
   ['br', 'createBrotliDecompress'],
 ])
 
-/**
- * The body of a response, unpacked only as fast as it is read: whoever stops at a bound has not
- * paid for what lies beyond it.
- */
+/** A response body that is decompressed as it is read, so a size limit also bounds the work. */
 export class ReceivedBody implements ChunkReader {
   readonly #received: IncomingMessage
   readonly #unpackers: readonly Transform[]

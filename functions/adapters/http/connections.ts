@@ -2,7 +2,7 @@ import type { Agent, AgentOptions, ClientRequest, RequestOptions } from 'node:ht
 import type { Duplex } from 'node:stream'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 
-/** The kept-alive connections of one scheme and one set of authorities. */
+/** The kept-alive connections of one scheme and one set of CAs. */
 export class Connections {
   readonly #agent: Agent
   readonly #request: (options: RequestOptions) => ClientRequest

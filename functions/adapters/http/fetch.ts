@@ -6,16 +6,18 @@ import { ReceivedBody } from './body.ts'
 import { Connections } from './connections.ts'
 import { rawHeader } from './headers.ts'
 
-/** CA bundles whose connections are kept on Node: one for each cluster or service with its own. */
+/**
+ * The most CA bundles to keep connection pools for: one per cluster or service with a private CA.
+ */
 const MAX_TRUSTED_CA_BUNDLES = 100
 
 /**
- * The same for a request that cannot be sent twice, milliseconds: under the five seconds after
- * which the most impatient servers hang up.
+ * Idle limit of a connection for a request that cannot be retried, milliseconds. Some servers close
+ * idle connections after five seconds.
  */
 export const IDLE_CONNECTION_FOR_WRITES_MS = 4000
 
-/** Headers that say where a request goes or where it ends, which no caller decides. */
+/** Headers that control routing and framing, which callers may not set. */
 const OF_THE_CONNECTION = new Set([
   'connection',
   'content-length',

@@ -25,7 +25,7 @@ const WRONG_CLOCK = 'the clock of this machine is wrong'
 
 /**
  * Transient errors, which say nothing about the key. A wrong clock is among them: the SDK signs the
- * next try by the time that the answer stated.
+ * next try by the time that the response stated.
  */
 const OUTAGES: Readonly<Record<string, string>> = {
   ThrottlingException: 'KMS throttles',

@@ -15,8 +15,8 @@ import { describeKmsError } from './aws-error.ts'
 import { callKms, timedOut } from './call.ts'
 
 /**
- * Added to that for the AWS SDK to set itself up and find credentials, milliseconds: slow on a cold
- * start. Together they leave a webhook of five seconds the time to use a stale key.
+ * Extra time for the AWS SDK to initialize and find credentials on a cold start, milliseconds. With
+ * the call's timeout, it still leaves a five-second webhook time to use a stale key.
  */
 const KMS_SETUP_MS = 2500
 
@@ -45,7 +45,6 @@ type Timed = (command: {
   }
 }) => { abortSignal: AbortSignal }
 
-/** One KMS API operation. */
 interface Call<T> {
   operation: string
   key: KmsKey
@@ -132,8 +131,8 @@ class AwsKms implements KmsPort {
   }
 
   /**
-   * KMS's time starts when the signed request leaves. Otherwise it would be blamed for a slow cold
-   * start, in which the SDK sets itself up and looks for credentials.
+   * The KMS timeout starts when the signed request is sent, so that it excludes the SDK's
+   * initialization and credential lookup on a cold start.
    */
   async #run<T>({ operation, key, signal, send }: Call<T>): Promise<T> {
     const { callTimeoutMs = KMS_CALL_TIMEOUT_MS, setupMs = KMS_SETUP_MS } = this.#options
@@ -147,7 +146,7 @@ class AwsKms implements KmsPort {
           (next) => (args) => {
             isSent = true
             const exchange = withTimeout(attempt, callTimeoutMs, doing, () => next(args), timedOut)
-            // Closes the connection of an answer that did not come.
+            // Closes the connection of a request that timed out.
             exchange.catch(() => late.abort())
             return exchange
           },
@@ -165,7 +164,7 @@ class AwsKms implements KmsPort {
   }
 }
 
-/** A member KMS always sends. Its absence means something else answered. */
+/** Requires a field that KMS always sends. Without it, the response is not from KMS. */
 function present<T>(value: T | undefined, name: string): T {
   if (value === undefined) throw new Error(`the response has no ${name}`)
   return value

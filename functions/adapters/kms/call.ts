@@ -6,7 +6,6 @@ import type { KmsFailure } from './aws-error.ts'
 /** Wait before the second try of a KMS call, milliseconds, up to half of it again as jitter: the SDK's own is ten times that. */
 const KMS_BACKOFF_MS = 40
 
-/** One operation of a key service: what it is, how it is sent, and what its errors mean. */
 export interface KmsCall<T> {
   /** For messages: `KMS GetPublicKey of alias/release in eu-central-1`. */
   doing: string

@@ -28,7 +28,6 @@ const STATUSES: Readonly<Record<number, string>> = {
 /** Transient statuses below 500. */
 const TRANSIENT: ReadonlySet<number> = new Set([408, 412, 425, 429, 472, 473])
 
-/** Classifies an error from a Vault call. */
 export function describeVaultError(thrown: unknown): KmsFailure {
   if (thrown instanceof VaultStatusError) return describeStatus(thrown.status)
   if (thrown instanceof VaultAnswerError) {

@@ -16,7 +16,7 @@ import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { callKms } from './call.ts'
 import { describeVaultError, VaultAnswerError, VaultStatusError } from './vault-error.ts'
 
-/** Nesting of an answer of Vault, levels: four are needed. */
+/** The nesting limit for a Vault response. Valid ones have four levels. */
 const MAX_VAULT_DEPTH = 16
 
 export interface VaultOptions {
@@ -97,7 +97,7 @@ function checkedToken(token: string): string {
   throw new AdmissionError('CONFIG_INVALID', 'the Vault token contains invalid characters')
 }
 
-/** The `data` of an answer. */
+/** The `data` of a response. */
 async function readData(response: FetchResponse, signal: AbortSignal): Promise<Data> {
   const reader = { signal, onBytes: () => {} }
   try {

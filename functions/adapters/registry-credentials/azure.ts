@@ -9,7 +9,6 @@ import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'
  */
 const AZURE_REFRESH_TOKEN_TTL_MS = 10_800_000
 
-/** The application and client secret used to log in to Azure Container Registry. */
 export interface AzureOptions {
   call: CloudCall
   /** Epoch milliseconds. */

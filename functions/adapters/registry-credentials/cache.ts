@@ -3,10 +3,16 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 
-/** A login that a cloud provider gave out is renewed this long before it ends, milliseconds: tokens are then asked for with it. */
+/**
+ * Cloud credentials are renewed this long before they expire, milliseconds, because registry tokens
+ * are still requested with them.
+ */
 export const LOGIN_SLACK_MS = 60_000
 
-/** A provider that refused a login is left alone this long, milliseconds: short, so that a grant takes effect soon. */
+/**
+ * How long a provider's refusal is cached, milliseconds. It is short, so new permissions apply
+ * soon.
+ */
 export const LOGIN_REFUSAL_TTL_MS = 10_000
 
 /** A credential and its expiry in epoch milliseconds. */
@@ -16,9 +22,9 @@ export interface Login {
 }
 
 /**
- * Caches the logins of one isolate. In-flight logins are shared within a request, never across
- * requests. A refusal is cached briefly, since an immediate retry would only fill the provider's
- * log. Outages are not cached.
+ * Caches the cloud credentials of one instance. In-flight lookups are shared within a request,
+ * never across requests. A refusal is cached briefly, since an immediate retry would only fill the
+ * provider's log. Outages are not cached.
  */
 export class LoginCache {
   readonly #now: () => number

@@ -60,7 +60,7 @@ export function tokenIn(answer: RegistryObject, name: string, what: string): str
   throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: the response has no ${name}`)
 }
 
-/** `expires_in` of an OAuth 2 answer, milliseconds. */
+/** `expires_in` of an OAuth 2 response, milliseconds. */
 export function lifetimeOf(answer: RegistryObject): number {
   const seconds = field(answer, 'expires_in')
   return typeof seconds === 'number' && seconds >= 0 ? seconds * 1000 : REGISTRY_TOKEN_TTL_MS

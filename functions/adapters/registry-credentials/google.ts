@@ -26,8 +26,9 @@ const SCOPES =
   'https://www.googleapis.com/auth/cloud-platform.read-only https://www.googleapis.com/auth/devstorage.read_only'
 
 /**
- * The login of a service account for Google's registries, good for an hour (RFC 7523 with RS256). Throws `CONFIG_INVALID` when the
- * variable holds no such key, else as a CloudCall does.
+ * Gets a service account's credentials for Google's registries, valid for an hour (RFC 7523 with
+ * RS256). Throws `CONFIG_INVALID` if the variable holds no such key, and otherwise like a
+ * CloudCall.
  */
 export async function googleLogin(
   { call, now, key, variable }: GoogleOptions,

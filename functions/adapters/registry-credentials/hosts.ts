@@ -1,6 +1,6 @@
 import { awsPartition } from './aws-partition.ts'
 
-/** Providers that issue logins for the registries they operate. */
+/** Providers that issue credentials for the registries they operate. */
 export type LoginProvider = 'amazon' | 'azure' | 'google' | 'github'
 
 /** The API that issues the credentials of an ECR registry, as the registry's name implies it. */
@@ -15,9 +15,9 @@ const ECR =
   /^\d{12}\.dkr([.-])ecr(-fips)?\.((?:[a-z]{2}|eusc)(?:-[a-z]{2,12}){1,3}-\d{1,2})\.([a-z0-9.-]+)$/
 
 /**
- * The API for an ECR registry, or undefined for other hosts. The account id is ignored: one
- * login works for every account that grants the caller access. A FIPS or dual-stack registry gets
- * the API of the same kind, as its users may be allowed or able to reach no other.
+ * Finds the API for an ECR registry, or undefined for other hosts. The account id is ignored, since
+ * one token works for every account that grants access. A FIPS or dual-stack registry gets the
+ * matching API, because its users may be unable to reach any other.
  */
 export function ecrApi(host: string): EcrApi | undefined {
   if (host === 'public.ecr.aws' || host === 'ecr-public.aws.com') {
@@ -37,7 +37,7 @@ export function ecrApi(host: string): EcrApi | undefined {
 
 const HOSTS: Readonly<Record<LoginProvider, (host: string) => boolean>> = {
   amazon: (host) => ecrApi(host) !== undefined,
-  // The public cloud only: a login of one cloud is not sent to another.
+  // Only the public cloud is matched, so that credentials are never sent to another cloud.
   azure: (host) => /^[a-z0-9][a-z0-9-]{0,61}[a-z0-9]\.azurecr\.io$/.test(host),
   google: (host) =>
     /^(?:[a-z0-9][a-z0-9-]{0,50}-docker\.pkg\.dev|(?:[a-z0-9-]{1,63}\.)?gcr\.io)$/.test(host),

@@ -13,7 +13,6 @@ import { type Login, LoginCache } from './cache.ts'
 import { createCloudCall } from './cloud.ts'
 import { ecrApi, isHostOf } from './hosts.ts'
 
-/** The registry credentials that the config defines. */
 export interface RegistryLogins {
   /** The default look-up: host entries and docker configs first, then providers. */
   credentials: CredentialsPort
@@ -33,9 +32,9 @@ interface Provider {
 }
 
 /**
- * The logins of one isolate. Static credentials are read immediately and throw `CONFIG_INVALID` if
- * missing or invalid. Secrets and providers are read on demand, so their errors fail only the calls
- * that need them.
+ * The credentials of one instance. Static credentials are read immediately and throw
+ * `CONFIG_INVALID` if missing or invalid. Secrets and providers are read on demand, so their errors
+ * fail only the calls that need them.
  */
 export function registryLogins(
   { credentials, secrets = [] }: Config['registries'],
@@ -101,7 +100,7 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
   const cache = new LoginCache(now)
   const call = createCloudCall({ fetch: fetchFrom(platform), now })
   const warned = new Set<string>()
-  // ECR Public shows the same content to everyone. A login only raises the rate limit.
+  // ECR Public shows the same content to everyone. Credentials only raise the rate limit.
   const anonymousAt = (host: string) => (thrown: unknown) => {
     if (!(thrown instanceof AdmissionError) || thrown.code === 'DEADLINE_EXCEEDED') throw thrown
     if (!warned.has(host)) log({ level: 'warn', event: 'anonymous', host, reason: thrown.message })
@@ -120,7 +119,7 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
           const api = ecrApi(host)
           if (api === undefined) return undefined
           const { amazonLogin } = await import('./amazon.ts')
-          // One login is good for every account.
+          // One token works for every account.
           const login = cached(JSON.stringify(api), () => amazonLogin(api, platform, signal))
           return api.service === 'ecr-public' ? login.catch(anonymousAt(host)) : login
         }

@@ -1,4 +1,3 @@
-/** Checks the shape of a value in a policy bundle. */
 export type ShapeGuard = (value: unknown) => boolean
 
 /** A guard that accepts only these strings. */

@@ -3,7 +3,7 @@ import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { refused, unavailable } from '../errors.ts'
 import type { FetchContext, Fetched } from './types.ts'
 
-/** The members we use of an R2 binding. The object has no body if the precondition failed. */
+/** The fields we use of an R2 binding. The object has no body if the precondition failed. */
 interface Bucket {
   get(
     key: string,

@@ -1,7 +1,7 @@
 import type { AdmissionError } from '#shared/errors.ts'
 import { unavailable } from '../errors.ts'
 
-/** An ETag that is sent back, characters: stores use a hash. */
+/** The longest ETag that is sent back, characters. Stores use a hash. */
 const MAX_ETAG_CHARS = 256
 
 const REDIRECTS = '; redirects are not followed'

@@ -2,7 +2,6 @@ import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Bytes } from '#shared/bytes.ts'
 
-/** The result of a conditional fetch. */
 export type Fetched =
   | { status: 'unchanged' }
   | { status: 'found'; file: Bytes; etag: string | undefined }

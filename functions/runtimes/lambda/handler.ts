@@ -4,10 +4,10 @@ import { type App, INTERNAL_ERROR, type Reply, textReply } from '#functions/midd
 import type { Bytes } from '#shared/bytes.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 
-/** How long an answer that is ready is held for sinks on Lambda, where nothing runs after it, milliseconds. */
+/** How long Lambda delays a response to deliver events, milliseconds. Nothing runs after it. */
 const EVENT_HOLD_MS = 200
 
-/** The members we use of an HTTP API event (payload 2.0); Function URLs send the same. */
+/** The fields we use of an HTTP API event (payload 2.0); Function URLs send the same. */
 export interface HttpEvent {
   version?: string
   rawPath?: string
@@ -30,7 +30,6 @@ export interface HttpResult {
   isBase64Encoded: false
 }
 
-/** The member we use of Lambda's context. */
 export interface InvocationContext {
   getRemainingTimeInMillis?: () => number
 }

@@ -5,8 +5,8 @@ import { type LambdaHandler, toLambdaHandler } from './handler.ts'
 import { deployment, platform } from './platform.ts'
 
 /**
- * Returns a function's handler once its first review's code is loaded and compiled. Lambda gives a
- * starting function more CPU than a running one, and starts provisioned ones before anybody waits.
+ * Returns a function's handler after warming it up. Lambda gives more CPU during initialization,
+ * and initializes provisioned instances before any request arrives.
  */
 export async function start(phases: Phases, live?: LiveLoader): Promise<LambdaHandler> {
   const app = createApp(deployment, platform, phases, live)

@@ -1,5 +1,7 @@
 import { createValidateApp } from '#functions/validate.ts'
 import { start } from './start.ts'
 
-/** `index.handler` of the validate function. It loads the registry client only if a seal falls short. */
+/**
+ * `index.handler` of validate. It loads the registry client only for images that no seal covers.
+ */
 export const handler = await start({ validate: createValidateApp })
