@@ -8,7 +8,7 @@ import { logError } from './adapters/log.ts'
 import { keyRingFrom, kmsFrom, missingVariables, type Platform } from './adapters/ports.ts'
 import type { Config } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
-import { lazyEvents } from './events/lazy.ts'
+import { createEvents } from './events/emit.ts'
 import type { AuthenticateOptions } from './middleware/authenticate.ts'
 import { type ConcurrencyOptions, InFlightReviews } from './middleware/concurrency.ts'
 import type { DeadlineOptions } from './middleware/deadline.ts'
@@ -23,8 +23,7 @@ import {
 } from './middleware/http.ts'
 import type { LogOptions } from './middleware/log.ts'
 import type { ReviewOptions } from './middleware/review.ts'
-import { followBundles } from './policy-bundle/follow.ts'
-import type { RefreshableApp } from './policy-bundle/refresher.ts'
+import type { FollowOptions, RefreshableApp } from './policy-bundle/refresher.ts'
 
 /** The dependencies of the middleware and the engine, for one set of policies. */
 export interface Services
@@ -51,7 +50,7 @@ export function mountPhases(services: Services, phases: Phases): App {
   app.onError((error, c) => {
     // Hono would merge a reply that the handler has already returned into a `Response`.
     c.res = undefined
-    logError(services.log, error, 'answering')
+    logError(services.log, error, 'handling a request')
     return respond(INTERNAL_ERROR)
   })
   return toApp(app)
@@ -90,7 +89,7 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
   const { now = Date.now, log, hash, maxBodyBytes } = platform
   const kms = kmsFrom(platform)
   const keyRing = keyRingFrom(config, platform, kms)
-  const events = lazyEvents(config, platform)
+  const events = createEvents(config, platform)
   const metrics = platform.metrics === true && config.metrics !== false
   const inFlight = new InFlightReviews(now, platform.maxReviewMemoryBytes)
   // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
@@ -122,5 +121,31 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
       now,
     })
     return { deployment, instance, inFlight, maxBodyBytes, now, log, hash, events, metrics }
+  }
+}
+
+/**
+ * The app for a config with `policyBundle`. Each request is handled, start to finish, with the
+ * policies that are current when it arrives.
+ */
+function followBundles(options: FollowOptions): RefreshableApp {
+  // The refresher is created on first use, because it counts the age of its policies from then, and a
+  // provisioned function may start hours before its first request.
+  let refresher: RefreshableApp | undefined
+  const load = async () => {
+    const { createRefresher } = await import('./policy-bundle/refresher.ts')
+    refresher ??= createRefresher(options)
+    return refresher
+  }
+  return {
+    refresh: async () => (await load()).refresh(),
+    async fetch(request, bindings) {
+      try {
+        return await (refresher ?? (await load())).fetch(request, bindings)
+      } catch (thrown) {
+        logError(options.platform.log, thrown, 'handling a request')
+        return INTERNAL_ERROR
+      }
+    },
   }
 }

@@ -1,4 +1,4 @@
-import { pinnedKms, placeOf } from '#functions/adapters/kms/pinned.ts'
+import { pinnedKms, placeOf } from '#functions/adapters/kms/keys.ts'
 import type { Config, PinnedKey } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'

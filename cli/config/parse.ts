@@ -1,10 +1,14 @@
-import type { Config } from '#functions/deployment/config.ts'
+import type {
+  BundleSource,
+  Config,
+  EventsConfig,
+  PolicyBundleConfig,
+  SinkConfig,
+} from '#functions/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
-import { toEvents } from './events.ts'
-import { toPolicyBundle } from './policy-bundle.ts'
-import { toSource } from './registry-logins.ts'
+import { toSource } from './registry-credentials.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
 import { checkFields, type Issue } from './schema/values.ts'
 import { describeIssue, listErrors } from './schema-errors.ts'
@@ -91,5 +95,49 @@ function toConfig(document: ConfigDocument): Config {
       ...(imageReview && { imageReview: imageReview === true ? {} : imageReview }),
       timeouts: cluster.timeouts ?? {},
     })),
+  }
+}
+
+type Entry = ConfigDocument['events']['sinks'][number]
+
+function toEvents(events: ConfigDocument['events']): EventsConfig {
+  return { ...events, sinks: events.sinks.map(toSink) }
+}
+
+function toSink({ url = '', bus = '', region, source, format, headers, kind }: Entry): SinkConfig {
+  if (kind === 'http') {
+    return { kind, url, format: format ?? 'ndjson', headers: headers ?? [] }
+  }
+  return { kind, bus, ...(region !== undefined && { region }), source: source ?? 'countersign' }
+}
+
+type Document = NonNullable<ConfigDocument['policyBundle']>
+
+function toPolicyBundle(document: Document): PolicyBundleConfig {
+  const { url, s3, region, endpoint, r2, key, ...rest } = document
+  const { kms, file = '' } = key
+  return {
+    source: sourceOf({ url, s3, region, endpoint, r2 }),
+    key: kms === undefined ? { file } : { kms },
+    ...rest,
+  }
+}
+
+function sourceOf({
+  url = '',
+  s3,
+  region,
+  endpoint,
+  r2,
+}: { [K in 'url' | 's3' | 'region' | 'endpoint' | 'r2']: Document[K] }): BundleSource {
+  if (r2 !== undefined) return { kind: 'r2', ...r2 }
+  const [, bucket, key] = /^s3:\/\/([^/]+)\/(.+)$/.exec(s3 ?? '') ?? []
+  if (bucket === undefined || key === undefined) return { kind: 'url', url }
+  return {
+    kind: 's3',
+    bucket,
+    key,
+    ...(region !== undefined && { region }),
+    ...(endpoint !== undefined && { endpoint }),
   }
 }

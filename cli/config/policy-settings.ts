@@ -4,7 +4,7 @@ import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { parseConfig } from './parse.ts'
-import { knownRegistries } from './registry-logins.ts'
+import { knownRegistries } from './registry-credentials.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
 export interface PolicySettings {

@@ -5,10 +5,9 @@ import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
-import { kmsKeysFrom } from './kms/keys.ts'
-import { pinnedKms } from './kms/pinned.ts'
+import { kmsKeysFrom, pinnedKms } from './kms/keys.ts'
 import { fetchFrom, type Platform } from './ports.ts'
-import { registryLogins } from './registry-credentials/logins.ts'
+import { registryLogins } from './registry-credentials/credentials.ts'
 
 /**
  * Registry client and verifier of one instance. A module of its own because validate loads it only

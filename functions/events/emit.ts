@@ -1,9 +1,17 @@
 import { logError } from '#functions/adapters/log.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import { type PolicyEvent, policyEvents } from '#shared/reports/event.ts'
+import { type PolicyEvent, policyEvents, type Reviewed } from '#shared/reports/event.ts'
 import type { SinkSet } from './sinks.ts'
-import type { EmitEvents } from './types.ts'
+
+/**
+ * Registers work that continues after the response is ready. The runtime may wait at most `leftMs`
+ * for it. `work` never rejects.
+ */
+export type AfterAnswer = (work: Promise<void>, leftMs: number) => void
+
+/** Emits the events of a completed review. Never throws and never affects the response. */
+export type EmitEvents = (reviewed: Reviewed, leftMs: number, after?: AfterAnswer) => void
 
 /** The event emitter for a config, or undefined if events are disabled. Sinks load on first use. */
 export function createEvents(config: Config, platform: Platform): EmitEvents | undefined {

@@ -1,6 +1,6 @@
 import type { Hono } from 'hono/tiny'
 import type { ClientCertificate } from '#functions/adapters/ports.ts'
-import type { AfterAnswer } from '#functions/events/types.ts'
+import type { AfterAnswer } from '#functions/events/emit.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 

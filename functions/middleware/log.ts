@@ -1,7 +1,7 @@
 import type { MiddlewareHandler } from 'hono'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import type { EmitEvents } from '#functions/events/types.ts'
+import type { EmitEvents } from '#functions/events/emit.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'

@@ -1,5 +1,4 @@
-import { kmsKeysFrom } from '#functions/adapters/kms/keys.ts'
-import { pinnedKms } from '#functions/adapters/kms/pinned.ts'
+import { kmsKeysFrom, pinnedKms } from '#functions/adapters/kms/keys.ts'
 import { kmsFrom, type Platform } from '#functions/adapters/ports.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import type { Bytes } from '#shared/bytes.ts'

@@ -5,7 +5,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { refused } from './errors.ts'
-import { policyError } from './shape/policy.ts'
+import { policyError } from './shape.ts'
 
 /** The most JSON values in a payload. A 50-character expression compiles to about 200. */
 const MAX_POLICY_BUNDLE_VALUES = 1_000_000

@@ -1,26 +1,19 @@
-import { getQueryParam } from 'hono/utils/url'
 import type { Platform, SharedBundle } from '#functions/adapters/ports.ts'
 import type { PolicyBundleConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { parseDuration, timeLeftMs } from '#functions/middleware/deadline.ts'
+import { timeLeftMs } from '#functions/middleware/deadline.ts'
 import type { App, Bindings, Reply, RequestLike } from '#functions/middleware/http.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import {
-  MAX_POLICY_BUNDLE_REFRESHES,
-  POLICY_BUNDLE_POLL_MS,
-  POLICY_BUNDLE_RETRY_MS,
-  POLICY_BUNDLE_TIMEOUT_MS,
-  POLICY_BUNDLE_WAIT_MS,
-} from '#shared/limits/policy-bundle.ts'
-import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
-import { wait, withTimeout } from '#shared/timeout.ts'
+import { POLICY_BUNDLE_RETRY_MS, POLICY_BUNDLE_TIMEOUT_MS } from '#shared/limits/policy-bundle.ts'
+import { withTimeout } from '#shared/timeout.ts'
 import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from './accept.ts'
 import { CatchUp } from './catch-up.ts'
 import { openBundle } from './envelope.ts'
 import { asBundleError } from './errors.ts'
 import { type BundleKey, bundleKey } from './key.ts'
 import { bundleRecord, outcomeOf, type RefreshResult } from './report.ts'
+import { atMost, getWaitMs, RefreshSchedule, readTimeout } from './schedule.ts'
 import { fetchBundle, nameOf } from './source/fetch.ts'
 
 export interface FollowOptions {
@@ -79,12 +72,7 @@ class PolicyRefresher implements RefreshableApp {
   #inUse: InUse | undefined
   /** The time of the last successful refresh, or of the refresher's creation. */
   #confirmedAt: number
-  /** The start of the last completed refresh, if any, and the interval until the next. */
-  #lastRefresh: { at: number; intervalMs: number } | undefined
-  /** A running refresh blocks others until this time. */
-  #busyUntil = 0
-  /** Start times of the initial refreshes, those begun before any has completed. */
-  #initialStarts: number[] = []
+  readonly #schedule = new RefreshSchedule()
 
   constructor(options: FollowOptions, settings: PolicyBundleConfig) {
     const { deployment, platform, build } = options
@@ -109,11 +97,11 @@ class PolicyRefresher implements RefreshableApp {
     const timeout = readTimeout(request)
     const started = this.#now()
     const mustWait = this.#lacksPolicies(started)
-    const refresh = this.#isDue(started) ? this.#refresh(started) : undefined
+    const refresh = this.#schedule.isDue(started) ? this.#refresh(started) : undefined
     if (mustWait) {
-      const ms = waitMs(timeout, bindings)
+      const ms = getWaitMs(timeout, bindings)
       if (refresh !== undefined) await atMost(refresh, ms)
-      else if (this.#lastRefresh === undefined) await this.#awaitInitialRefresh(ms)
+      else if (this.#schedule.isInitial) await this.#schedule.awaitInitialRefresh(ms)
     }
     const leftMs = () => timeLeftMs({ timeout, waitedMs: this.#now() - started })
     const isBehind = this.#catchUp !== undefined && !(await atMost(this.#catchUp.run(), leftMs()))
@@ -131,7 +119,7 @@ class PolicyRefresher implements RefreshableApp {
   async refresh(): Promise<BundleState> {
     await this.#catchUp?.run()
     const started = this.#now()
-    if (this.#isDue(started)) await this.#refresh(started)
+    if (this.#schedule.isDue(started)) await this.#refresh(started)
     const isBehind = (await this.#catchUp?.run()) === false
     return {
       hasPolicies: !isBehind && !this.#lacksPolicies(this.#now()),
@@ -152,60 +140,23 @@ class PolicyRefresher implements RefreshableApp {
 
   /** True if there are no valid policies, or only the embedded ones before the first refresh. */
   #lacksPolicies(now: number): boolean {
-    if (this.#settings.onUnavailable === 'embedded') return this.#lastRefresh === undefined
+    if (this.#settings.onUnavailable === 'embedded') return this.#schedule.isInitial
     return this.#inUse === undefined || this.#isExpired(now)
-  }
-
-  #isDue(now: number): boolean {
-    if (this.#lastRefresh === undefined) return this.#mayStartInitial(now)
-    const { at, intervalMs } = this.#lastRefresh
-    // A clock that was set back must not block refreshes.
-    const busyMs = this.#busyUntil - now
-    const isBusy = busyMs > 0 && busyMs <= POLICY_BUNDLE_TIMEOUT_MS
-    return !isBusy && Math.abs(now - at) >= intervalMs
-  }
-
-  /**
-   * Allows a bounded number of concurrent initial refreshes, since one may be killed silently.
-   * Those past their timeout free their slot.
-   */
-  #mayStartInitial(now: number): boolean {
-    this.#initialStarts = this.#initialStarts.filter(
-      (began) => Math.abs(now - began) < POLICY_BUNDLE_TIMEOUT_MS,
-    )
-    return this.#initialStarts.length < MAX_POLICY_BUNDLE_REFRESHES
-  }
-
-  /**
-   * Polls until an initial refresh completes or time is up. Workers cannot await other requests.
-   */
-  async #awaitInitialRefresh(ms: number): Promise<void> {
-    const { signal } = new AbortController()
-    for (
-      let left = ms;
-      left > 0 && this.#lastRefresh === undefined;
-      left -= POLICY_BUNDLE_POLL_MS
-    ) {
-      await wait(Math.min(left, POLICY_BUNDLE_POLL_MS), signal)
-    }
   }
 
   /** Fetches the policy bundle and switches to it if it is accepted. Never rejects. */
   async #refresh(started: number): Promise<void> {
-    this.#busyUntil = started + POLICY_BUNDLE_TIMEOUT_MS
-    if (this.#lastRefresh === undefined) this.#initialStarts.push(started)
+    this.#schedule.begin(started)
     const where = nameOf(this.#settings.source)
     const outcome = await this.#outcome(where, (signal) => this.#fetchNewer(signal))
-    const isFine = outcome.kind === 'swapped' || outcome.kind === 'current'
+    const succeeded = outcome.kind === 'swapped' || outcome.kind === 'current'
     const now = this.#now()
-    if (isFine) this.#confirmedAt = now
+    if (succeeded) this.#confirmedAt = now
     const intervalMs = this.#settings.refreshSeconds * 1000
-    // Measured from the start: Lambda may freeze a refresh until the next invocation.
-    this.#lastRefresh = {
-      at: started,
-      intervalMs: isFine ? intervalMs : Math.min(intervalMs, POLICY_BUNDLE_RETRY_MS),
-    }
-    this.#busyUntil = 0
+    this.#schedule.end(
+      started,
+      succeeded ? intervalMs : Math.min(intervalMs, POLICY_BUNDLE_RETRY_MS),
+    )
     this.#report(outcome, now)
   }
 
@@ -303,25 +254,4 @@ function policiesUnavailable(): AdmissionError {
     'POLICY_BUNDLE_UNAVAILABLE',
     'the policies are not available; see the function log',
   )
-}
-
-function readTimeout({ url }: RequestLike): string | undefined {
-  const timeout = getQueryParam(url, 'timeout')
-  return typeof timeout === 'string' ? timeout : undefined
-}
-
-/** How long a request may wait for policies: a fraction of its timeout, leaving time to respond. */
-function waitMs(timeout: string | undefined, { remainingMs }: Bindings): number {
-  const asked = parseDuration(timeout ?? '') ?? DEFAULT_TIMEOUT_SECONDS * 1000
-  const remaining = remainingMs?.() ?? asked
-  return Math.max(0, Math.min(POLICY_BUNDLE_WAIT_MS, Math.min(asked, remaining) / 3))
-}
-
-/** Resolves with the work's result, or with undefined when the time is up. */
-async function atMost<T>(work: Promise<T>, ms: number): Promise<T | undefined> {
-  let timer: ReturnType<typeof setTimeout> | undefined
-  const late = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), ms)
-  })
-  return Promise.race([work, late]).finally(() => clearTimeout(timer))
 }

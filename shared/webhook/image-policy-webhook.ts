@@ -1,7 +1,7 @@
 import type { Diagnostic } from '../errors.ts'
 import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits/review.ts'
-import { urlErrors } from './client-config.ts'
 import { type CallerCredential, userOf } from './kubeconfig-user.ts'
+import { urlErrors } from './validate.ts'
 
 /** What ImagePolicyWebhook (ImagePolicyWebhook) needs in order to send image reviews. */
 export interface ImagePolicyWebhookTarget {

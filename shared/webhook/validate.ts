@@ -1,12 +1,13 @@
+import { checkUrl } from '../apiserver/configuration/client-config.ts'
 import { checkWebhookConfiguration } from '../apiserver/configuration/webhooks.ts'
 import { ObjectField } from '../apiserver/kinds/validation/field.ts'
 import { checkObjectMeta } from '../apiserver/kinds/validation/metadata.ts'
 import { dnsSubdomainErrors } from '../apiserver/kinds/validation/names.ts'
+import { causeText, type FieldError } from '../apiserver/status.ts'
 import { fromBase64, fromUtf8 } from '../bytes.ts'
 import { OLDEST_MINOR } from '../cel/compile/profiles.ts'
 import type { Diagnostic } from '../errors.ts'
 import { parseJson } from '../json.ts'
-import { causeWithoutToken } from './client-config.ts'
 import { STATIC_SUFFIX } from './names.ts'
 import type { WebhookConfiguration, WebhookOptions } from './types.ts'
 
@@ -51,4 +52,17 @@ function checkClient(client: ObjectField, isStatic: boolean): void {
 function isPem(base64: string): boolean {
   const bytes = fromBase64(base64)
   return bytes !== undefined && fromUtf8(bytes).includes('-----BEGIN CERTIFICATE-----')
+}
+
+/** All errors that the API server's validation reports for a webhook URL. */
+export function urlErrors(url: string): string[] {
+  const field = new ObjectField(url, 'clientConfig.url')
+  checkUrl(field)
+  return field.errors.map(causeWithoutToken)
+}
+
+/** The API server's text, but without what it quotes of a URL or path: that holds the cluster's token. */
+function causeWithoutToken(error: FieldError): string {
+  if (!/clientConfig\.(url|service\.path)$/.test(error.path)) return causeText(error)
+  return `${error.type}: ${error.detail?.replace(/: parse .*;/s, ';')}`
 }

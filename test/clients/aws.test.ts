@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import { registryLogins } from '#functions/adapters/registry-credentials/logins.ts'
+import { registryLogins } from '#functions/adapters/registry-credentials/credentials.ts'
 import { eventBridgeSink } from '#functions/events/eventbridge.ts'
 import { fetchBundle } from '#functions/policy-bundle/source/fetch.ts'
 import { utf8 } from '#shared/bytes.ts'

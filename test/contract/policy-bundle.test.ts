@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { signerOf } from '#cli/commands/bundle/sign.ts'
-import { payloadOf, signedBundle } from '#cli/commands/bundle/write.ts'
+import { payloadOf, signedBundle, signerOf } from '#cli/commands/bundle/write.ts'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'

@@ -15,10 +15,13 @@ import type { Deployment } from '#functions/deployment/deployment.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
-import { examineBundle, type PolicyBundleVerdict, readBundleFile } from './check.ts'
-import { signerOf } from './sign.ts'
-import { bundleText } from './text.ts'
-import { type BundleTimes, payloadOf, signedBundle } from './write.ts'
+import {
+  type BundleSummary,
+  examineBundle,
+  type PolicyBundleVerdict,
+  readBundleFile,
+} from './check.ts'
+import { type BundleTimes, payloadOf, signedBundle, signerOf } from './write.ts'
 
 interface BundleOptions {
   config: string
@@ -159,3 +162,47 @@ Examples:
   $ countersign bundle --key policies.key --expires-in 30d --out prod.json
   $ countersign bundle --check prod.json --output json
 `
+
+function bundleText(io: Io, result: PolicyBundleVerdict): string {
+  const { bold, green, red } = io.colors
+  const { verdict, summary } = result
+  const lines = summary === undefined ? [] : linesOf(summary)
+  if (verdict === 'refused') return [red(result.reason), ...lines, ''].join('\n')
+  const sets = Object.entries(result.policySets).map(([name, set]) => `${name} ${set}`)
+  return [
+    `${green('valid bundle:')} ${bold(summary?.file ?? '')}`,
+    ...lines,
+    row('deployment', result.deployment.slice(0, 12)),
+    row('policy sets', sets.join(', ')),
+    '',
+  ].join('\n')
+}
+
+function linesOf(summary: BundleSummary): string[] {
+  const { bytes, bundle, sequence, issuedAt, ageSeconds, expiresAt, pinnedKeys } = summary
+  return [
+    row('policies', summary.policies.join(', ')),
+    row('signed', `${issuedAt}, ${age(ageSeconds)} ago`),
+    row('expires', expiresAt ?? 'never'),
+    row('sequence', String(sequence)),
+    row('SHA-256', bundle),
+    row('size', `${bytes} bytes`),
+    row('for', `${summary.endpoints.join(', ')}; clusters ${summary.clusters.join(', ')}`),
+    ...(pinnedKeys === undefined ? [] : [row('pinned keys', String(pinnedKeys))]),
+  ]
+}
+
+function row(name: string, value: string): string {
+  return `  ${name.padEnd(12)} ${value}`
+}
+
+/** Formats an age in the largest unit that gives a count of at least two. */
+function age(seconds: number): string {
+  const units = [
+    [86_400, 'days'],
+    [3600, 'hours'],
+    [60, 'minutes'],
+  ] as const
+  const [size, name] = units.find(([each]) => seconds >= 2 * each) ?? [1, 'seconds']
+  return `${Math.floor(seconds / size)} ${name}`
+}

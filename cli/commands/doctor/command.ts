@@ -7,21 +7,26 @@ import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { readText } from '#cli/files/read.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { policiesOf } from '#functions/deployment/deployment.ts'
 import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
 import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
-import { policyKey } from '#shared/policy/types.ts'
+import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { caFileOf, readCaBundle } from '../webhooks/ca.ts'
 import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
 import { appliedAndNeeded } from './applied.ts'
-import { examine } from './examine.ts'
-import { selectorGroups } from './groups.ts'
+import { examine } from './checks.ts'
 import { projectImage } from './image.ts'
-import { doctorText } from './text.ts'
-import type { ClientIdentity, ProbeTarget } from './types.ts'
+import type {
+  ClientIdentity,
+  Diagnosis,
+  DiagnosisStatus,
+  NamedPolicies,
+  ProbeTarget,
+} from './types.ts'
 
 interface DoctorOptions {
   cluster: string
@@ -190,3 +195,59 @@ Examples:
   $ countersign doctor --cluster prod-eu --token-file prod-eu.token --applied applied.yaml
   $ countersign doctor --cluster prod-eu --endpoint https://localhost:8443 --ca-bundle .countersign/ca.pem --token-file -
 `
+
+/**
+ * Groups the policies that must be called separately, as their webhooks are. Without cluster
+ * access, a policy with a namespace label selector is evaluated only at a URL whose policies all
+ * share that selector. Empty if one URL covers every policy.
+ */
+function selectorGroups(
+  { api }: ClusterConfig,
+  policies: readonly CompiledPolicy[],
+): NamedPolicies[] {
+  if (api !== undefined) return []
+  const plain = new Set<string>()
+  const bySelector = new Map<string, Set<string>>()
+  for (const { name, namespace, matchConstraints } of policies) {
+    if (namespace !== undefined) continue
+    const { namespaceSelector = {} } = matchConstraints
+    if (asksLabels(namespaceSelector)) {
+      const key = selectorKey(namespaceSelector)
+      bySelector.set(key, (bySelector.get(key) ?? new Set<string>()).add(name))
+    } else plain.add(name)
+  }
+  if (bySelector.size === 0) return []
+  return [plain, ...bySelector.values()]
+    .filter(({ size }) => size > 0)
+    .map((names) => ({ scope: 'ivpol', names: [...names] }))
+}
+
+const MARKS: Readonly<Record<DiagnosisStatus, string>> = {
+  ok: 'ok',
+  warn: 'warn',
+  fail: 'FAIL',
+  skip: 'skip',
+}
+
+const NAME_CHARS = 8
+
+function doctorText(io: Io, cluster: string, diagnoses: readonly Diagnosis[]): string {
+  const { green, yellow, red, dim, bold } = io.colors
+  const paint = { ok: green, warn: yellow, fail: red, skip: dim }
+  const wide = Math.max(NAME_CHARS, ...diagnoses.map(({ check }) => check.length))
+  const lines = diagnoses.flatMap(({ check, status, found, fix }) => [
+    `${paint[status](MARKS[status].padEnd(4))}  ${check.padEnd(wide)}  ${found}`,
+    ...(fix === undefined ? [] : [`${' '.repeat(wide + 8)}${dim('→')} ${fix}`]),
+  ])
+  return `${lines.join('\n')}\n${bold(verdict(cluster, diagnoses))}\n`
+}
+
+function verdict(cluster: string, diagnoses: readonly Diagnosis[]): string {
+  const count = (status: DiagnosisStatus) =>
+    diagnoses.filter((each) => each.status === status).length
+  const [failed, warned] = [count('fail'), count('warn')]
+  if (failed > 0) return `${cluster}: ${failed} of ${diagnoses.length} checks failed`
+  return warned > 0
+    ? `${cluster}: no checks failed, ${warned} ${warned === 1 ? 'warning' : 'warnings'}`
+    : `${cluster}: all checks passed`
+}

@@ -2,9 +2,9 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { connect, type PeerCertificate, type TLSSocket } from 'node:tls'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
-import { urlErrors } from '#shared/webhook/client-config.ts'
-import { type Door, routeUrl } from './doors.ts'
-import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
+import { urlErrors } from '#shared/webhook/validate.ts'
+import { type Door, routeUrl } from './endpoints.ts'
+import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
 
 const DAY_MS = 86_400_000
 /** Automatic renewal would have replaced a certificate with fewer days left than this. */
@@ -178,4 +178,24 @@ function isPrivate(address: string): boolean {
   return /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|169\.254\.|f[cd][0-9a-f]{2}:|fe80:)/i.test(
     address,
   )
+}
+
+/** How managed control planes restrict outbound webhook calls. */
+const MANAGED = [
+  'GKE: control plane egress NONE drops every call to a URL and refuses webhook configurations that name one; VIA_CONTROL_PLANE (the default) allows them',
+  'EKS: AWS_MANAGED (the default) calls from AWS addresses that cidrs cannot list; CUSTOMER_ROUTED uses the routes, firewalls and NAT gateways of your VPC, whose addresses cidrs can list; CUSTOMER_ISOLATED blocks outbound calls',
+  'AKS calls URLs, and its admissions enforcer rewrites selectors of webhooks without the annotation that `countersign webhooks` writes',
+]
+
+/** Advice on control plane egress. Always `skip`: it cannot be tested from outside the cluster. */
+export function checkEgress({ cluster }: ProbeTarget, doors: readonly Door[]): Diagnosis {
+  const hosts = [...new Set(doors.map(({ url }) => new URL(url).host))].join(' and ')
+  const from = cluster.cidrs === undefined ? '' : ' from an address in cidrs'
+  const found = `cannot test from here whether the control plane can reach ${hosts}${from}`
+  const credentials = cluster.mtls ?? cluster.bearer ?? cluster.imageReview
+  const own =
+    credentials === undefined
+      ? ''
+      : '. None of the three lets you set an AdmissionConfiguration, which mtls, bearer and imageReview require'
+  return skip('egress', found, `${MANAGED.join('. ')}${own}`)
 }

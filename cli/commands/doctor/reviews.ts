@@ -8,7 +8,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { Caller, TimedResponse } from './caller.ts'
-import { type Door, doorFor, routeUrl } from './doors.ts'
+import { type Door, doorFor, routeUrl } from './endpoints.ts'
 import { diagnoseFindings, findingsIn } from './findings.ts'
 import { doctorPod, dryRunReview, outcomesOf } from './pods.ts'
 import {

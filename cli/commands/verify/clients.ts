@@ -6,7 +6,7 @@ import { kmsFrom, missingVariables, type Platform, vaultFrom } from '#functions/
 import {
   type RegistryLogins,
   registryLogins,
-} from '#functions/adapters/registry-credentials/logins.ts'
+} from '#functions/adapters/registry-credentials/credentials.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError } from '#shared/errors.ts'

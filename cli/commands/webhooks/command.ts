@@ -5,12 +5,18 @@ import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/com
 import { listErrors } from '#cli/common/output.ts'
 import { unreachable } from '#shared/errors.ts'
 import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
-import { filesOf, type OutputFile, yamlOf } from './files.ts'
+import {
+  differingFiles,
+  filesOf,
+  type OutputFile,
+  staleFiles,
+  writeFiles,
+  yamlOf,
+} from './files.ts'
 import type { SetupOptions } from './options.ts'
 import { type ClusterSetup, FLAVOURS, setUpCluster } from './setup.ts'
 import { setupText } from './text.ts'
 import { TOKEN_VARIABLE } from './token.ts'
-import { differingFiles, staleFiles, writeFiles } from './write.ts'
 
 interface WebhooksOptions extends SetupOptions {
   output?: Format
@@ -91,8 +97,7 @@ async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
     throw new CommandError('--check requires --out, the folder to compare with')
   }
   if (!/^\/[^\s\p{C}]*[^\s\p{C}/]$/u.test(serverFolder)) {
-    throw new CommandError(`--server-folder ${serverFolder}: expected an absolute path`,
-    )
+    throw new CommandError(`--server-folder ${serverFolder}: expected an absolute path`)
   }
   const setup = await setUpCluster(io, options, Date.now())
   const files = filesOf(setup, serverFolder)

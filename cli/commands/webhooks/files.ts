@@ -1,4 +1,6 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { readTextIfThere } from '#cli/files/read.ts'
+import { writeWhole } from '#cli/files/write.ts'
 import { unreachable } from '#shared/errors.ts'
 import {
   admissionConfiguration,
@@ -205,4 +207,47 @@ export function yamlOf({ comments, objects }: Pick<OutputFile, 'comments' | 'obj
   const head = comments.map((line) => `# ${line}\n`).join('')
   const documents = objects.map(kubernetesYaml)
   return `${head}${documents.join('---\n')}`
+}
+
+import path from 'node:path'
+
+/** Files with secrets are readable only by their owner. */
+const SECRET_MODE = 0o600
+const FILE_MODE = 0o644
+
+/** Writes every file below the folder, or none. Throws `CONFIG_INVALID` with the one that cannot be written. */
+export async function writeFiles(folder: string, files: readonly OutputFile[]): Promise<void> {
+  await writeWhole(
+    files.map((file) => ({
+      file: path.join(folder, file.name),
+      content: yamlOf(file),
+      mode: file.isSecret ? SECRET_MODE : FILE_MODE,
+    })),
+  )
+}
+
+/** Names of the files that are missing below the folder or hold something else. */
+export async function differingFiles(
+  folder: string,
+  files: readonly OutputFile[],
+): Promise<string[]> {
+  const differing = await Promise.all(
+    files.map(async (file) => {
+      const found = await readTextIfThere(path.join(folder, file.name))
+      return found === yamlOf(file) ? [] : [file.name]
+    }),
+  )
+  return differing.flat()
+}
+
+/** Files left by a run with other options, which applying the whole folder would pick up. */
+export async function staleFiles(folder: string, files: readonly OutputFile[]): Promise<string[]> {
+  const written = new Set(files.map(({ name }) => name))
+  const others = FILE_NAMES.filter((name) => !written.has(name))
+  const found = await Promise.all(
+    others.map(async (name) =>
+      (await readTextIfThere(path.join(folder, name))) === undefined ? [] : [name],
+    ),
+  )
+  return found.flat()
 }

@@ -1,5 +1,5 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
-import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/safe-namespaces.ts'
+import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/selectors.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { SetupOptions } from './options.ts'
 

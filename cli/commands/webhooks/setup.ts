@@ -13,8 +13,7 @@ import { generateWebhooks, type NeededWebhook, neededWebhooks } from '#shared/we
 import { REVIEW_PLUGIN } from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
-import { SAFE_NAMESPACES } from '#shared/webhook/safe-namespaces.ts'
-import { mergeSelectors } from '#shared/webhook/selectors.ts'
+import { mergeSelectors, SAFE_NAMESPACES } from '#shared/webhook/selectors.ts'
 import type {
   GeneratedWebhooks,
   WebhookNote,

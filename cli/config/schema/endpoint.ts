@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { urlErrors } from '#shared/webhook/client-config.ts'
+import { urlErrors } from '#shared/webhook/validate.ts'
 import { formatted } from './values.ts'
 
 const PATTERN = /^https:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/

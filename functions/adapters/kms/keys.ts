@@ -1,5 +1,6 @@
-import type { Config } from '#functions/deployment/config.ts'
-import type { KmsPort } from '#shared/ports.ts'
+import type { Config, PinnedKeys } from '#functions/deployment/config.ts'
+import { fromBase64 } from '#shared/bytes.ts'
+import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys, type KmsKeys } from '#shared/signature/keys/kms.ts'
 import { type Platform, vaultFrom } from '../ports.ts'
 
@@ -10,4 +11,24 @@ export function kmsKeysFrom({ kms }: Config, platform: Platform, port: KmsPort):
   const { now = Date.now } = platform
   const vaultPort = kms.vault && vaultFrom(platform, kms.vault.tokenEnv)
   return createKmsKeys({ port, now, ...kms, ...(vaultPort && { vaultPort }) })
+}
+
+/** A KmsPort that serves pinned public keys and delegates everything else, such as sealing. */
+export function pinnedKms(kms: KmsPort, pinned: PinnedKeys | undefined): KmsPort {
+  if (pinned === undefined) return kms
+  const known = new Map(pinned.keys.map((key) => [placeOf(key), key]))
+  return {
+    async getPublicKey(key, signal) {
+      const found = known.get(placeOf(key))
+      const spki = found && fromBase64(found.spki)
+      return found && spki ? { ...found, spki } : kms.getPublicKey(key, signal)
+    },
+    verify: (...call) => kms.verify(...call),
+    generateMac: (...call) => kms.generateMac(...call),
+  }
+}
+
+/** Identifies a key across regions and endpoints. */
+export function placeOf({ keyId, region, endpoint = '' }: KmsKey): string {
+  return JSON.stringify([keyId, region, endpoint])
 }

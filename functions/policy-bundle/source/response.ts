@@ -1,5 +1,18 @@
+import type { Platform } from '#functions/adapters/ports.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import type { Bytes } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { unavailable } from '../errors.ts'
+
+export type Fetched =
+  | { status: 'unchanged' }
+  | { status: 'found'; file: Bytes; etag: string | undefined }
+
+export interface FetchContext {
+  config: Config
+  platform: Platform
+  signal: AbortSignal
+}
 
 /** The longest ETag that is sent back, characters. Stores use a hash. */
 const MAX_ETAG_CHARS = 256

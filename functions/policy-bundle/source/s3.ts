@@ -5,8 +5,8 @@ import type { BundleSource } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { unavailable } from '../errors.ts'
+import type { FetchContext, Fetched } from './response.ts'
 import { unexpectedStatus, usableEtag } from './response.ts'
-import type { FetchContext, Fetched } from './types.ts'
 
 const S3: AwsService<S3Client> = {
   id: 'S3',

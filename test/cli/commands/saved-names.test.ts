@@ -122,7 +122,7 @@ describe('a file in the policy folder that is not read', () => {
     })
     expect(await run('build --config @/countersign.yaml --out @/dist')).toMatchObject({
       code: 2,
-      err: expect.stringContaining('@/policies/a.yaml.txt  is left out'),
+      err: expect.stringContaining('@/policies/a.yaml.txt  is skipped'),
     })
   })
 })

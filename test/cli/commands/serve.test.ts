@@ -131,7 +131,7 @@ describe('serve does not start with', () => {
   const login = { host: 'registry.example.com', usernameEnv: 'USER', passwordEnv: 'PASSWORD' }
   test.each<[string, Written, Record<string, string>, RegExp]>([
     ['no sealing secret', {}, {}, /SEAL {2}is not set; .*openssl rand/],
-    ['a short one', {}, { SEAL: 'c2hvcnQ=' }, /SEAL {2}.*32.*; make/],
+    ['a short one', {}, { SEAL: 'c2hvcnQ=' }, /SEAL {2}.*32.*; generate/],
     ['one that is no base64', {}, { SEAL: 'not base64!' }, /SEAL {2}is not base64/],
     [
       'half a login',

@@ -194,7 +194,7 @@ describe('policies that need what the config does not give', () => {
 
   test('they need one in image reviews, which no selector stands in front of', async () => {
     expect(await deploy(byLabel, {}, { imageReview: true })).toEqual([
-      expect.stringMatching(/^clusters\[0\]\.imageReview: .* needs labels of namespaces .*an api/),
+      expect.stringMatching(/^clusters\[0\]\.imageReview: .* needs labels of namespaces .*set api/),
     ])
     expect(await deploy(byLabel, {}, { imageReview: true, api: API })).toEqual([])
   })

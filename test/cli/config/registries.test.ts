@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
-import { knownRegistries } from '#cli/config/registry-logins.ts'
+import { knownRegistries } from '#cli/config/registry-credentials.ts'
 import { missingVariables } from '#functions/adapters/ports.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import {
@@ -8,7 +8,7 @@ import {
   AZURE_ENTRY,
   GITHUB,
   GOOGLE_ENTRY,
-} from '#test/functions/adapters/registry-logins/setup.ts'
+} from '#test/functions/adapters/registry-credentials/setup.ts'
 
 const SECRETS = [
   { name: 'regcred', dockerConfigEnv: 'REGCRED' },

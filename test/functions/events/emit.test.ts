@@ -3,7 +3,6 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createEvents } from '#functions/events/emit.ts'
-import { lazyEvents } from '#functions/events/lazy.ts'
 import type { Bindings } from '#functions/middleware/http.ts'
 import { toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
@@ -48,11 +47,7 @@ const decided = (...applied: Partial<AppliedPolicy>[]): EngineDecision => ({
 })
 
 /** An app whose engine decides as told, with these `events` in its config. */
-function setUp(
-  events: object | undefined,
-  decision: EngineDecision = decided({}),
-  create: typeof lazyEvents = createEvents,
-) {
+function setUp(events: object | undefined, decision: EngineDecision = decided({})) {
   const lines: Record<string, unknown>[] = []
   const config = parseConfig({
     policies: 'policies',
@@ -80,7 +75,7 @@ function setUp(
     now: () => NOW,
     log: platform.log,
     hash: nodeHash,
-    events: create(config, platform),
+    events: createEvents(config, platform),
   })
   const post = (phase: string, transport: Partial<Bindings> = {}) =>
     handleRequest(
@@ -167,10 +162,10 @@ describe('events for sinks', () => {
     expect(got.status).toBe(200)
   })
 
-  test('are told after the first answer too, for which their code is loaded', async () => {
+  test('are delivered from the first review on, although sinks are loaded lazily', async () => {
     const sink = await sinkServer()
     const config = { sinks: [{ kind: 'http', url: sink.url }] }
-    const { post, names } = setUp(config, decided({}), lazyEvents)
+    const { post, names } = setUp(config, decided({}))
     const work: Promise<void>[] = []
     const transport: Partial<Bindings> = { afterAnswer: (done) => work.push(done) }
     await post('validate', transport)
@@ -181,13 +176,13 @@ describe('events for sinks', () => {
     expect(bodies.match(/"event":"policy"/g)).toHaveLength(2)
   })
 
-  test('are not even loaded when nobody wants them', async () => {
-    const { post, names } = setUp({ log: false }, decided({}), lazyEvents)
+  test('are disabled without a log and sinks', async () => {
+    const { post, names } = setUp({ log: false }, decided({}))
     await post('validate')
     expect(names()).toEqual(['decision'])
-    expect(lazyEvents({ events: { log: false, sinks: [], batch: 1 } } as never, {} as never)).toBe(
-      undefined,
-    )
+    expect(
+      createEvents({ events: { log: false, sinks: [], batch: 1 } } as never, {} as never),
+    ).toBe(undefined)
   })
 
   const lambdaEvent = {

@@ -1,8 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { urlErrors } from '#shared/webhook/client-config.ts'
 import type { WebhookConfiguration } from '#shared/webhook/types.ts'
-import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
+import { urlErrors, validateWebhookConfiguration } from '#shared/webhook/validate.ts'
 
 const WEBHOOK = {
   name: 'a.example.com',

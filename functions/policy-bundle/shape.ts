@@ -1,9 +1,78 @@
 import { isRecord } from '#shared/json.ts'
-import type { CompiledPolicy, PolicyAttestor } from '#shared/policy/types.ts'
-import { isConstraints } from './constraints.ts'
-import { among, type ShapeGuard } from './guards.ts'
+import type {
+  CompiledPolicy,
+  LabelSelector,
+  MatchConstraints,
+  PolicyAttestor,
+  ResourceRule,
+} from '#shared/policy/types.ts'
 
-const isText: ShapeGuard = (value) => typeof value === 'string' && value !== ''
+export type ShapeGuard = (value: unknown) => boolean
+
+/** A guard that accepts only these strings. */
+const among =
+  (...words: readonly string[]): ShapeGuard =>
+  (value) =>
+    typeof value === 'string' && words.includes(value)
+
+/** One guard per field, so that adding a field to `T` without a guard is a type error. */
+type Members<T> = Readonly<Record<keyof T, ShapeGuard>>
+
+const isText: ShapeGuard = (value) => typeof value === 'string'
+const listOf =
+  (check: ShapeGuard): ShapeGuard =>
+  (value) =>
+    Array.isArray(value) && value.every(check)
+const optional =
+  (check: ShapeGuard): ShapeGuard =>
+  (value) =>
+    value === undefined || check(value)
+
+/** An object with only these fields. An unknown one might change the policy's scope. */
+function objectOf<T>(members: Members<T>): ShapeGuard {
+  const checks = new Map<string, ShapeGuard>(Object.entries(members))
+  return (value) => {
+    if (!isRecord(value)) return false
+    const own = new Map<string, unknown>(Object.entries(value))
+    return (
+      [...own.keys()].every((name) => checks.has(name)) &&
+      [...checks].every(([name, check]) => check(own.get(name)))
+    )
+  }
+}
+
+const isLabels: ShapeGuard = (value) => isRecord(value) && Object.values(value).every(isText)
+
+const isRequirement = objectOf<NonNullable<LabelSelector['matchExpressions']>[number]>({
+  key: isText,
+  operator: among('In', 'NotIn', 'Exists', 'DoesNotExist'),
+  values: optional(listOf(isText)),
+})
+
+const isSelector = objectOf<LabelSelector>({
+  matchLabels: optional(isLabels),
+  matchExpressions: optional(listOf(isRequirement)),
+})
+
+const isRule = objectOf<ResourceRule>({
+  apiGroups: listOf(isText),
+  apiVersions: listOf(isText),
+  operations: listOf(isText),
+  resources: listOf(isText),
+  resourceNames: optional(listOf(isText)),
+  scope: optional(among('Cluster', 'Namespaced', '*')),
+})
+
+/** True for well-formed compiled constraints. Nothing else checks them before the first request. */
+const isConstraints: ShapeGuard = objectOf<MatchConstraints>({
+  resourceRules: listOf(isRule),
+  excludeResourceRules: listOf(isRule),
+  matchPolicy: optional(among('Exact', 'Equivalent')),
+  objectSelector: optional(isSelector),
+  namespaceSelector: optional(isSelector),
+})
+
+const isNonEmptyText: ShapeGuard = (value) => typeof value === 'string' && value !== ''
 const isFlag: ShapeGuard = (value) => typeof value === 'boolean'
 const isList: ShapeGuard = (value) => Array.isArray(value) && value.every(isRecord)
 const isSeconds: ShapeGuard = (value) => Number.isInteger(value)
@@ -29,10 +98,10 @@ const isAttestors: ShapeGuard = (value) =>
 /** The required fields of a compiled policy. */
 const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
   kind: among('ImageValidatingPolicy', 'NamespacedImageValidatingPolicy'),
-  apiVersion: isText,
-  name: isText,
+  apiVersion: isNonEmptyText,
+  name: isNonEmptyText,
   hash: (value) => typeof value === 'string' && /^[0-9a-f]{64}$/.test(value),
-  source: isText,
+  source: isNonEmptyText,
   failurePolicy: among('Fail', 'Ignore'),
   validationActions: isActions,
   matchConstraints: isConstraints,
@@ -53,7 +122,7 @@ const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
 
 /** The optional fields. `mode` is excluded because JSON mode policies are never deployed. */
 const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>, ShapeGuard>> = {
-  namespace: isText,
+  namespace: isNonEmptyText,
   autogen: among('defaults', 'cronjobs'),
   credentials: isRecord,
   timeoutSeconds: isSeconds,
