@@ -102,7 +102,7 @@ describe('createApp', () => {
     expect(requests[1]?.authorization).toBe(`Basic ${btoa('me:secret')}`)
   })
 
-  test('takes logins from a docker config in the environment', async () => {
+  test('takes credentials from a docker config in the environment', async () => {
     const config = configWith({ registries: { credentials: [{ dockerConfigEnv: 'DOCKER' }] } })
     const auths = {
       'registry.example.com': { username: 'u', password: 'p' },

@@ -1,110 +1,12 @@
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
-import { parseConfig } from '#cli/config/parse.ts'
-import { readAcceptedResponse } from '#cli/http/admission-response.ts'
-import { nodeHash } from '#functions/adapters/hash-node.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import { handleRequest } from '#functions/runtimes/web.ts'
-import { admitted, denied } from '#shared/admission/response.ts'
-import type { Engine, EngineCall } from '#shared/engine/types.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import { parseJson } from '#shared/json.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { type AppOptions, appWithEngine } from '#test/fakes/app.ts'
-import type { Told } from '#test/fakes/ask.ts'
-import { hashOf, review, UID } from '#test/fakes/review.ts'
-
-const TOKEN = 'tokentokentokentokentokentoken22'
-const OTHER_TOKEN = 'other2other2other2other2other222'
-const BEARER = 'bearer-of-the-cluster'
-const NOW = Date.parse('2027-01-01T00:00:00Z')
-
-const CLUSTERS: Omit<ClusterConfig, 'timeouts'>[] = [
-  { name: 'prod', tokens: [hashOf(OTHER_TOKEN), hashOf(TOKEN)] },
-  { name: 'bearer', tokens: [hashOf(TOKEN)], bearer: [hashOf(BEARER)] },
-  { name: 'ranges', tokens: [hashOf(TOKEN)], cidrs: ['203.0.113.0/24', '2001:db8::/32'] },
-  { name: 'expired', tokens: [hashOf(TOKEN)], notAfter: '2027-01-01T00:00:00Z' },
-  { name: 'expiring', tokens: [hashOf(TOKEN)], notAfter: '2027-01-01T00:00:01Z' },
-  { name: 'few', tokens: [hashOf(TOKEN)], policies: ['signed'] },
-]
-
-const config = parseConfig({
-  policies: 'policies',
-  endpoint: 'https://admission.example.com',
-  outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
-  clusters: CLUSTERS,
-})
-// The app reads nothing but names of policies.
-const policies = [
-  { name: 'signed', hash: 'a' },
-  { name: 'other', hash: 'b' },
-  { name: 'own', namespace: 'shop', hash: 'c' },
-] as CompiledPolicy[]
-
-/** The audit annotation on every response to a cluster with all three policies. */
-const SET = { 'image-policy-set': '9ae51642d124' }
-
-/** A stub engine with scripted answers that records its calls. */
-function fakeEngine(answer: Partial<Engine> = {}) {
-  const calls: EngineCall[] = []
-  const engine: Engine = {
-    mutate: async (request, call) => {
-      calls.push(call)
-      return answer.mutate?.(request, call) ?? admitted()
-    },
-    validate: async (request, call) => {
-      calls.push(call)
-      return answer.validate?.(request, call) ?? admitted()
-    },
-  }
-  return { engine, calls }
-}
-
-function setUp(options: Partial<AppOptions> = {}) {
-  const { engine, calls } = fakeEngine()
-  const lines: Record<string, unknown>[] = []
-  const app = appWithEngine({
-    deployment: { config, policies, hash: 'f'.repeat(64) },
-    engine,
-    hash: nodeHash,
-    maxBodyBytes: 100_000,
-    now: () => NOW,
-    log: (record) => lines.push(record),
-    ...options,
-  })
-  async function post(
-    path: string,
-    {
-      body = JSON.stringify(review()) as BodyInit,
-      headers = {} as Record<string, string>,
-      transport = {} as Told,
-    } = {},
-  ) {
-    const init: RequestInit & { duplex: 'half' } = {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', ...headers },
-      body,
-      duplex: 'half',
-    }
-    const response = await handleRequest(
-      app,
-      new Request(`https://functions.example${path}`, init),
-      transport,
-    )
-    const text = await response.text()
-    const headerList = [...response.headers]
-    return {
-      status: response.status,
-      headers: headerList,
-      text,
-      review: () => JSON.parse(text).response,
-    }
-  }
-  return { app, post, lines, calls }
-}
-
-const at = (cluster: string, rest = 'ivpol/validate', token = TOKEN) =>
-  `/v1/${cluster}/${token}/${rest}`
+import {describe, expect, test} from 'vitest'
+import {acceptedResponse} from '#cli/http/admission-response.ts'
+import {handleRequest} from '#functions/runtimes/web.ts'
+import {admitted} from '#shared/admission/response.ts'
+import {parseJson} from '#shared/json.ts'
+import type {Told} from '#test/fakes/ask.ts'
+import {hashOf, review, UID} from '#test/fakes/review.ts'
+import { TOKEN, OTHER_TOKEN, BEARER, policies, SET, setUp, at } from './webhooks-setup.ts'
 
 describe('callers', () => {
   test.each<[string, string, { headers?: Record<string, string>; transport?: Told }]>([
@@ -200,6 +102,7 @@ describe('callers', () => {
   })
 })
 
+
 describe('routes', () => {
   test.each(['/livez', '/readyz'])('%s needs no tenant', async (path) => {
     const { app, lines } = setUp()
@@ -269,6 +172,7 @@ describe('routes', () => {
     expect((await post(at('prod', 'ivpol/validate'))).status).toBe(200)
   })
 })
+
 
 describe('bodies', () => {
   test.each([
@@ -413,6 +317,7 @@ describe('bodies', () => {
   })
 })
 
+
 describe('whatever comes', () => {
   /** A review with some bytes of it replaced, left out or repeated. */
   const damaged = fc
@@ -437,7 +342,7 @@ describe('whatever comes', () => {
         }
         const value = parseJson(text)
         const { uid } = JSON.parse(text).response
-        expect(readAcceptedResponse(JSON.stringify(value), uid, 'validate').allowed).toBe(
+        expect(acceptedResponse(JSON.stringify(value), uid, 'validate').allowed).toBe(
           calls.length === 1,
         )
       }),
@@ -446,211 +351,4 @@ describe('whatever comes', () => {
   })
 })
 
-describe('time', () => {
-  /** A schedule whose clock never runs by itself. */
-  function clock() {
-    const timers: { work: () => void; ms: number; cancelled: boolean }[] = []
-    return {
-      timers,
-      schedule: (work: () => void, ms: number) => {
-        const timer = { work, ms, cancelled: false }
-        timers.push(timer)
-        return () => {
-          timer.cancelled = true
-        }
-      },
-    }
-  }
 
-  test.each([
-    ['validate', { uid: UID, allowed: false, status: { code: 504, reason: 'Timeout' } }],
-    [
-      'mutate',
-      {
-        uid: UID,
-        allowed: true,
-        auditAnnotations: { ...SET, 'mutate-error': 'DEADLINE_EXCEEDED' },
-      },
-    ],
-  ] as const)('%s answers in time when the engine does not', async (phase, expected) => {
-    const { schedule, timers } = clock()
-    const aborted: boolean[] = []
-    const { engine } = fakeEngine({
-      [phase]: (_: unknown, { signal }: EngineCall) => {
-        aborted.push(signal.aborted)
-        for (const { work } of timers) work()
-        aborted.push(signal.aborted)
-        return new Promise(() => undefined)
-      },
-    })
-    const { post } = setUp({ engine, schedule })
-    const answer = await post(at('prod', `ivpol/${phase}?timeout=10s`))
-    expect(answer.review()).toMatchObject(expected)
-    expect(answer.review().patch).toBeUndefined()
-    expect(aborted).toEqual([false, true])
-    expect(timers.map(({ ms, cancelled }) => [ms, cancelled])).toEqual([
-      [8700, true],
-      [8800, true],
-    ])
-  })
-
-  test('what the engine says after it was told to stop still counts', async () => {
-    const { schedule, timers } = clock()
-    const { engine } = fakeEngine({
-      validate: async () => {
-        timers[0]?.work()
-        return denied('registry.example did not answer', { code: 504, reason: 'Timeout' })
-      },
-    })
-    const answer = await setUp({ engine, schedule }).post(at('prod'))
-    expect(answer.review().status.message).toBe('registry.example did not answer')
-  })
-
-  test('an engine that fails after its time is up does no harm', async () => {
-    const { schedule, timers } = clock()
-    let fail = (_: Error) => {}
-    const { engine } = fakeEngine({
-      validate: () => {
-        for (const { work } of timers) work()
-        return new Promise((_, reject) => {
-          fail = reject
-        })
-      },
-    })
-    const answer = await setUp({ engine, schedule }).post(at('prod'))
-    fail(new Error('too late'))
-    expect(answer.review().status.code).toBe(504)
-  })
-
-  test('the platform may give less', async () => {
-    const { schedule, timers } = clock()
-    await setUp({ schedule }).post(at('prod', 'ivpol/validate?timeout=10s'), {
-      transport: { remainingMs: () => 2000 },
-    })
-    expect(timers[0]?.ms).toBe(1700)
-  })
-})
-
-describe('faults outside any policy', () => {
-  test.each([
-    [
-      'throws',
-      () => {
-        throw new TypeError('secret detail')
-      },
-    ],
-    ['rejects', () => Promise.reject(new TypeError('secret detail'))],
-  ])('validate denies when the engine %s, without the detail', async (_, validate) => {
-    const { engine } = fakeEngine({ validate })
-    const { post, lines } = setUp({ engine })
-    const answer = await post(at('prod'))
-    expect(answer.review()).toEqual({
-      uid: UID,
-      allowed: false,
-      auditAnnotations: SET,
-      status: {
-        status: 'Failure',
-        code: 500,
-        reason: 'InternalError',
-        message: 'image verification failed internally',
-      },
-    })
-    expect(lines[0]).toMatchObject({
-      level: 'error',
-      verdict: 'deny',
-      error: {
-        code: 'INTERNAL',
-        message: 'evaluating the validate phase: TypeError: secret detail',
-      },
-    })
-  })
-
-  test('mutate changes nothing and warns', async () => {
-    const { engine } = fakeEngine({
-      mutate: () => Promise.reject(new AdmissionError('KMS_REFUSED', 'no')),
-    })
-    const answer = await setUp({ engine }).post(at('prod', 'ivpol/mutate'))
-    expect(answer.review()).toEqual({
-      uid: UID,
-      allowed: true,
-      warnings: ['images were not pinned: the mutate phase did not finish'],
-      auditAnnotations: { ...SET, 'mutate-error': 'KMS_REFUSED' },
-    })
-  })
-
-  test('a patch never leaves validate', async () => {
-    const patch = [{ op: 'remove', path: '/spec' }] as const
-    const { engine } = fakeEngine({ validate: async () => admitted({ patch }) })
-    expect((await setUp({ engine }).post(at('prod'))).review()).toEqual({
-      uid: UID,
-      allowed: true,
-      auditAnnotations: SET,
-    })
-  })
-})
-
-describe('the log', () => {
-  test('has one line per decision, with no token and no object in it', async () => {
-    const { engine } = fakeEngine({
-      validate: async () => ({
-        ...denied('no signature'),
-        record: { policies: { signed: 'fail' }, images: 1, registryCalls: 0 },
-      }),
-    })
-    const { post, lines } = setUp({ engine })
-    const trace = '4bf92f3577b34da6a3ce929d0e0e4736'
-    await post(at('prod', 'ivpol/validate/signed?timeout=5s'), {
-      headers: {
-        traceparent: `00-${trace}-00f067aa0ba902b7-01`,
-        authorization: `Bearer ${BEARER}`,
-      },
-    })
-    const user = hashOf('prod\nalice').slice(0, 16)
-    expect(lines).toEqual([
-      {
-        level: 'info',
-        event: 'decision',
-        cluster: 'prod',
-        phase: 'validate',
-        scope: 'ivpol',
-        asked: ['signed'],
-        uid: UID,
-        operation: 'CREATE',
-        kind: 'v1/Pod',
-        namespace: 'shop',
-        name: 'web',
-        user,
-        verdict: 'deny',
-        code: 403,
-        message: 'no signature',
-        policies: { signed: 'fail' },
-        images: 1,
-        registryCalls: 0,
-        trace,
-        deployment: 'ffffffffffff',
-        cause: 'rejected',
-        policySet: SET['image-policy-set'],
-        timeoutMs: 3700,
-        ms: 0,
-      },
-    ])
-  })
-
-  test('has a line for a body that could not be read', async () => {
-    const { post, lines } = setUp()
-    await post(at('prod'), { transport: { body: '{' } })
-    expect(lines).toMatchObject([
-      { cluster: 'prod', verdict: 'unreadable', code: 400, error: { code: 'JSON_INVALID' } },
-    ])
-  })
-})
-
-test('a log that fails after the decision gives 500, logged once, and no admission', async () => {
-  const errors: unknown[] = []
-  const log: AppOptions['log'] = (record) => {
-    if (record.event === 'decision') throw new Error('the log is broken')
-    errors.push(record.event)
-  }
-  const { status, text } = await setUp({ log }).post(at('prod'))
-  expect([status, text, errors]).toEqual([500, 'internal error\n', ['fault']])
-})

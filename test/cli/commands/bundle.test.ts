@@ -118,13 +118,13 @@ describe('bundle', () => {
     expect(await readdir(folder)).not.toContain('out')
   })
 
-  test('without --key is told which one is meant', async () => {
+  test('without --key is reported which one is meant', async () => {
     const { code, err } = await bundle('--out', at('out/prod.json'))
     expect(code).toBe(2)
     expect(err).toContain('give --key FILE, the PEM private key that belongs to')
   })
 
-  test('a config whose key is not there, or none, has a fault with its place', async () => {
+  test('a config whose key is not there, or none, has an error with its place', async () => {
     await writeFile(at('policies.pub'), 'ssh-ed25519 AAAA')
     const { code, err } = await make()
     expect(code).toBe(2)

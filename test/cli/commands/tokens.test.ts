@@ -99,7 +99,7 @@ describe('tokens', () => {
     expect(out).toContain(` --config '${folder}/it'\\''s here.yaml' --token-file -`)
   })
 
-  test('a cluster with image reviews is told where its API server asks, at the host of that function', async () => {
+  test('a cluster with image reviews is reported where its API server asks, at the host of that function', async () => {
     const each =
       'endpoint: { mutate: https://m.example, validate: https://v.example/, imageReview: https://i.example }'
     const text = CONFIG.replace(/endpoint: .*/, each).replace(

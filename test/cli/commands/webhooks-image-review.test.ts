@@ -208,7 +208,7 @@ describe('countersign webhooks --flavour image-policy', () => {
     expect(err.includes(said)).toBe(row.isSaid)
   })
 
-  test('writes a placeholder for whoever has no token', async () => {
+  test('writes a placeholder for a caller without a token', async () => {
     const args = ['--flavour', 'image-policy', '--token-placeholder', '--out', out]
     expect((await webhooks('asking', args, {})).code).toBe(0)
     const { object, text } = await read('image-policy-kubeconfig.yaml')
@@ -217,7 +217,7 @@ describe('countersign webhooks --flavour image-policy', () => {
     expect((await stat(path.join(out, 'image-policy-kubeconfig.yaml'))).mode & 0o777).toBe(0o644)
   })
 
-  test('--check compares, and what another flavour left is told', async () => {
+  test('--check compares, and what another flavour left is reported', async () => {
     const args = ['--flavour', 'image-policy', '--out', out]
     await webhooks('asking', args)
     expect((await webhooks('asking', [...args, '--check'])).code).toBe(0)
@@ -355,7 +355,7 @@ describe('countersign webhooks --image-policy', () => {
     expect((await read('kubeconfig.yaml')).object.users[0].name).toBe('door.edge.svc:8443')
   })
 
-  test('is told of where a cluster has image reviews and nothing makes its API server ask', async () => {
+  test('is reported where a cluster has image reviews and nothing makes its API server ask', async () => {
     const told = 'these files do not configure ImagePolicyWebhook: add --image-policy'
     expect((await webhooks('asking', [])).err).toContain(told)
     expect((await webhooks('asking', ['--image-policy'])).err).not.toContain(told)

@@ -73,7 +73,7 @@ describe('clusters[].api and http', () => {
       { ca: 'PEM' },
       'clusters[0].api.ca: unknown key; known keys: server, tokenEnv, caFile',
     ],
-  ])('%s is a fault', (_, changes, error) => {
+  ])('%s is an error', (_, changes, error) => {
     expect(parseErrors(configOf({}, { api: { ...API, ...changes } }))).toEqual([error])
   })
 

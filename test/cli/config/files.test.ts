@@ -110,7 +110,7 @@ describe('readConfig', () => {
       text: 'a: *b\n',
       says: 'this alias has no anchor before it',
     },
-  ])('$name is told with its fix', async ({ text, says }) => {
+  ])('$name is reported with its fix', async ({ text, says }) => {
     const file = await write('c.yaml', text)
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
@@ -118,7 +118,7 @@ describe('readConfig', () => {
     })
   })
 
-  test('faults of all the files it names are told at once', async () => {
+  test('errors of all the files it names are reported at once', async () => {
     const api = (name: string, caFile: string) => `  - name: ${name}
     tokens: ["${'a'.repeat(64)}"]
     api: { server: https://api.example.com, tokenEnv: A, caFile: ${caFile} }
@@ -152,7 +152,7 @@ describe('readConfig', () => {
       place: '8:',
       says: 'clusters[1].notAfter: access for cluster old expired at 2026-11-30T00:00:00Z: remove the cluster, or extend notAfter',
     },
-  ])('a cluster that $name is told of', async ({ cluster, place, says }) => {
+  ])('a cluster that $name is reported', async ({ cluster, place, says }) => {
     const file = await write('c.yaml', `${CONFIG}  - ${cluster}\n`)
     const { trust } = await readConfig(file, Date.parse('2026-11-30T00:00:00Z'))
     expect(trust.notes()).toEqual([
@@ -207,7 +207,7 @@ describe('readPolicyFiles', () => {
     expect(await readPolicyFiles(file, noNote)).toEqual([{ file, text: 'x' }])
   })
 
-  test('every file that cannot be read is told at once, and a pipe is never waited for', async () => {
+  test('every file that cannot be read is reported at once, and a pipe is never waited for', async () => {
     await write('good.yaml', '')
     await write('bad.yaml', Uint8Array.of(0xff))
     await mkdir(path.join(folder, 'folder.yaml'))

@@ -63,7 +63,7 @@ describe('kms of the config', () => {
       at: 'address',
     },
     {
-      name: 'an address with a login',
+      name: 'an address with credentials',
       kms: { vault: { ...vault, address: 'https://a:b@vault.test' } },
       at: 'address',
     },
@@ -99,7 +99,7 @@ describe('kms of the config', () => {
     expect(config.outcomes.key).toEqual({ kind: 'kms', key: { keyId, region } })
   })
 
-  test('names a preferred region that is none', () => {
+  test('names a preferred region that is invalid', () => {
     expect(errorsOf(configWith({ preferRegion: 'Frankfurt' }))).toEqual(['kms.preferRegion'])
   })
 

@@ -1,34 +1,9 @@
-import { readFile } from 'node:fs/promises'
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
-import { parse } from 'yaml'
-import { parseConfig } from '#cli/config/parse.ts'
-import { CONFIG_SCHEMA } from '#cli/config/schema/root.ts'
-import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
-import { AdmissionError } from '#shared/errors.ts'
-
-const hash = (digit: string) => digit.repeat(64)
-
-const minimal = {
-  policies: 'policies',
-  endpoint: 'https://admission.example.com',
-  outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
-  clusters: [{ name: 'prod', tokens: [hash('a')] }],
-}
-
-/** The minimal config with one place set to another value, or removed with undefined. */
-function having(path: string, value: unknown): unknown {
-  const copy = structuredClone<Record<string, unknown>>(minimal)
-  const keys = path.split('.')
-  let at = copy
-  for (const key of keys.slice(0, -1)) {
-    at[key] ??= {}
-    at = at[key] as Record<string, unknown>
-  }
-  if (value === undefined) delete at[keys.at(-1)!]
-  else at[keys.at(-1)!] = value
-  return copy
-}
+import {describe, expect, test} from 'vitest'
+import {parseConfig} from '#cli/config/parse.ts'
+import {endpointOf, endpointsOf} from '#functions/deployment/endpoints.ts'
+import {AdmissionError} from '#shared/errors.ts'
+import { hash, minimal, having } from './parse-setup.ts'
 
 function errorsOf(input: unknown) {
   try {
@@ -458,48 +433,4 @@ describe('parseConfig', () => {
   })
 })
 
-describe('infra/', () => {
-  const file = (name: string) =>
-    readFile(new URL(`../../../infra/${name}`, import.meta.url), 'utf8')
 
-  // `npm run schema` writes it.
-  test('the published JSON Schema is the one the code checks with', async () => {
-    expect(JSON.parse(await file('countersign.schema.json'))).toEqual({
-      $schema: 'https://json-schema.org/draft/2020-12/schema',
-      title: 'countersign.yaml',
-      ...CONFIG_SCHEMA,
-    })
-  })
-
-  test('the example config is valid', async () => {
-    const config = parseConfig(parse(await file('countersign.yaml')))
-    expect(config.clusters.map(({ name }) => name)).toEqual(['example'])
-  })
-})
-
-test('what YAML takes for something else is told with its fix, and never shown where a secret may stand', () => {
-  const fault = (path: string, message: string) => ({ path, message })
-  const cluster = {
-    name: true,
-    tokens: [12345678],
-    kubernetes: 1.31,
-    limits: { bodyBytes: '100000', concurrentReviews: '5x' },
-  }
-  expect(() => parseConfig(having('clusters', [cluster]))).toThrow(
-    expect.objectContaining({
-      errors: [
-        fault('clusters[0].name', 'expected a string, found true or false: put it in quotes'),
-        fault('clusters[0].tokens[0]', 'expected a string, found a number: put it in quotes'),
-        fault(
-          'clusters[0].limits.bodyBytes',
-          'expected a whole number from 65536 to 7340032, found a string: remove the quotes',
-        ),
-        fault(
-          'clusters[0].limits.concurrentReviews',
-          'expected a whole number from 1 to 1000, found a string',
-        ),
-        fault('clusters[0].kubernetes', 'expected a string, found a number: put it in quotes'),
-      ],
-    }),
-  )
-})

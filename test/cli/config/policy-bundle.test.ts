@@ -116,7 +116,7 @@ describe('policyBundle', () => {
       ['policyBundle.onUnavailable'],
     ],
     ['an unknown key', { ...URL_SOURCE, ...KEY, keys: [] }, ['policyBundle.keys']],
-  ])('with %s is a fault at its place', (_, policyBundle, paths) => {
+  ])('with %s is an error at its place', (_, policyBundle, paths) => {
     try {
       parsed(policyBundle)
       expect.unreachable()

@@ -103,7 +103,7 @@ describe('registries in the config', () => {
       ),
     },
     {
-      name: 'a login beside a provider',
+      name: 'credentials beside a provider',
       registries: {
         credentials: [{ ...AMAZON, host: 'a.example', usernameEnv: 'U', passwordEnv: 'P' }],
       },
@@ -137,7 +137,7 @@ describe('registries in the config', () => {
       ],
     },
     {
-      name: 'two Secrets of one name, and names that are none',
+      name: 'two Secrets of one name, and names that are invalid',
       registries: {
         secrets: [
           ...SECRETS,

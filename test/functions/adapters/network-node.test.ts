@@ -93,7 +93,7 @@ describe.each<[string, FetchPort]>([
     expect(await errorOf(send(url, {}))).toBe(' (SELF_SIGNED_CERT_IN_CHAIN)')
   })
 
-  test('sends nothing to a URL with a login', async () => {
+  test('sends nothing to a URL with credentials', async () => {
     const { url, sockets } = await serve(hello)
     await expect(send(url.replace('//', '//a:b@'), {})).rejects.toThrow(TypeError)
     expect(sockets).toEqual([])

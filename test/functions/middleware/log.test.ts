@@ -24,13 +24,13 @@ test.each<{ name: string; decision?: EngineDecision; error?: AdmissionError; cau
     cause: 'inconclusive',
   },
   {
-    name: 'a fault outside of any policy',
+    name: 'an error outside of any policy',
     decision: denied('no verdict in time', { code: 500, reason: 'InternalError' }),
     error: new AdmissionError('DEADLINE_EXCEEDED', 'no verdict in time'),
     cause: 'inconclusive',
   },
   {
-    name: 'what audit mode lets in although nobody could tell',
+    name: 'what audit mode lets in although the result is inconclusive',
     decision: admitInAuditMode(ruled([result('error', 'b')])),
     cause: 'inconclusive',
   },

@@ -144,7 +144,7 @@ describe('a bundle is refused whose policies say otherwise than by this version'
   })
 })
 
-describe('a bundle that counts', () => {
+describe('a valid bundle', () => {
   let bytes: Bytes
   beforeAll(async () => {
     bytes = await payload([forbids('latest')], plain)

@@ -1,86 +1,14 @@
-import { describe, expect, test } from 'vitest'
-import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
-import { companionPolicies } from '#shared/webhook/companion/generate.ts'
-import type { CompanionPolicy } from '#shared/webhook/companion/objects.ts'
-import { generateWebhooks } from '#shared/webhook/generate.ts'
-import type { WebhookOptions } from '#shared/webhook/types.ts'
-import { type Asked, formFor, policyStep } from './api-server.ts'
-import { compiled, POD_RULE, type PolicyText } from './policies.ts'
+import {describe, expect, test} from 'vitest'
+import {OUTCOMES_ANNOTATION, SEAL_ANNOTATION} from '#shared/seal/annotation.ts'
+import {type Asked, formFor} from './api-server.ts'
+import {POD_RULE} from './policies.ts'
+import { OPTIONS, IGNORE, companion, policyNamed, type Request, allows, pod, SEAL, BOTH, POD } from './companion-setup.ts'
 
-const OPTIONS: WebhookOptions = {
-  target: { kind: 'url', base: 'https://admission.example.com/v1/prod/token' },
-  namespaceSelector: {
-    matchExpressions: [
-      { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['kube-system'] },
-    ],
-  },
-}
 const NO_CONTROLLERS = { podControllers: { controllers: [] } }
-const IGNORE = { failurePolicy: 'Ignore' }
 const about = (operations: string[], more: object = {}) => ({
   matchConstraints: { resourceRules: [{ ...POD_RULE, operations, ...more }] },
 })
 
-async function companion(documents: readonly PolicyText[], options: Partial<WebhookOptions> = {}) {
-  const all = { ...OPTIONS, ...options }
-  const { mutating } = await generateWebhooks(await compiled(...documents), all)
-  return { mutating, ...(await companionPolicies(mutating, all)) }
-}
-
-async function policyNamed(
-  documents: readonly PolicyText[],
-  start: string,
-): Promise<CompanionPolicy> {
-  const { objects, errors } = await companion(documents)
-  expect(errors).toEqual([])
-  const found = objects.find(
-    ({ kind, metadata }) => kind === 'ValidatingAdmissionPolicy' && metadata.name.startsWith(start),
-  )
-  // The kind was asked for above.
-  return found as CompanionPolicy
-}
-
-interface Request {
-  object?: object
-  oldObject?: object
-  username?: string
-  groups?: string[]
-  kind?: string
-  group?: string
-}
-
-/** Whether the API server would find the object right: conditions first, then validations. */
-function allows(policy: CompanionPolicy, request: Request): boolean | 'skipped' {
-  const { object, oldObject, username = 'jane', groups, kind = 'Pod', group = '' } = request
-  const resource = `${kind.toLowerCase()}s`
-  const asked: Asked = { ...POD, group, resource, operation: oldObject ? 'UPDATE' : 'CREATE' }
-  const { outcome, expressions = [] } = policyStep(policy, asked, {
-    object: { ...object },
-    oldObject: oldObject ? { ...oldObject } : null,
-    user: { username, ...(groups && { groups }) },
-  })
-  expect(expressions).not.toEqual([])
-  expect(expressions.filter(({ error }) => error)).toEqual([])
-  return outcome === 'skipped' ? outcome : outcome === 'passed'
-}
-
-const pod = (annotations?: Record<string, string>) => ({
-  metadata: { name: 'p', ...(annotations && { annotations }) },
-})
-const SEAL = `v1.a1.e30.${'x'.repeat(43)}`
-const BOTH = { [SEAL_ANNOTATION]: SEAL, [OUTCOMES_ANNOTATION]: '{}' }
-
-const POD: Asked = {
-  group: '',
-  version: 'v1',
-  resource: 'pods',
-  kind: 'Pod',
-  subResource: '',
-  operation: 'UPDATE',
-  namespace: 'team-a',
-  labels: {},
-  user: 'jane',
-}
 const DEPLOYMENT = { group: 'apps', resource: 'deployments', kind: 'Deployment' }
 
 describe('a policy that keeps users from writing our annotations', () => {
@@ -431,90 +359,4 @@ describe('a policy that keeps users from writing our annotations', () => {
   )
 })
 
-describe('a policy that shows when the mutate webhook failed open', () => {
-  const documents = [{ spec: IGNORE }]
 
-  test.each<{ name: string; object: object; allowed: boolean }>([
-    { name: 'outcomes and a seal are what it leaves behind', object: pod(BOTH), allowed: true },
-    {
-      name: 'outcomes alone are as well, for exempt images',
-      object: pod({ [OUTCOMES_ANNOTATION]: '{}' }),
-      allowed: true,
-    },
-    { name: 'nothing means that it did not look', object: pod(), allowed: false },
-    {
-      name: 'a seal alone is none of ours',
-      object: pod({ [SEAL_ANNOTATION]: SEAL }),
-      allowed: false,
-    },
-    {
-      name: 'and so is a seal that does not look like one',
-      object: pod({ ...BOTH, [SEAL_ANNOTATION]: 'v1.a.b' }),
-      allowed: false,
-    },
-  ])('$name', async ({ object, allowed }) => {
-    const policy = await policyNamed(documents, 'failed-open.')
-    expect(allows(policy, { object })).toBe(allowed)
-  })
-
-  test.each([
-    { name: 'an object from before the webhooks is updated in silence', old: pod(), allowed: true },
-    { name: 'one that has lost its outcomes is told of', old: pod(BOTH), allowed: false },
-  ])('$name', async ({ old, allowed }) => {
-    const policy = await policyNamed(documents, 'failed-open.')
-    expect(allows(policy, { object: pod(), oldObject: old })).toBe(allowed)
-  })
-
-  test('it is asked about what the webhook is called for, warns, and is there for what fails open alone', async () => {
-    const { objects, mutating } = await companion([
-      ...documents,
-      { name: 'closed' },
-      {
-        name: 'fine',
-        spec: {
-          ...IGNORE,
-          matchConditions: [{ name: 'x', expression: 'object.metadata.name != "a"' }],
-          matchConstraints: {
-            resourceRules: [
-              { ...POD_RULE, resources: ['pods', 'pods/ephemeralcontainers'], operations: ['*'] },
-            ],
-            matchPolicy: 'Exact',
-          },
-        },
-      },
-    ])
-    const ignoring = mutating.webhooks.filter(({ failurePolicy }) => failurePolicy === 'Ignore')
-    const policies = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicy')
-    expect(policies.map(({ metadata }) => metadata.name)).toEqual(
-      ignoring.map(({ name }) => `failed-open.${name}`),
-    )
-    expect(policies.find(({ metadata }) => metadata.name.includes('fine'))).toMatchObject({
-      spec: {
-        failurePolicy: 'Ignore',
-        matchConditions: [{ name: 'x' }],
-        matchConstraints: {
-          matchPolicy: 'Exact',
-          resourceRules: [{ resources: ['pods'], operations: ['CREATE', 'UPDATE'] }],
-        },
-      },
-    })
-    expect(objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicyBinding')).toEqual(
-      ignoring.map(({ name }) =>
-        expect.objectContaining({
-          spec: { policyName: `failed-open.${name}`, validationActions: ['Warn', 'Audit'] },
-        }),
-      ),
-    )
-  })
-
-  test('names are those of manifest-based admission there, and never too long', async () => {
-    const { objects } = await companion(
-      [{ name: 'x'.repeat(200), spec: { ...IGNORE, webhookConfiguration: { timeoutSeconds: 3 } } }],
-      { isStatic: true },
-    )
-    for (const { metadata } of objects) {
-      expect(metadata.name).toMatch(/^failed-open-[0-9a-f]{16}\.countersign\.dev\.static\.k8s\.io$/)
-    }
-    expect(objects).toHaveLength(2)
-  })
-})

@@ -15,7 +15,7 @@ const URL = 'https://admission.example.com/v1/prod/token/image-review'
 const OPTIONS = { url: URL, folder: '/etc/x', credentials: [] }
 
 describe('imagePolicyOf', () => {
-  test('says everything, and admits nothing because nobody answered', () => {
+  test('says everything, and admits nothing because the backend is down', () => {
     expect(imagePolicyWebhookConfig(OPTIONS)).toEqual({
       kubeConfigFile: '/etc/x/image-policy-kubeconfig.yaml',
       allowTTL: 300,

@@ -214,7 +214,7 @@ describe('validateWebhookConfiguration', () => {
     ])
   })
 
-  test('every fault of every webhook is told at once, names that are there twice among them', () => {
+  test('every error of every webhook is reported at once, names that are there twice among them', () => {
     const value = {
       ...configuration(),
       webhooks: [WEBHOOK, { ...WEBHOOK, timeoutSeconds: 99 }, WEBHOOK],
@@ -299,7 +299,7 @@ describe('the path of a Service', () => {
     ['//', 1],
     ['/a//b', 1],
     ['/A/b_c', 2],
-  ])('%s has %i faults', (path, count) => {
+  ])('%s has %i errors', (path, count) => {
     expect(servicePathErrors(path)).toHaveLength(count)
   })
 

@@ -99,7 +99,7 @@ describe('loadTrust', () => {
   })
 })
 
-describe('loadTrust names every fault, where', () => {
+describe('loadTrust names every error, where', () => {
   const file = (name: string) => path.join(folder, name)
   const command = (name: string) => `\`countersign trust --mirror ${GITHUB} --out ${file(name)}\``
   test.each([

@@ -147,7 +147,7 @@ describe.each(SERVICES)('$id', ({ id, call, usual, fips, dualStack }) => {
     })
   })
 
-  test('calls nobody and says why if the settings contradict each other', async () => {
+  test('makes no call and says why if the settings contradict each other', async () => {
     const { platform, hosts } = platformWith({ ...KEYS, ...URL_1, AWS_USE_FIPS_ENDPOINT: 'true' })
     await expect(call(platform, 'us-east-2')).rejects.toThrow('AWS has no endpoint for these')
     expect(hosts).toEqual([])
@@ -164,7 +164,7 @@ describe.each(SERVICES)('$id', ({ id, call, usual, fips, dualStack }) => {
     expect(signers).toEqual([signer])
   })
 
-  test('calls nobody without credentials', async () => {
+  test('makes no call without credentials', async () => {
     const { platform, hosts } = platformWith({ AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: '' })
     await expect(call(platform, 'us-east-2')).rejects.toThrow('no AWS credentials')
     expect(hosts).toEqual([])

@@ -260,7 +260,7 @@ describe('createVault', () => {
 
   test.each([
     { name: 'a name nobody made', key: { name: 'none' }, code: 'KMS_REFUSED' },
-    { name: 'a mount that is none', key: { mount: 'kv' }, code: 'KMS_REFUSED' },
+    { name: 'a mount that is invalid', key: { mount: 'kv' }, code: 'KMS_REFUSED' },
     { name: 'another namespace', key: { namespace: 'admin' }, code: 'KMS_REFUSED' },
   ])('is refused $name', async ({ key, code }) => {
     const message = await errorOf(portOf().getPublicKey({ ...keyOf(), ...key }, SIGNAL()))
@@ -341,7 +341,7 @@ describe('createVault', () => {
     expect(await calling).toBe(expected)
   })
 
-  test('passes on that there is no token, and asks nobody', async () => {
+  test('passes on that there is no token, and makes no call', async () => {
     const token = () => {
       throw new AdmissionError('CONFIG_INVALID', 'variable VAULT_TOKEN is not set')
     }

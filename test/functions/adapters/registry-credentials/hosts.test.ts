@@ -85,7 +85,7 @@ describe('the host of a registry', () => {
     ['dkr-ecr.us-isof-east-1.on.aws.hci.ic.gov', 'ecr.us-isof-east-1.api.aws.hci.ic.gov'],
     ['dkr.ecr.eu-isoe-west-1.cloud.adc-e.uk', 'api.ecr.eu-isoe-west-1.cloud.adc-e.uk'],
     ['dkr-ecr.eu-isoe-west-1.on.cloud-aws.adc-e.uk', 'ecr.eu-isoe-west-1.api.cloud-aws.adc-e.uk'],
-  ])('of ECR, %s, has its login from %s', async (name, host) => {
+  ])('of ECR, %s, has its credentials from %s', async (name, host) => {
     const api = ecrApi(`111122223333.${name}`) ?? expect.unreachable()
     const asked: string[] = []
     const fetch = async (url: string) => {

@@ -134,7 +134,7 @@ describe('a store that checks signatures', () => {
     ['of another session', { ...ENV, AWS_SESSION_TOKEN: 'other' }, {}],
     ['for another region', ENV, { region: 'eu-central-1' }],
     ['for what is not there', ENV, { key: 'bundles/staging.json' }],
-  ])('refuses a request %s, and nothing of it is told', async (_, env, members) => {
+  ])('refuses a request %s, and nothing of it is reported', async (_, env, members) => {
     store.put('/policies/bundles/prod.json', 'content')
     const fetching = fetchBundle(at(members), undefined, contextWith(env))
     await expect(fetching).rejects.toMatchObject({ code: 'POLICY_BUNDLE_UNAVAILABLE' })

@@ -1,0 +1,309 @@
+import {writeFile} from 'node:fs/promises'
+import path from 'node:path'
+import {describe, expect, test} from 'vitest'
+import {countersign} from '../harness.ts'
+import { TOKEN, POLICY, folder, deploy, doctor, useDoctorProject } from './doctor-setup.ts'
+
+useDoctorProject()
+
+describe('doctor, while policies change', () => {
+  /** Makes these the policies of the files; `shop/a` is one of a namespace. */
+  async function havePolicies(keys: string): Promise<void> {
+    const documents = keys
+      .split(' ')
+      .map((key) =>
+        key.startsWith('shop/')
+          ? POLICY.replace('name: names', `name: ${key.slice(5)}, namespace: shop`).replace(
+              'kind: ',
+              'kind: Namespaced',
+            )
+          : POLICY.replace('name: names', `name: ${key}`),
+      )
+    await writeFile(path.join(folder, 'policies/names.yaml'), documents.join('---\n'))
+  }
+
+  async function webhooks(...args: string[]): Promise<string> {
+    const config = path.join(folder, 'countersign.yaml')
+    const env = { COUNTERSIGN_TOKEN: TOKEN }
+    return (
+      await countersign(['webhooks', '--cluster', 'prod', '--config', config, ...args], { env })
+    ).out
+  }
+
+  async function doctorWith(endpoint: string, applied: string) {
+    await writeFile(path.join(folder, 'applied'), applied)
+    return doctor(endpoint, '--applied', path.join(folder, 'applied'))
+  }
+
+  const MANY = Array.from({ length: 20 }, (_, index) => `p${index}`).join(' ')
+  const APPLICABLE = 'ok: all local policies are deployed: their webhooks can be applied'
+  const DEPLOYABLE = 'ok: the webhooks name all local policies'
+  const LACKS_B =
+    'fail: not deployed: "b"; webhooks generated from the local files would deny everything'
+  const UNASKED_B = 'warn: no validating webhook covers "b"'
+  const stillNames = (name: string) =>
+    `fail: the webhooks name "${name}", which the local files do not have`
+  const DENYING =
+    'fail: the webhooks name "b", which the functions do not have, so they deny everything'
+
+  // In the cluster, in the functions, in the files; then what "names" and "applied" say.
+  test.each([
+    ['nothing is to be done', 'a shop/b', 'a shop/b', 'a shop/b', undefined, DEPLOYABLE],
+    ['a new policy is deployed first', 'a', 'a', 'a b', LACKS_B, UNASKED_B],
+    ['one among many is new', MANY, MANY, `${MANY} b`, LACKS_B, UNASKED_B],
+    ['a deployed policy is not enforced yet', 'a', 'a b', 'a b', undefined, UNASKED_B],
+    ['a removal is applied first', 'a b', 'a b', 'a', APPLICABLE, stillNames('b')],
+    ['an applied removal can be deployed', 'a', 'a b', 'a', APPLICABLE, DEPLOYABLE],
+    ['a rename has no order in one step', 'a', 'a', 'b', LACKS_B, stillNames('a')],
+    ['a move into a namespace is a rename', 'b', 'b', 'shop/b', LACKS_B, stillNames('b')],
+    ['a removal was deployed too early', 'a b', 'a', 'a', undefined, DENYING],
+    ['a new policy was applied too early', 'a b', 'a', 'a b', LACKS_B, DENYING],
+  ])('says that %s', async (_, cluster, functions, files, ...expected) => {
+    await havePolicies(cluster)
+    const applied = await webhooks()
+    await havePolicies(functions)
+    const endpoint = await deploy()
+    await havePolicies(files)
+    const { of } = await doctorWith(endpoint, applied)
+    const said = [of('names'), of('applied')].map((each) => each && `${each.status}: ${each.found}`)
+    expect(said).toEqual(expected)
+  })
+
+  test.each([
+    ['a list in JSON', 'ok', () => webhooks('-o', 'json')],
+    ['calls of a Service', 'ok', () => webhooks('--service', 'edge/door')],
+    ['files of the API server', 'ok', () => webhooks('--flavour', 'static')],
+    [
+      'a URL without names',
+      'ok',
+      async () => (await webhooks()).replace('validate/names', 'validate'),
+    ],
+    [
+      'URLs of another cluster',
+      'warn',
+      async () => (await webhooks()).replaceAll('/prod/', '/lab/'),
+    ],
+    ['an empty list', 'warn', async () => '{"kind":"List","items":[]}'],
+  ])('reads %s: %s', async (_, status, applied) => {
+    const { of } = await doctorWith(await deploy(), await applied())
+    expect(of('applied')?.status).toBe(status)
+  })
+
+  type Edit = [from: string | RegExp, to: string]
+  const constraint = (text: string): Edit => ['  matchConstraints:\n', `$&    ${text}\n`]
+  const setting = (text: string): Edit => ['  attestors:', `  ${text}\n$&`]
+  const envs = (list: string) =>
+    constraint(
+      `namespaceSelector: { matchExpressions: [{ key: env, operator: In, values: [${list}] }] }`,
+    )
+  const condition = (name: string) =>
+    setting(`matchConditions: [{ name: c, expression: "request.name != '${name}'" }]`)
+  const widgets = (more = ''): Edit => [
+    / {4}resourceRules:\n.*/,
+    `${more}    resourceRules: [{ apiGroups: [a.test], apiVersions: [v1], operations: [CREATE], resources: [widgets] }]`,
+  ]
+  const SAME: Edit = ['', '']
+  const PINNING: Edit = ['mutateDigest: false', 'mutateDigest: true']
+  const ALL = 'ok: the webhooks cover all requests that the policies match'
+  const less = (text: string, phases = 'validating') =>
+    `fail: the webhooks miss requests that the policies match: for "names" (${phases}) ${text}`
+  const lenient = (text: string) => `warn: for "names" (validating) ${text}`
+  const edit = (...edits: Edit[]) =>
+    writeFile(
+      path.join(folder, 'policies/names.yaml'),
+      edits.reduce((text, [from, to]) => text.replace(from, to), POLICY),
+    )
+  const coverageIn = ({ checks }: Awaited<ReturnType<typeof doctor>>) =>
+    checks
+      .filter(({ check }) => check === 'coverage')
+      .map(({ status, found }) => `${status}: ${found}`)
+      .join('\n')
+  /** Nothing listens there: the comparison needs no functions. */
+  const NOWHERE = 'https://localhost:1'
+
+  // The policy when the webhooks were applied, and now.
+  test.each<[string, Edit, Edit, string]>([
+    ['values in another order', envs('a, b'), envs('b, a'), ALL],
+    [
+      'a selector spelt otherwise',
+      envs('a'),
+      constraint('namespaceSelector: { matchLabels: { env: a } }'),
+      ALL,
+    ],
+    ['fewer operations', SAME, ['CREATE, UPDATE', 'CREATE'], ALL],
+    ['a new match condition', SAME, condition('x'), ALL],
+    ['matchPolicy, which changes nothing for Pods', constraint('matchPolicy: Exact'), SAME, ALL],
+    ['more namespaces', envs('a'), envs('a, b'), less('namespaceSelector requires env in (a)')],
+    [
+      'more objects',
+      constraint('objectSelector: { matchLabels: { app: a } }'),
+      SAME,
+      less('objectSelector requires app in (a)'),
+    ],
+    [
+      'another operation',
+      SAME,
+      ['CREATE, UPDATE', 'CREATE, UPDATE, DELETE'],
+      less('rules lack DELETE of v1/pods, DELETE of v1/pods/ephemeralcontainers'),
+    ],
+    [
+      'a subresource',
+      [', pods/ephemeralcontainers', ''],
+      SAME,
+      less('rules lack CREATE and UPDATE of v1/pods/ephemeralcontainers'),
+    ],
+    [
+      'a changed match condition',
+      condition('x'),
+      condition('y'),
+      less('match condition "c" is out of date'),
+    ],
+    ['a removed match condition', condition('x'), SAME, less('match condition "c" is out of date')],
+    [
+      'other versions',
+      widgets('    matchPolicy: Exact\n'),
+      widgets(),
+      less('matchPolicy is Exact'),
+    ],
+    ['pinning', SAME, PINNING, less('there is no webhook', 'mutating')],
+    [
+      'failing closed',
+      setting('failurePolicy: Ignore'),
+      SAME,
+      lenient('failurePolicy is Ignore, so everything is admitted while the functions are down'),
+    ],
+    [
+      'more time',
+      SAME,
+      setting('webhookConfiguration: { timeoutSeconds: 9 }'),
+      lenient('timeoutSeconds is 1, not 9'),
+    ],
+    [
+      'fewer namespaces',
+      envs('a, b'),
+      envs('a'),
+      lenient('namespaceSelector lacks env in (a), so other namespaces are checked too'),
+    ],
+  ])('compares what the cluster sends after an edit: %s', async (_, before, now, expected) => {
+    await edit(before)
+    const applied = await webhooks()
+    await edit(now)
+    expect(coverageIn(await doctorWith(NOWHERE, applied))).toBe(expected)
+  })
+
+  test('fails for a widened selector although the functions are deployed, and says what to run', async () => {
+    await edit(envs('a'))
+    const applied = await webhooks()
+    await edit(envs('a, b'))
+    const endpoint = await deploy()
+    const { code, checks } = await doctorWith(endpoint, applied)
+    expect([code, checks.filter(({ status }) => status === 'fail')]).toMatchObject([
+      1,
+      [
+        {
+          check: 'coverage',
+          fix: expect.stringContaining('`countersign webhooks --cluster prod '),
+        },
+      ],
+    ])
+    expect((await doctorWith(endpoint, await webhooks())).code).toBe(0)
+  })
+
+  test.each<[string, string[], Edit, string]>([
+    ['no safe selectors', ['--no-safe-selectors'], SAME, ALL],
+    ["Kyverno's names", ['--base-name', 'kyverno.svc', '--companion'], SAME, ALL],
+    ['files of the API server', ['--flavour', 'static', '--kubernetes', '1.37'], SAME, ALL],
+    [
+      'defaults left out',
+      [],
+      [/^ +(failurePolicy|matchPolicy|objectSelector|scope):.*\n/gm, ''],
+      ALL,
+    ],
+    [
+      'lists that are null',
+      [],
+      [/objectSelector: \{\}/g, 'objectSelector: { matchExpressions: null }'],
+      ALL,
+    ],
+    [
+      'a namespace left out by hand',
+      [],
+      [/( +)- kube-system\n/g, '$&$1- shop\n'],
+      less(
+        'namespaceSelector requires kubernetes.io/metadata.name notin (kube-node-lease,kube-system,shop)',
+        'validating, mutating',
+      ),
+    ],
+    [
+      'another scope',
+      [],
+      [/scope: .*/g, 'scope: Cluster'],
+      less(
+        'rules lack CREATE and UPDATE of v1/pods, CREATE and UPDATE of v1/pods/ephemeralcontainers',
+        'validating, mutating',
+      ),
+    ],
+    [
+      'a validating webhook that calls mutate',
+      [],
+      ['ivpol/validate', 'ivpol/mutate'],
+      less('there is no webhook'),
+    ],
+    [
+      'no reinvocation',
+      [],
+      [/^ +reinvocationPolicy:.*\n/m, ''],
+      'warn: for "names" (mutating) reinvocationPolicy is Never, so images that later webhooks add are not pinned',
+    ],
+    [
+      'no mutating configuration',
+      [],
+      ['kind: Mutating', 'kind: Other'],
+      'warn: the file has no MutatingWebhookConfiguration',
+    ],
+  ])('compares a configuration with %s', async (_, flags, [from, to], expected) => {
+    await edit(PINNING)
+    const applied = (await webhooks(...flags)).replace(from, to)
+    expect(coverageIn(await doctorWith(NOWHERE, applied))).toBe(expected)
+  })
+
+  test.each([
+    [[], ALL],
+    [
+      ['--no-safe-selectors'],
+      less('namespaceSelector requires kubernetes.io/metadata.name in (shop)'),
+    ],
+  ])('compares a policy that newly selects kube-system, with %j', async (flags, expected) => {
+    const selecting = (list: string) =>
+      constraint(
+        `namespaceSelector: { matchExpressions: [{ key: kubernetes.io/metadata.name, operator: In, values: [${list}] }] }`,
+      )
+    await edit(selecting('shop'))
+    const before = await webhooks(...flags)
+    await edit(selecting('shop, kube-system'))
+    expect(coverageIn(await doctorWith(NOWHERE, before))).toBe(expected)
+    expect(coverageIn(await doctorWith(NOWHERE, await webhooks(...flags)))).toBe(ALL)
+  })
+
+  test('refuses a selector that no API server takes', async () => {
+    const { code, err } = await doctorWith(NOWHERE, (await webhooks()).replace('NotIn', 'Not'))
+    expect([code, err]).toEqual([2, expect.stringContaining('not a valid selector operator')])
+  })
+
+  test('does not take silence about names for a yes', async () => {
+    const endpoint = await deploy({ answer: (url) => (url.includes('/names') ? 502 : undefined) })
+    const { of } = await doctorWith(endpoint, await webhooks())
+    expect(of('applied')?.status).toBe('skip')
+  })
+
+  test.each([
+    ['an empty file', ''],
+    ['other objects', POLICY],
+    ['broken YAML, without quoting it', `url: *${TOKEN}`],
+  ])('refuses %s', async (_, text) => {
+    const { code, err } = await doctorWith(await deploy(), text)
+    expect([code, err]).toEqual([2, expect.stringContaining('--applied ')])
+  })
+})
+
+

@@ -1,0 +1,322 @@
+import {writeFile} from 'node:fs/promises'
+import path from 'node:path'
+import {beforeEach, describe, expect, test} from 'vitest'
+import {createDevCertificates} from '#cli/emulators/tls.ts'
+import {countersign} from '../harness.ts'
+import { TOKEN, CONFIG, POLICY, folder, type Diagnostics, deploy, doctor, useDoctorProject } from './doctor-setup.ts'
+
+useDoctorProject()
+
+describe('doctor', () => {
+  describe('an endpoint with a host for each function', () => {
+    /** A config whose functions are behind these doors, and what it finds. */
+    async function doctorAt(doors: { mutate: Diagnostics; validate: Diagnostics }) {
+      const [mutate, validate] = [await deploy(doors.mutate), await deploy(doors.validate)]
+      const each = `endpoint: { mutate: '${mutate}/', validate: '${validate}' }`
+      await writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace(/endpoint: .*/, each))
+      return { ...(await doctor(undefined)), mutate, validate }
+    }
+    const only = (phase: string): Diagnostics => ({
+      answer: (where) => (where.endsWith('z') || where.includes(`/${phase}`) ? undefined : 404),
+    })
+
+    test('is looked at host by host', async () => {
+      const ran = await doctorAt({ mutate: only('mutate'), validate: only('validate') })
+      expect(ran.checks.map(({ check, status }) => `${check} ${status}`)).toEqual([
+        'url mutate ok',
+        'dns mutate warn',
+        'tls mutate ok',
+        'http mutate ok',
+        'url validate ok',
+        'dns validate warn',
+        'tls validate ok',
+        'http validate ok',
+        'health mutate ok',
+        'auth mutate ok',
+        'health validate ok',
+        'auth validate ok',
+        'mutate ok',
+        'validate ok',
+        'policies ok',
+        'latency ok',
+        'clock ok',
+        'body ok',
+        'image skip',
+        'egress skip',
+      ])
+      expect(ran.code).toBe(0)
+      expect(ran.of('url mutate')?.found).toBe(`${ran.mutate}/v1/prod/<token>/ivpol/…`)
+      const hosts = [ran.mutate, ran.validate].map((url) => new URL(url).host).join(' and ')
+      expect(ran.of('egress')?.found).toBe(
+        `cannot test from here whether the control plane can reach ${hosts}`,
+      )
+    })
+
+    test('an untrusted host gets no token, and the other is still checked', async () => {
+      const stranger = await createDevCertificates({ hosts: ['localhost'] })
+      let isAsked = false
+      const answer = () => {
+        isAsked = true
+        return undefined
+      }
+      const ran = await doctorAt({
+        mutate: { certificates: stranger, answer },
+        validate: only('validate'),
+      })
+      expect(ran.code).toBe(1)
+      expect(isAsked).toBe(false)
+      expect(ran.of('tls mutate')?.status).toBe('fail')
+      for (const check of ['health mutate', 'auth mutate', 'mutate']) {
+        expect(ran.of(check)).toEqual({
+          check,
+          status: 'skip',
+          found:
+            'skipped because tls mutate failed: the token is sent only to a host with a trusted certificate',
+        })
+      }
+      for (const check of ['auth validate', 'validate', 'policies', 'latency', 'body']) {
+        expect([check, ran.of(check)?.status]).toEqual([check, 'ok'])
+      }
+    })
+
+    test('functions with policies of their own time are seen', async () => {
+      const mutate = await deploy(only('mutate'))
+      await writeFile(path.join(folder, 'policies/names.yaml'), POLICY.replace('"taken"', '"free"'))
+      const validate = await deploy(only('validate'))
+      const each = `endpoint: { mutate: '${mutate}', validate: '${validate}' }`
+      await writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace(/endpoint: .*/, each))
+      const { code, of } = await doctor(undefined)
+      expect([code, of('policies')?.status]).toEqual([1, 'ok'])
+      expect(of('policies of mutate')).toMatchObject({
+        status: 'fail',
+        found: expect.stringMatching(
+          /^policy set \w{12} is deployed, but the local files have \w{12}$/,
+        ),
+      })
+    })
+
+    test('an endpoint that accepts any token gets no further checks', async () => {
+      const ran = await doctorAt({
+        mutate: only('mutate'),
+        validate: { answer: (where) => (where.includes('/v1/') ? 200 : undefined) },
+      })
+      expect(ran.code).toBe(1)
+      expect([ran.of('auth validate')?.status, ran.of('mutate')?.status]).toEqual(['fail', 'ok'])
+      for (const check of ['validate', 'policies', 'latency', 'clock', 'body']) {
+        expect(ran.of(check)?.found).toBe('skipped because auth validate failed')
+      }
+    })
+  })
+
+
+  describe('ImageReviews', () => {
+    beforeEach(async () => {
+      // A review carries no name.
+      await writeFile(
+        path.join(folder, 'policies/names.yaml'),
+        POLICY.replace(
+          /expression: .*/,
+          'expression: images.containers.all(i, i != "bad.example/x:1")',
+        ),
+      )
+      await writeFile(
+        path.join(folder, 'countersign.yaml'),
+        CONFIG.replace('    timeouts', '    imageReview: true\n    timeouts'),
+      )
+    })
+
+    test.each([
+      { image: 'good.example/x:1', status: 'ok', found: /^allowed$/ },
+      { image: 'bad.example/x:1', status: 'warn', found: /^denied: .*taken/ },
+    ])('are asked for: $image', async ({ image, status, found }) => {
+      const { code, of, checks } = await doctor(await deploy(), '--image', image)
+      expect(of('image-review')).toMatchObject({
+        status,
+        found: expect.stringMatching(found),
+      })
+      expect(code).toBe(0)
+      expect(checks.at(-1)?.fix).toMatch(/None of the three lets you set an AdmissionConfiguration/)
+    })
+
+    test.each<{ name: string; answer: (isRight: boolean) => number | string; found: RegExp }>([
+      { name: 'no route', answer: () => 404, found: /^HTTP 404$/ },
+      {
+        name: 'an endpoint that accepts any token',
+        answer: () => 200,
+        found: /^a wrong token gets HTTP 200 instead of 404$/,
+      },
+      {
+        name: 'a function that fails',
+        answer: (isRight) => (isRight ? 500 : 404),
+        found: /^HTTP 500$/,
+      },
+      {
+        name: 'an answer that is invalid',
+        answer: (isRight) => (isRight ? 'no' : 404),
+        found: /^the response is not valid JSON: /,
+      },
+      {
+        name: 'an answer of another kind',
+        answer: (isRight) => (isRight ? '{"kind":"AdmissionReview"}' : 404),
+        found: /^the response is not an ImageReview of imagepolicy\.k8s\.io\/v1alpha1$/,
+      },
+      {
+        name: 'an answer without a verdict',
+        answer: (isRight) =>
+          isRight ? '{"kind":"ImageReview","apiVersion":"imagepolicy.k8s.io/v1alpha1"}' : 404,
+        found: /^the response has no status\.allowed/,
+      },
+    ])('$name is seen', async ({ answer, found }) => {
+      const endpoint = await deploy({
+        answer: (where) =>
+          where.endsWith('/image-review?timeout=30s') ? answer(where.includes(TOKEN)) : undefined,
+      })
+      const { code, of } = await doctor(endpoint)
+      expect(of('image-review')).toMatchObject({
+        status: 'fail',
+        found: expect.stringMatching(found),
+        fix: expect.stringMatching(/\S/),
+      })
+      expect([code, of('validate')?.status]).toEqual([1, 'ok'])
+    })
+
+    test('have a host of their own where the config says so, and are not asked where nobody is to know the token', async () => {
+      const [door, reviews] = [await deploy(), await deploy()]
+      const each = `endpoint: { mutate: '${door}', validate: '${door}', imageReview: '${reviews}' }`
+      const config = path.join(folder, 'countersign.yaml')
+      const text = CONFIG.replace('    timeouts', '    imageReview: true\n    timeouts')
+      await writeFile(config, text.replace(/endpoint: .*/, each))
+      const { code, of } = await doctor(undefined)
+      expect(code).toBe(0)
+      expect(of('url image-review')?.found).toBe(`${reviews}/v1/prod/<token>/image-review`)
+      expect(of('auth mutate+validate')?.status).toBe('ok')
+      expect(of('image-review')?.status).toBe('ok')
+      await writeFile(
+        config,
+        text.replace(/endpoint: .*/, each.replace(reviews, 'https://nowhere.invalid')),
+      )
+      const closed = await doctor(undefined)
+      expect([closed.code, closed.of('dns image-review')?.status]).toEqual([1, 'fail'])
+      expect(closed.of('image-review')).toMatchObject({
+        status: 'skip',
+        found: 'skipped because dns image-review failed',
+      })
+      expect(closed.of('validate')?.status).toBe('ok')
+    })
+
+    test('rest on the policies of the list for reviews, as deployed', async () => {
+      await writeFile(
+        path.join(folder, 'policies/more.yaml'),
+        POLICY.replace('name: names', 'name: more'),
+      )
+      const config = path.join(folder, 'countersign.yaml')
+      const having = (policies: string) =>
+        CONFIG.replace('    timeouts', `    imageReview: { policies: [${policies}] }\n    timeouts`)
+      await writeFile(config, having('names'))
+      const endpoint = await deploy()
+      const { code, of } = await doctor(endpoint)
+      const check = 'policies of image-review'
+      expect([code, of(check)?.status]).toEqual([0, 'ok'])
+      expect(of(check)?.found).not.toBe(of('policies')?.found)
+      await writeFile(
+        path.join(folder, 'policies/names.yaml'),
+        POLICY.replace(/expression: .*/, 'expression: images.containers.size() < 9'),
+      )
+      const other = await doctor(endpoint)
+      expect([other.code, other.of(check)?.status]).toEqual([1, 'fail'])
+      expect(other.of(check)?.found).toMatch(
+        /^policy set \w{12} is deployed, but the local files have \w{12}$/,
+      )
+    })
+
+    test('are left alone where the cluster has none', async () => {
+      await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
+      const { of } = await doctor(await deploy())
+      expect(of('image-review')).toBeUndefined()
+    })
+  })
+
+
+  test('keeps what it found where the connection breaks', async () => {
+    const endpoint = await deploy({ hangUp: (where) => where.includes('/ivpol/mutate') })
+    const { code, checks, of } = await doctor(endpoint)
+    expect(code).toBe(1)
+    expect(checks.map(({ check }) => check)).toEqual([
+      ...['url', 'dns', 'tls', 'http', 'health', 'auth', 'calls', 'egress'],
+    ])
+    expect(of('calls')).toMatchObject({
+      status: 'fail',
+      found: 'the connection failed: ECONNRESET',
+      fix: expect.stringMatching(/^check the log, timeouts and body size limit/),
+    })
+  })
+
+
+  test('says what it cannot see: whether the control plane may call out, and what that means for managed ones', async () => {
+    await writeFile(
+      path.join(folder, 'countersign.yaml'),
+      CONFIG.replace(
+        '    timeouts',
+        '    cidrs: [203.0.113.0/24, 127.0.0.0/8, "::1/128"]\n    timeouts',
+      ),
+    )
+    const { of } = await doctor('https://nowhere.invalid')
+    expect(of('dns')?.fix).toMatch(/see also the egress check$/)
+    expect(of('egress')).toEqual({
+      check: 'egress',
+      status: 'skip',
+      found:
+        'cannot test from here whether the control plane can reach nowhere.invalid from an address in cidrs',
+      fix: expect.stringMatching(
+        /GKE: .*NONE drops every call.*EKS: AWS_MANAGED.*CUSTOMER_ROUTED.*CUSTOMER_ISOLATED.*AKS/,
+      ),
+    })
+    expect(of('egress')?.fix).not.toMatch(/AdmissionConfiguration/)
+    const none = await doctor('http://localhost')
+    expect(none.of('egress')).toBeUndefined()
+  })
+
+
+  test.each([
+    {
+      name: 'an unknown cluster',
+      args: ['--cluster', 'none'],
+      says: /has no cluster none; it has prod/,
+    },
+    { name: 'no number of calls', args: ['--calls', 'x'], says: /--calls: expected a number/ },
+    {
+      name: 'half of a client certificate',
+      args: ['--client-cert', 'x'],
+      says: /must be used together/,
+    },
+    {
+      name: 'a caBundle that is invalid',
+      args: ['--ca-bundle', 'TOKEN'],
+      says: /is not a valid caBundle/,
+    },
+    {
+      name: 'a client certificate that is invalid',
+      args: ['--client-cert', 'TOKEN', '--client-key', 'TOKEN'],
+      says: /^countersign doctor: --client-cert and --client-key must be a PEM certificate and its private key$/m,
+    },
+    {
+      name: 'a bearer token of two lines',
+      args: ['--bearer-file', 'package.json'],
+      says: /^countersign doctor: package\.json: a bearer token must not contain spaces, line breaks or non-ASCII characters$/m,
+    },
+  ])('$name is bad input', async ({ args, says }) => {
+    const given = args.map((arg) => (arg === 'TOKEN' ? path.join(folder, 'token') : arg))
+    const { code, err } = await doctor('https://localhost:1', ...given)
+    expect(code).toBe(2)
+    expect(err).toMatch(says)
+  })
+
+
+  test('a port that there cannot be is reported as a URL that nobody can call', async () => {
+    const { code, of } = await doctor('https://localhost:99999')
+    expect(code).toBe(1)
+    expect(of('url')).toMatchObject({ status: 'fail', fix: expect.stringMatching(/^set endpoint/) })
+    expect(of('dns')).toMatchObject({ status: 'skip' })
+  })
+
+})

@@ -1,0 +1,92 @@
+import {writeFile} from 'node:fs/promises'
+import path from 'node:path'
+import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
+import type {InjectedFailure} from '#cli/emulators/registry/failures.ts'
+import {createWorld, policyText, type World} from '#test/fakes/world.ts'
+import { CONFIG, folder, type Diagnostics, deploy, doctor, useDoctorProject } from './doctor-setup.ts'
+
+useDoctorProject()
+
+describe('doctor with a registry', () => {
+  let world: World
+  beforeAll(async () => {
+    world = await createWorld()
+    await world.push('shop/signed', ['release'])
+    await world.push('shop/unsigned', [])
+  })
+  afterAll(() => world.close())
+  beforeEach(() => world.reset())
+
+  interface Setting {
+    /** The repository of `--image`; without it, doctor makes one up. */
+    image?: string
+    error?: InjectedFailure
+    on?: RegExp
+    action?: string
+    mode?: string
+    isAllowed?: boolean
+  }
+
+  async function statuses(setting: Setting, errors?: Diagnostics) {
+    const { image, error, on = /./, action = 'Deny', mode = 'enforce', isAllowed = true } = setting
+    const { host } = world.registry
+    const spec = `  validationActions: [${action}]\n  matchImageReferences: [{ glob: "${host}/shop/*" }]`
+    await writeFile(path.join(folder, 'policies/names.yaml'), policyText(world.keys, { spec }))
+    await writeFile(
+      path.join(folder, 'countersign.yaml'),
+      `${CONFIG.replace('validateSeconds: 1', 'validateSeconds: 10')}    mode: ${mode}
+    imageReview: true
+registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
+`,
+    )
+    if (error !== undefined) world.registry.errors.add(error, { on })
+    const args = image === undefined ? [] : ['--image', `${host}/shop/${image}:1.0`]
+    const { code, of } = await doctor(await deploy(errors), ...args)
+    return [code, of('validate')?.status, of('image-review')?.status]
+  }
+
+  const answers = (status: number): InjectedFailure => ({ kind: 'status', status })
+  const BASIC = { ...answers(401), headers: { 'www-authenticate': 'Basic realm="r"' } }
+
+  test.each<[string, string, Setting]>([
+    ['ok', 'a signed image', { image: 'signed' }],
+    ['warn', 'an unsigned image', { image: 'unsigned' }],
+    ['fail', 'an image that does not exist', { image: 'absent' }],
+    ['fail', 'a missing login', { image: 'signed', error: BASIC }],
+    ['fail', 'a refused login', { image: 'signed', error: answers(403) }],
+    [
+      'fail',
+      'signatures that cannot be read',
+      { image: 'signed', error: answers(500), on: /sig$/ },
+    ],
+    ['fail', 'a host that is not allowed', { image: 'signed', isAllowed: false }],
+    ['fail', 'an error under Audit', { image: 'signed', error: BASIC, action: 'Audit' }],
+    ['fail', 'an error under Warn', { image: 'signed', error: BASIC, action: 'Warn' }],
+    ['fail', 'an error in audit mode', { image: 'signed', error: BASIC, mode: 'audit' }],
+    ['ok', 'its own image, which does not exist', {}],
+    ['warn', 'its own image, which the registry hides', { error: answers(403) }],
+    ['fail', 'its own image and a missing login', { error: BASIC }],
+    ['fail', 'its own image and a registry that is down', { error: { kind: 'down' } }],
+  ])('says %s of %s', async (status, _, setting) => {
+    const [code, validate] = await statuses(setting)
+    expect([code, validate]).toEqual([status === 'fail' ? 1 : 0, status])
+  })
+
+  test('times reviews of the pinned Pod, so that a signed image leaves no denial in the log', async () => {
+    const texts: string[] = []
+    await statuses({ image: 'signed' }, { answers: texts })
+    const reviews = texts.filter((text) => text.includes('"AdmissionReview"'))
+    expect(reviews.length).toBeGreaterThan(3)
+    expect(reviews.filter((text) => text.includes('"allowed":false'))).toEqual([])
+  })
+
+  test.each<[string, Setting]>([
+    ['ok', {}],
+    ['fail', { error: answers(500) }],
+    ['fail', { error: answers(500), action: 'Audit' }],
+  ])('says %s of an image review with %j', async (status, setting) => {
+    const [, , review] = await statuses({ image: 'signed', on: /sig$/, ...setting })
+    expect(review).toBe(status)
+  })
+})
+

@@ -1,0 +1,144 @@
+import {mkdir, mkdtemp, rm, writeFile} from 'node:fs/promises'
+import {createServer, type Server} from 'node:https'
+import {type AddressInfo, createServer as createTcpServer} from 'node:net'
+import {tmpdir} from 'node:os'
+import path from 'node:path'
+import {afterEach, beforeEach, expect} from 'vitest'
+import {createDevCertificates, type DevCertificates} from '#cli/emulators/tls.ts'
+import {handleRequest} from '#functions/runtimes/web.ts'
+import {hashOf} from '#test/fakes/review.ts'
+import {appOf, countersign} from '../harness.ts'
+
+export const TOKEN = 'tokentokentokentokentokentoken22'
+
+export const CONFIG = `policies: policies
+endpoint: https://admission.example.com
+outcomes: { key: { secrets: [{ id: a, env: SEAL }] } }
+clusters:
+  - name: prod
+    tokens: ["${hashOf(TOKEN)}"]
+    timeouts: { mutateSeconds: 10, validateSeconds: 1 }
+`
+
+export const POLICY = `apiVersion: policies.kyverno.io/v1
+kind: ImageValidatingPolicy
+metadata: { name: names }
+spec:
+  matchConstraints:
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [pods, pods/ephemeralcontainers] }
+  validationConfigurations: { mutateDigest: false, verifyDigest: false, required: false }
+  attestors: []
+  validations:
+    - expression: object.metadata.name != "taken"
+      message: taken
+`
+
+export let folder: string
+let own: DevCertificates
+const servers: { close(): unknown }[] = []
+
+/** What stands between a caller and the functions. */
+export interface Diagnostics {
+  certificates?: DevCertificates
+  delayMs?: number
+  /** The Date header, milliseconds from now. */
+  skewMs?: number
+  maxBodyBytes?: number
+  /** Ends the connection in place of an answer. */
+  hangUp?: (path: string) => boolean
+  /** Answers in place of the functions: a status, or a body. */
+  answer?: (path: string) => number | string | undefined
+  /** Collects the text of each answer. */
+  answers?: string[]
+}
+
+/** The functions of the files as they are now, behind a door with these errors. Gives its URL. */
+export async function deploy(errors: Diagnostics = {}): Promise<string> {
+  const app = await appOf(path.join(folder, 'countersign.yaml'), 7_000_000)
+  const { key, cert } = errors.certificates ?? own
+  const server: Server = createServer({ key, cert }, async (request, response) => {
+    const chunks: Buffer[] = []
+    for await (const chunk of request) chunks.push(chunk)
+    if (errors.hangUp?.(request.url ?? '')) {
+      request.socket.destroy()
+      return
+    }
+    const body = Buffer.concat(chunks)
+    const url = `https://door.example${request.url}`
+    const headers = { 'content-type': request.headers['content-type'] ?? '' }
+    const init = { method: request.method ?? 'GET', headers }
+    const own = errors.answer?.(request.url ?? '')
+    const isTooLarge = body.length > (errors.maxBodyBytes ?? Number.POSITIVE_INFINITY)
+    const answer =
+      own !== undefined || isTooLarge
+        ? typeof own === 'string'
+          ? new Response(own)
+          : new Response('', { status: own ?? 413 })
+        : await handleRequest(
+            app,
+            new Request(url, body.length > 0 ? { ...init, body: new Uint8Array(body) } : init),
+            {},
+          )
+    const text = await answer.text()
+    errors.answers?.push(text)
+    if (errors.skewMs !== undefined) {
+      response.setHeader('date', new Date(Date.now() + errors.skewMs).toUTCString())
+    }
+    const send = () => response.writeHead(answer.status).end(text)
+    if (errors.delayMs === undefined) send()
+    else setTimeout(send, errors.delayMs)
+  })
+  return listening(server)
+}
+
+export async function listening(server: Server | ReturnType<typeof createTcpServer>): Promise<string> {
+  servers.push(server)
+  await new Promise<void>((resolve) => server.listen(0, resolve))
+  return `https://localhost:${(server.address() as AddressInfo).port}`
+}
+
+/** The checks of `countersign doctor`, by name; at the endpoint of the config when none is given. */
+export async function doctor(endpoint: string | undefined, ...args: string[]) {
+  const ran = await countersign([
+    'doctor',
+    '--cluster',
+    'prod',
+    '--config',
+    path.join(folder, 'countersign.yaml'),
+    '--token-file',
+    path.join(folder, 'token'),
+    '--ca-bundle',
+    path.join(folder, 'ca.pem'),
+    ...(endpoint === undefined ? [] : ['--endpoint', endpoint]),
+    '--calls',
+    '2',
+    '--output',
+    'json',
+    ...args,
+  ])
+  type Checks = { check: string; status: string; found: string; fix?: string }[]
+  const checks: Checks = ran.out.startsWith('{') ? JSON.parse(ran.out).checks : []
+  expect(ran.out + ran.err).not.toContain(TOKEN)
+  return { ...ran, checks, of: (name: string) => checks.find(({ check }) => check === name) }
+}
+
+
+/** Registers the setup and cleanup for the tests of the calling file. */
+export function useDoctorProject(): void {
+beforeEach(async () => {
+  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+  await mkdir(path.join(folder, 'policies'))
+  await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
+  await writeFile(path.join(folder, 'policies/names.yaml'), POLICY)
+  await writeFile(path.join(folder, 'token'), `${TOKEN}\n`)
+  own = await createDevCertificates({ hosts: ['localhost'] })
+  await writeFile(path.join(folder, 'ca.pem'), own.ca)
+})
+
+afterEach(async () => {
+  for (const server of servers.splice(0)) server.close()
+  await rm(folder, { recursive: true })
+})
+
+}
