@@ -5,7 +5,7 @@ import { createInstanceState, type InstanceState } from '#shared/engine/instance
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import type { createLive } from './adapters/live.ts'
 import { logError } from './adapters/log.ts'
-import { keyRingFrom, kmsFrom, missingVariables, type Platform } from './adapters/ports.ts'
+import { createKms, findMissingVariables, loadKeyRing, type Platform } from './adapters/ports.ts'
 import type { Config } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
 import { createEvents } from './events/emit.ts'
@@ -71,7 +71,7 @@ export function createApp(
 ): App & Partial<RefreshableApp> {
   const { config } = deployment
   const { log, env } = platform
-  const missing = missingVariables(config, env)
+  const missing = findMissingVariables(config, env)
   if (missing.length > 0) log({ level: 'error', event: 'start', missingVariables: missing })
   const audited = config.clusters.flatMap(({ name, mode }) => (mode === 'audit' ? [name] : []))
   if (audited.length > 0) log({ level: 'warn', event: 'audit-mode', clusters: audited })
@@ -87,8 +87,8 @@ export function createApp(
  */
 function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
   const { now = Date.now, log, hash, maxBodyBytes } = platform
-  const kms = kmsFrom(platform)
-  const keyRing = keyRingFrom(config, platform, kms)
+  const kms = createKms(platform)
+  const keyRing = loadKeyRing(config, platform, kms)
   const events = createEvents(config, platform)
   const metrics = platform.metrics === true && config.metrics !== false
   const inFlight = new InFlightReviews(now, platform.maxReviewMemoryBytes)

@@ -12,8 +12,8 @@ import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
 import type { Services } from './app.ts'
-import { policiesOf } from './deployment/deployment.ts'
-import { reviewedCluster } from './deployment/image-review-policies.ts'
+import { getClusterPolicies } from './deployment/deployment.ts'
+import { toImageReviewCluster } from './deployment/image-review-policies.ts'
 import { type AuthenticateVariables, authenticate } from './middleware/authenticate.ts'
 import type { Body } from './middleware/body.ts'
 import { concurrency } from './middleware/concurrency.ts'
@@ -29,7 +29,9 @@ import { denyUnchecked, finalizeDecision, perCluster, readReviewBody } from './m
 export function createImageReviewApp(services: Services) {
   const { deployment, hash, instance, maxBodyBytes } = services
   const decide = createImageReview(instance)
-  const clusterPolicies = perCluster((each) => policiesOf(deployment, reviewedCluster(each), hash))
+  const clusterPolicies = perCluster((each) =>
+    getClusterPolicies(deployment, toImageReviewCluster(each), hash),
+  )
   const app = new Hono<Env>()
   app.post(
     '/v1/:cluster/:token/image-review',

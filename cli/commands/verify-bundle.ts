@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
-import { publicGoodSeed } from '#cli/config/trust/seed.ts'
+import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { verifyDigest } from '#cli/crypto/digest.ts'
 import { readText } from '#cli/files/read.ts'
 import { type Bytes, fromHex } from '#shared/bytes.ts'
@@ -58,7 +58,7 @@ async function verify(io: Io, named: string, options: VerifyBundleOptions): Prom
   const rootFile = options.trustedRoot ?? io.env.COUNTERSIGN_TRUSTED_ROOT
   const root = rootFile
     ? await readBytes(rootFile, MAX_TRUSTED_ROOT_BYTES)
-    : publicGoodSeed().trustedRoot
+    : loadPublicGoodSeed().trustedRoot
   const trust = await loadTrustedRoot(root)
   const bundle = await readBytes(options.bundle, MAX_ATTESTATION_BYTES)
   const artifact = await artifactOf(named)

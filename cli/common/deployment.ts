@@ -1,12 +1,12 @@
 import path from 'node:path'
 import { readConfig, readPolicySettings } from '#cli/config/files.ts'
-import { loadPolicyFolder, type TellNote, toDiagnostic } from '#cli/config/policy-files.ts'
+import { loadPolicyFolder, type ReportNote, toDiagnostic } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { countErrors } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateErrors, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { createDeployment, hashed } from '#functions/deployment/create.ts'
+import { createDeployment, hashDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -51,11 +51,11 @@ function portable({ config, policies }: Deployment, folder: string): Promise<Dep
     ...fromFolder(policy),
     exceptions: policy.exceptions.map(fromFolder),
   }))
-  return hashed(config, moved)
+  return hashDeployment(config, moved)
 }
 
 /** Prints a command's warnings about files on standard error, where they spoil no piped output. */
-export function onStderr(io: Io, command: string): TellNote {
+export function onStderr(io: Io, command: string): ReportNote {
   return ({ file, message }) => io.err(`countersign ${command}: ${file} ${message}\n`)
 }
 
@@ -63,7 +63,10 @@ export function onStderr(io: Io, command: string): TellNote {
  * The Deployment of a config file and its policy folder. Throws `CONFIG_INVALID` or
  * `POLICY_INVALID` with the place of every error.
  */
-export async function loadDeployment(configFile: string, tell: TellNote): Promise<DeploymentFiles> {
+export async function loadDeployment(
+  configFile: string,
+  tell: ReportNote,
+): Promise<DeploymentFiles> {
   const { config, folder, trust, policyOptions } = await readConfig(configFile).catch(
     withErrorsOfPolicies(configFile, tell),
   )
@@ -84,7 +87,7 @@ export async function loadDeployment(configFile: string, tell: TellNote): Promis
 /** A rejection handler that rethrows the config's errors together with those of its policies. */
 function withErrorsOfPolicies(
   configFile: string,
-  tell: TellNote,
+  tell: ReportNote,
 ): (thrown: unknown) => Promise<never> {
   return async (thrown) => {
     if (!(thrown instanceof AdmissionError) || thrown.errors.length === 0) throw thrown
@@ -99,7 +102,7 @@ function withErrorsOfPolicies(
 
 async function findPolicyErrors(
   { policies, options }: PolicySettings,
-  tell: TellNote,
+  tell: ReportNote,
 ): Promise<readonly Diagnostic[]> {
   try {
     await loadPolicyFolder(policies, options, tell)

@@ -1,4 +1,4 @@
-import { pinnedKms, placeOf } from '#functions/adapters/kms/keys.ts'
+import { createPinnedKms, getPlace } from '#functions/adapters/kms/keys.ts'
 import type { Config, PinnedKey } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -46,7 +46,7 @@ export async function pinKeys(
     try {
       const key = await pinned(resolveKmsKey(reference, config.kms), kms, signal)
       await check(reference, key, { config, kms, now, signal })
-      keys.set(placeOf(key), key)
+      keys.set(getPlace(key), key)
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'pinning')
       code ??= error.code
@@ -83,7 +83,7 @@ async function check(
     signal,
   }: { config: Config; kms: KmsPort; now: () => number; signal: AbortSignal },
 ): Promise<void> {
-  const port = pinnedKms(kms, { fetchedAt: '', keys: [key] })
+  const port = createPinnedKms(kms, { fetchedAt: '', keys: [key] })
   await createKmsKeys({ port, now, ...config.kms }).publicKey(reference, signal)
 }
 

@@ -1,5 +1,5 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 
 /** Names that RFC 2606 reserves for examples, so that no endpoint can have them. */
@@ -12,7 +12,7 @@ export function findPlaceholders(
 ): Diagnostic[] {
   const notes = new Map<string, string>()
   for (const cluster of clusters) {
-    const host = Object.values(endpointsOf(endpointOf(config, cluster)))
+    const host = Object.values(expandEndpoint(getClusterEndpoint(config, cluster)))
       .map((url: string) => new URL(url).hostname)
       .find((name) => EXAMPLE_HOST.test(name))
     if (host === undefined) continue

@@ -14,7 +14,7 @@ export interface FoundConfig {
 }
 
 /** Finds the config of the project in this folder, if there is one. */
-export function configIn(folder: string): FoundConfig | undefined {
+export function findConfigIn(folder: string): FoundConfig | undefined {
   const [file, shadowed] = CONFIG_NAMES.map((name) => path.join(folder, name)).filter(existsSync)
   return file === undefined ? undefined : { file, folder, shadowed }
 }
@@ -22,7 +22,7 @@ export function configIn(folder: string): FoundConfig | undefined {
 /** The nearest config, from the working directory up to the root of the repository or to `home`. */
 export function findConfig(home: string | undefined): FoundConfig | undefined {
   for (let folder = '.'; ; folder = path.join(folder, '..')) {
-    const found = configIn(folder)
+    const found = findConfigIn(folder)
     if (found !== undefined || isTop(folder, home)) return found
   }
 }

@@ -9,9 +9,9 @@ import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
-import { configNotes } from './notes.ts'
+import { getConfigWarnings } from './notes.ts'
 import { parseConfig } from './parse.ts'
-import { type PolicySettings, policyOptionsOf, settingsBesideFaults } from './policy-settings.ts'
+import { type PolicySettings, getPolicyOptions, salvagePolicySettings } from './policy-settings.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
 /** A config together with the contents of the files it refers to. */
@@ -37,10 +37,10 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
       loadTrust(checked.trust ?? [], folder, now),
     ])
     const config = { ...checked, clusters, ...(policyBundle !== undefined && { policyBundle }) }
-    const policyOptions = policyOptionsOf(config, trust, now)
+    const policyOptions = getPolicyOptions(config, trust, now)
     const notes = () => [
       ...yaml.lookalikes,
-      ...[...trust.notes(), ...configNotes(config, now)].map((note) =>
+      ...[...trust.notes(), ...getConfigWarnings(config, now)].map((note) =>
         locateDiagnostic(yaml, note),
       ),
     ]
@@ -60,7 +60,7 @@ export async function readPolicySettings(
 ): Promise<PolicySettings | undefined> {
   try {
     const { document } = await readYaml(file)
-    return await settingsBesideFaults(document.toJS(), path.dirname(file), now)
+    return await salvagePolicySettings(document.toJS(), path.dirname(file), now)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return undefined
     throw thrown

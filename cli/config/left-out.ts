@@ -32,10 +32,10 @@ const POLICY_KIND =
  * Warns about skipped files that look like policies. They are not read, because a forgotten copy
  * could break the build or restore a removed exception.
  */
-export async function leftOutNotes(files: readonly string[]): Promise<PolicyError[]> {
+export async function warnAboutSkippedFiles(files: readonly string[]): Promise<PolicyError[]> {
   const notes: PolicyError[] = []
   for (const file of files) {
-    const note = await leftOutNote(file)
+    const note = await warnAboutSkippedFile(file)
     if (note !== undefined) notes.push(note)
   }
   return notes
@@ -46,7 +46,7 @@ export function isNoPolicyByName(name: string): boolean {
   return SET_ASIDE.test(name) || QUOTING.test(name)
 }
 
-async function leftOutNote(file: string): Promise<PolicyError | undefined> {
+async function warnAboutSkippedFile(file: string): Promise<PolicyError | undefined> {
   const name = path.basename(file)
   if (isNoPolicyByName(name) || IN_TOOL_FOLDER.test(file)) return undefined
   // Reading a FIFO would block until something writes to it.

@@ -4,7 +4,7 @@ import type { Diagnostic } from '#shared/errors.ts'
 /**
  * Warnings about a valid config: clusters that are in audit mode, have expired or share a token.
  */
-export function configNotes({ clusters }: Config, now: number): Diagnostic[] {
+export function getConfigWarnings({ clusters }: Config, now: number): Diagnostic[] {
   return [...auditNotes(clusters), ...expiryNotes(clusters, now), ...tokenNotes(clusters)]
 }
 

@@ -117,13 +117,13 @@ function toPolicyBundle(document: Document): PolicyBundleConfig {
   const { url, s3, region, endpoint, r2, key, ...rest } = document
   const { kms, file = '' } = key
   return {
-    source: sourceOf({ url, s3, region, endpoint, r2 }),
+    source: getSource({ url, s3, region, endpoint, r2 }),
     key: kms === undefined ? { file } : { kms },
     ...rest,
   }
 }
 
-function sourceOf({
+function getSource({
   url = '',
   s3,
   region,

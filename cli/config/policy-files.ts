@@ -6,7 +6,7 @@ import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { LoadedPolicies, PolicyError } from '#shared/policy/types.ts'
-import { fileNote, leftOutNotes, POLICY_NAME } from './left-out.ts'
+import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from './left-out.ts'
 
 /** The files that were read, with warnings about empty and skipped ones. */
 export interface PolicyFolder {
@@ -15,10 +15,10 @@ export interface PolicyFolder {
 }
 
 /** Shows the user a warning about a file of the policy folder. */
-export type TellNote = (note: PolicyError) => void
+export type ReportNote = (note: PolicyError) => void
 
 /** The files of `readPolicyFolder`. Its warnings come first, since they may explain an error. */
-export async function readPolicyFiles(where: string, tell: TellNote): Promise<TextFile[]> {
+export async function readPolicyFiles(where: string, tell: ReportNote): Promise<TextFile[]> {
   const { files, notes } = await readPolicyFolder(where)
   for (const note of notes) tell(note)
   return files
@@ -32,7 +32,7 @@ export async function readPolicyFolder(where: string): Promise<PolicyFolder> {
     const names = (await readdir(where, { recursive: true })).sort()
     const wanted = names.filter((name) => POLICY_NAME.test(name))
     const others = names.filter((name) => !POLICY_NAME.test(name))
-    const leftOut = await leftOutNotes(others.map((name) => path.join(where, name)))
+    const leftOut = await warnAboutSkippedFiles(others.map((name) => path.join(where, name)))
     return withNotes(await readAll(where, wanted), leftOut)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
@@ -75,7 +75,7 @@ async function readAll(folder: string, names: readonly string[]): Promise<TextFi
 export async function loadPolicyFolder(
   where: string,
   options: LoadOptions,
-  tell: TellNote,
+  tell: ReportNote,
 ): Promise<LoadedPolicies> {
   const files = await readPolicyFiles(where, tell)
   const named = files.map(({ file, text }) => ({ name: file, text }))

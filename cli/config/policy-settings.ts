@@ -1,10 +1,10 @@
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
+import { toImageReviewCluster } from '#functions/deployment/image-review-policies.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { parseConfig } from './parse.ts'
-import { knownRegistries } from './registry-credentials.ts'
+import { getKnownRegistries } from './registry-credentials.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
 export interface PolicySettings {
@@ -14,13 +14,13 @@ export interface PolicySettings {
 }
 
 /** The options for loading policies under this config and its trusted roots. */
-export function policyOptionsOf(config: Config, trust: TrustStore, now: number): LoadOptions {
+export function getPolicyOptions(config: Config, trust: TrustStore, now: number): LoadOptions {
   const { region, endpoints, vault } = config.kms
   return {
     ...(region !== undefined && { kmsRegion: region }),
     kmsEndpoints: endpoints,
     ...(vault !== undefined && { kmsVault: vault }),
-    registries: knownRegistries(config.registries),
+    registries: getKnownRegistries(config.registries),
     ...trust.options,
     ...(config.revocation !== undefined && { notaryRevocation: config.revocation.mode }),
     ...(config.exceptions !== undefined && { exceptions: config.exceptions }),
@@ -29,7 +29,7 @@ export function policyOptionsOf(config: Config, trust: TrustStore, now: number):
     isForImageReviews: (key) =>
       config.clusters.some(
         (cluster) =>
-          cluster.imageReview && (reviewedCluster(cluster).policies?.includes(key) ?? true),
+          cluster.imageReview && (toImageReviewCluster(cluster).policies?.includes(key) ?? true),
       ),
     now,
   }
@@ -58,7 +58,7 @@ export const STAND_IN = {
  * Extracts the policy settings from an invalid config, so that config and policy errors can be
  * reported together. Undefined if those settings are invalid, which would cause spurious errors.
  */
-export async function settingsBesideFaults(
+export async function salvagePolicySettings(
   document: unknown,
   folder: string,
   now: number,
@@ -69,7 +69,7 @@ export async function settingsBesideFaults(
     const config = parseConfig({ ...STAND_IN, ...Object.fromEntries(own) })
     const trust = await loadTrust(config.trust ?? [], folder, now)
     const policies = resolveFrom(folder, config.policies)
-    return { policies, options: policyOptionsOf(config, trust, now) }
+    return { policies, options: getPolicyOptions(config, trust, now) }
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return undefined
     throw thrown

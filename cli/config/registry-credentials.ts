@@ -15,7 +15,7 @@ export function toSource(entry: Entry): CredentialSource {
 }
 
 /** The secrets, providers and plain HTTP hosts that policies may refer to. */
-export function knownRegistries(registries: {
+export function getKnownRegistries(registries: {
   credentials: readonly CredentialSource[]
   secrets?: readonly SecretSource[]
   plainHttp: readonly string[]

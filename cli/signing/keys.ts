@@ -1,6 +1,6 @@
 import { createHash, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
 import type { SigningAlgorithmSpec } from '@aws-sdk/client-kms'
-import { type AwsPlatform, awsClient } from '#functions/adapters/aws/client.ts'
+import { type AwsPlatform, getAwsClient } from '#functions/adapters/aws/client.ts'
 import { describeKmsError } from '#functions/adapters/kms/aws-error.ts'
 import { callKms } from '#functions/adapters/kms/call.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -55,7 +55,7 @@ export async function kmsSigner(key: KmsSigningKey): Promise<KeySigner> {
   const { GetPublicKeyCommand, SignCommand } = await import('@aws-sdk/client-kms')
   const { KMS } = await import('#functions/adapters/kms/aws.ts')
   const { keyId, region, signal = new AbortController().signal } = key
-  const client = awsClient(key, KMS, key)
+  const client = getAwsClient(key, KMS, key)
   const call = <T>(operation: string, send: (abortSignal: AbortSignal) => Promise<T>) =>
     callKms({
       doing: `KMS ${operation} of ${keyId} in ${region}`,

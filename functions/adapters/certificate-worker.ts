@@ -13,7 +13,7 @@ export interface TlsClientAuth {
  * The client certificate that Cloudflare has verified, if any. Cloudflare reports `SUCCESS` even
  * for a revoked certificate, so `certRevoked` must be checked too.
  */
-export function verifiedCertificate(
+export function getVerifiedCertificate(
   auth: TlsClientAuth | undefined,
 ): ClientCertificate | undefined {
   if (auth?.certPresented !== '1' || auth.certVerified !== 'SUCCESS' || auth.certRevoked !== '0') {

@@ -4,7 +4,7 @@ import { createHttpClient } from '#shared/cluster/http.ts'
 import type { ClusterClient, ContextPorts } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { fetchFrom, type Platform, secretFrom } from './ports.ts'
+import { getFetch, type Platform, readSecret } from './ports.ts'
 
 /**
  * The clients that policies use besides registries: one per cluster with an `api`, and one for
@@ -19,7 +19,7 @@ export function createContextPorts(config: Config, platform: Platform): ContextP
       clients.get(name) ??
       createClusterClient({
         server: api.server,
-        token: () => secretFrom(platform.env, api.tokenEnv),
+        token: () => readSecret(platform.env, api.tokenEnv),
         fetch: fetchTo(api, platform),
         now,
       })
@@ -34,7 +34,7 @@ export function createContextPorts(config: Config, platform: Platform): ContextP
     },
     ...(http !== undefined && {
       http: createHttpClient({
-        fetch: fetchFrom(platform),
+        fetch: getFetch(platform),
         ...(platform.trustingFetch && { trusting: platform.trustingFetch }),
         now,
         allow: http.allow,
@@ -48,7 +48,7 @@ export function createContextPorts(config: Config, platform: Platform): ContextP
 /** A fetch that trusts the cluster's private CA, if it has one. */
 function fetchTo({ ca }: NonNullable<ClusterConfig['api']>, platform: Platform): FetchPort {
   const { trustingFetch } = platform
-  if (ca === undefined) return fetchFrom(platform)
+  if (ca === undefined) return getFetch(platform)
   let made: Promise<FetchPort> | undefined
   return async (url, init) => {
     if (trustingFetch === undefined) {

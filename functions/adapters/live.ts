@@ -5,9 +5,9 @@ import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
-import { kmsKeysFrom, pinnedKms } from './kms/keys.ts'
-import { fetchFrom, type Platform } from './ports.ts'
-import { registryLogins } from './registry-credentials/credentials.ts'
+import { createPinnedKms, kmsKeysFrom } from './kms/keys.ts'
+import { getFetch, type Platform } from './ports.ts'
+import { createRegistryCredentials } from './registry-credentials/credentials.ts'
 
 /**
  * Registry client and verifier of one instance. A module of its own because validate loads it only
@@ -17,13 +17,13 @@ import { registryLogins } from './registry-credentials/credentials.ts'
 export function createLive(config: Config, platform: Platform, kms: KmsPort): Live {
   const { now = Date.now } = platform
   if (platform.hash.isNative) hashInPlaceWith(platform.hash.sha256)
-  const fetch = fetchFrom(platform)
+  const fetch = getFetch(platform)
   const allowedHosts = config.revocation?.allow ?? []
   return {
     registry: createRegistryClient({
       fetch,
       now,
-      ...registryLogins(config.registries, platform),
+      ...createRegistryCredentials(config.registries, platform),
       maxAttestationBytes: platform.maxAttestationBytes,
       tagTtlMs: (config.registries.tagCacheSeconds ?? TAG_TTL_MS / 1000) * 1000,
       sharesQuestions: platform.sharesQuestions,
@@ -32,7 +32,7 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
     }),
     verifier: createVerifier({
       now,
-      kms: kmsKeysFrom(config, platform, pinnedKms(kms, config.kms.pinned)),
+      kms: kmsKeysFrom(config, platform, createPinnedKms(kms, config.kms.pinned)),
       revocation: { fetch, allowedHosts },
     }),
   }

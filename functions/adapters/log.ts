@@ -12,14 +12,14 @@ export function logError(log: LogPort, thrown: unknown, doing: string): void {
  * A LogPort that writes one JSON line per record. Bigints are written as strings. Logs quote Pods
  * and get printed in CI jobs, so what a runner would obey is escaped.
  */
-export function jsonLog(write: (line: string) => void): LogPort {
+export function createJsonLog(write: (line: string) => void): LogPort {
   return (record) => {
-    write(withoutCommands(lineOf(record)))
+    write(withoutCommands(toLine(record)))
   }
 }
 
 /** A replacer takes `JSON.stringify` off its fast path, and few records hold a bigint. */
-function lineOf(record: object): string {
+function toLine(record: object): string {
   try {
     return JSON.stringify(record)
   } catch {

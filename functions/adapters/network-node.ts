@@ -31,6 +31,6 @@ export const trustingFetch: TrustingFetch = async (ca) =>
 export const nodeNetwork = { fetch: nodeFetch, trustingFetch, loadNetwork }
 
 /** Overrides every `nodeFetch` in this process, or removes the override. */
-export function lendFetch(fetch: FetchPort | undefined): void {
+export function overrideFetch(fetch: FetchPort | undefined): void {
   globals[LENT] = fetch
 }

@@ -64,14 +64,14 @@ export interface ServerBundles {
 }
 
 /** A secret by its name. Throws `CONFIG_INVALID` when the variable is not set. */
-export function secretFrom(env: EnvVars, name: string): string {
+export function readSecret(env: EnvVars, name: string): string {
   const value = Object.hasOwn(env, name) ? env[name] : undefined
   if (typeof value === 'string' && value.trim() !== '') return value.trim()
   throw new AdmissionError('CONFIG_INVALID', `variable ${name} is not set, but the config names it`)
 }
 
 /** Every variable the config names that is not set. */
-export function missingVariables(config: Config, env: EnvVars): string[] {
+export function findMissingVariables(config: Config, env: EnvVars): string[] {
   const { key } = config.outcomes
   const { vault } = config.kms
   const names = [
@@ -79,10 +79,10 @@ export function missingVariables(config: Config, env: EnvVars): string[] {
     ...config.clusters.flatMap(({ api }) => (api === undefined ? [] : [api.tokenEnv])),
     ...(key.kind === 'secrets' ? key.secrets.map((secret) => secret.env) : []),
     ...[...config.registries.credentials, ...(config.registries.secrets ?? [])].flatMap(
-      variablesOf,
+      getVariables,
     ),
     ...(config.events?.sinks ?? []).flatMap((sink) =>
-      sink.kind === 'http' ? sink.headers.flatMap(variablesOf) : [],
+      sink.kind === 'http' ? sink.headers.flatMap(getVariables) : [],
     ),
   ]
   return names.filter((name) => {
@@ -92,7 +92,7 @@ export function missingVariables(config: Config, env: EnvVars): string[] {
 }
 
 /** The variables that an entry of the config names: each key that ends in `Env` holds one. */
-function variablesOf(entry: object): string[] {
+function getVariables(entry: object): string[] {
   const fields: [string, unknown][] = Object.entries(entry)
   return fields.flatMap(([key, value]) =>
     key.endsWith('Env') && typeof value === 'string' ? [value] : [],
@@ -100,7 +100,7 @@ function variablesOf(entry: object): string[] {
 }
 
 /** AWS KMS. Its client is loaded on first use, as a deployment without KMS keys never needs it. */
-export function kmsFrom(platform: Pick<Platform, 'env' | 'fetch' | 'kms'>): KmsPort {
+export function createKms(platform: Pick<Platform, 'env' | 'fetch' | 'kms'>): KmsPort {
   if (platform.kms !== undefined) return platform.kms
   const load = async () => (await import('./kms/aws.ts')).createAwsKms(platform)
   return {
@@ -111,12 +111,15 @@ export function kmsFrom(platform: Pick<Platform, 'env' | 'fetch' | 'kms'>): KmsP
 }
 
 /** A VaultPort using the token in `tokenEnv`. Loaded on first use, as few deployments need it. */
-export function vaultFrom(platform: Pick<Platform, 'env' | 'fetch'>, tokenEnv: string): VaultPort {
+export function createLazyVault(
+  platform: Pick<Platform, 'env' | 'fetch'>,
+  tokenEnv: string,
+): VaultPort {
   let loaded: VaultPort | undefined
   const load = async () => {
     const { createVault } = await import('./kms/vault.ts')
-    const token = () => secretFrom(platform.env, tokenEnv)
-    loaded ??= createVault({ fetch: fetchFrom(platform), token })
+    const token = () => readSecret(platform.env, tokenEnv)
+    loaded ??= createVault({ fetch: getFetch(platform), token })
     return loaded
   }
   return {
@@ -125,7 +128,7 @@ export function vaultFrom(platform: Pick<Platform, 'env' | 'fetch'>, tokenEnv: s
   }
 }
 
-export function fetchFrom(platform: Pick<Platform, 'fetch'>): FetchPort {
+export function getFetch(platform: Pick<Platform, 'fetch'>): FetchPort {
   // Called through the global each time: Workers refuse a fetch that is called as a method.
   return platform.fetch ?? ((url, init) => fetch(url, init))
 }
@@ -134,7 +137,7 @@ export function fetchFrom(platform: Pick<Platform, 'fetch'>): FetchPort {
  * The seal's key ring. If its secrets are missing or invalid, it throws on use rather than here, so
  * the function still responds: nothing is sealed, and validate verifies live or denies.
  */
-export function keyRingFrom(config: Config, platform: Platform, kms: KmsPort): KeyRing {
+export function loadKeyRing(config: Config, platform: Platform, kms: KmsPort): KeyRing {
   const { key } = config.outcomes
   try {
     return key.kind === 'kms'
@@ -154,7 +157,7 @@ export function keyRingFrom(config: Config, platform: Platform, kms: KmsPort): K
 
 /** Throws `CONFIG_INVALID` if the variable is not set or holds no base64. */
 export function toSecret(kid: string, name: string, env: EnvVars): RingSecret {
-  const secret: Bytes | undefined = fromBase64(secretFrom(env, name))
+  const secret: Bytes | undefined = fromBase64(readSecret(env, name))
   if (secret === undefined) {
     throw new AdmissionError('CONFIG_INVALID', `variable ${name} is not valid standard base64`)
   }

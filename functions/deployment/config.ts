@@ -10,7 +10,7 @@ export interface Config {
   /** This and `exceptions` are used only when policies are loaded. */
   ignoreOtherKinds?: boolean
   exceptions?: ExceptionOptions
-  /** One base URL for all functions, or one for each. See `endpointsOf`. */
+  /** One base URL for all functions, or one for each. See `expandEndpoint`. */
   endpoint: string | { mutate: string; validate: string; imageReview?: string }
   outcomes: {
     key: { kind: 'kms'; key: KmsKey } | { kind: 'secrets'; secrets: readonly SecretName[] }

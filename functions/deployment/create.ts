@@ -6,7 +6,7 @@ import { type OutsideNeed, outsideNeeds } from '#shared/policy/outside.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
 import type { Deployment } from './deployment.ts'
-import { imageReviewErrors, reviewedCluster } from './image-review-policies.ts'
+import { findImageReviewErrors, toImageReviewCluster } from './image-review-policies.ts'
 
 /**
  * A Deployment of a config and policies. Throws `CONFIG_INVALID` when a cluster names a policy that is not there, or has one that needs what the
@@ -22,18 +22,18 @@ export async function createDeployment(
     ...config.clusters.flatMap((cluster, index) => missingExceptions(cluster, index, policies)),
     ...config.clusters.flatMap((cluster, index) => missingClusterApi(cluster, index, policies)),
     ...config.clusters.flatMap((cluster, index) => unselectedReviews(cluster, index, policies)),
-    ...config.clusters.flatMap((cluster, index) => imageReviewErrors(cluster, index, policies)),
+    ...config.clusters.flatMap((cluster, index) => findImageReviewErrors(cluster, index, policies)),
     ...missingHttpAccess(config, policies),
   ]
   if (errors.length > 0) {
     const lines = errors.map(({ path, message }) => `${path}: ${message}`)
     throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { errors })
   }
-  return hashed(config, policies)
+  return hashDeployment(config, policies)
 }
 
 /** Builds and hashes a Deployment without checking that the config and policies are consistent. */
-export async function hashed(
+export async function hashDeployment(
   config: Config,
   policies: readonly CompiledPolicy[],
 ): Promise<Deployment> {
@@ -102,7 +102,7 @@ function unselectedReviews(
   policies: readonly CompiledPolicy[],
 ): Diagnostic[] {
   if (cluster.api !== undefined || cluster.imageReview === undefined) return []
-  const { policies: listed } = reviewedCluster(cluster)
+  const { policies: listed } = toImageReviewCluster(cluster)
   const path = `clusters[${index}].imageReview`
   const asked = policies.filter((policy) => reviewNeeds(policy).isAsked)
   return needsAmong(asked, 'selection')

@@ -51,9 +51,9 @@ function withoutShared(policies: readonly CompiledPolicy[]): Partial<CompiledPol
     if (policy.autogen === undefined) base = policy
     if (base === undefined || base === policy || policyKey(base) !== policyKey(policy))
       return policy
-    const shared = new Map(Object.entries(base).map(([name, value]) => [name, jsonOf(value)]))
+    const shared = new Map(Object.entries(base).map(([name, value]) => [name, toJson(value)]))
     const isWhole = [...shared.keys()].every((name) => Object.hasOwn(policy, name))
-    const own = Object.entries(policy).filter(([name, value]) => shared.get(name) !== jsonOf(value))
+    const own = Object.entries(policy).filter(([name, value]) => shared.get(name) !== toJson(value))
     return isWhole ? Object.fromEntries(own) : policy
   })
 }
@@ -68,7 +68,7 @@ function withShared(policies: readonly Partial<CompiledPolicy>[]): CompiledPolic
   })
 }
 
-function jsonOf(value: unknown): string {
+function toJson(value: unknown): string {
   // Policies are JSON by construction; interfaces just have no index signature.
   return stringifyJson(value as JsonValue)
 }
@@ -114,7 +114,7 @@ export interface ClusterPolicies {
 }
 
 /** Selects the policies and exceptions that apply to a cluster. */
-export function policiesOf(
+export function getClusterPolicies(
   deployment: Pick<Deployment, 'policies'>,
   cluster: Pick<ClusterConfig, 'policies' | 'exceptions'>,
   hash: HashPort,
@@ -130,7 +130,7 @@ export function policiesOf(
   return {
     granted: new Set(policies.map(policyKey)),
     ...(cluster.exceptions && { exceptions: new Set(cluster.exceptions) }),
-    policySet: policySetOf(policies, cluster, hash),
+    policySet: hashPolicySet(policies, cluster, hash),
     names: { ivpol: named(false), nivpol: named(true) },
   }
 }
@@ -138,7 +138,7 @@ export function policiesOf(
 const POLICY_SET_CHARS = 12
 
 /** Hashes the policy hashes, which cover their exceptions, independently of order. */
-function policySetOf(
+function hashPolicySet(
   policies: readonly CompiledPolicy[],
   { exceptions }: Pick<ClusterConfig, 'exceptions'>,
   hash: HashPort,

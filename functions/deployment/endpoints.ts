@@ -12,7 +12,7 @@ export interface Endpoints {
 }
 
 /** Expands `endpoint`, which may be a single URL, to one URL per function. */
-export function endpointsOf(endpoint: Config['endpoint']): Endpoints {
+export function expandEndpoint(endpoint: Config['endpoint']): Endpoints {
   if (typeof endpoint === 'string') {
     const url = withoutSlash(endpoint)
     return { mutate: url, validate: url, imageReview: url }
@@ -26,7 +26,7 @@ export function endpointsOf(endpoint: Config['endpoint']): Endpoints {
 }
 
 /** A cluster's own `endpoint`, or else the top-level one. */
-export function endpointOf(
+export function getClusterEndpoint(
   { endpoint }: Pick<Config, 'endpoint'>,
   cluster: Pick<ClusterConfig, 'webhooks'> | undefined,
 ): Config['endpoint'] {

@@ -6,7 +6,7 @@ import type { ClusterConfig } from './config.ts'
 type Lists = Pick<ClusterConfig, 'policies' | 'exceptions' | 'imageReview'>
 
 /** A cluster's settings for image reviews: `policies` intersected with `imageReview.policies`. */
-export function reviewedCluster({
+export function toImageReviewCluster({
   policies,
   exceptions,
   imageReview,
@@ -20,7 +20,7 @@ export function reviewedCluster({
  * Checks that a cluster's image reviews, if enabled, can be decided. Reports listed policies that
  * do not exist, and policies that need data which an ImageReview does not carry.
  */
-export function imageReviewErrors(
+export function findImageReviewErrors(
   cluster: ClusterConfig,
   index: number,
   policies: readonly CompiledPolicy[],
@@ -44,7 +44,7 @@ function undecidable(
   path: string,
   policies: readonly CompiledPolicy[],
 ): Diagnostic[] {
-  const { policies: listed, exceptions } = reviewedCluster(cluster)
+  const { policies: listed, exceptions } = toImageReviewCluster(cluster)
   const counting = exceptions && new Set(exceptions)
   const asked = policies
     .filter((policy) => listed?.includes(policyKey(policy)) ?? true)

@@ -27,7 +27,7 @@ export interface Sink {
 }
 
 /** Throws DeliveryError unless the status is 2xx. A redirect fails: its target is not trusted. */
-export function demandSuccess(status: number): void {
+export function requireSuccess(status: number): void {
   if (status >= 200 && status < 300) return
   throw new DeliveryError(`answered ${status}`, status === 408 || status === 429 || status >= 500)
 }

@@ -6,12 +6,12 @@ import type { SinkSet } from './sinks.ts'
 
 /**
  * Registers work that continues after the response is ready. The runtime may wait at most `leftMs`
- * for it. `work` never rejects.
+ * for it. `runWorker` never rejects.
  */
-export type AfterAnswer = (work: Promise<void>, leftMs: number) => void
+export type WaitUntil = (work: Promise<void>, leftMs: number) => void
 
 /** Emits the events of a completed review. Never throws and never affects the response. */
-export type EmitEvents = (reviewed: Reviewed, leftMs: number, after?: AfterAnswer) => void
+export type EmitEvents = (reviewed: Reviewed, leftMs: number, after?: WaitUntil) => void
 
 /** The event emitter for a config, or undefined if events are disabled. Sinks load on first use. */
 export function createEvents(config: Config, platform: Platform): EmitEvents | undefined {
@@ -24,7 +24,7 @@ export function createEvents(config: Config, platform: Platform): EmitEvents | u
     if (phases?.includes(reviewed.phase) === false) return
     try {
       const emitted = policyEvents(reviewed, (status) => include?.includes(status) ?? true)
-      if (events.log) for (const event of emitted) log({ level: levelOf(event), ...event })
+      if (events.log) for (const event of emitted) log({ level: getLevel(event), ...event })
       if (sinks === undefined || emitted.length === 0) return
       const work = sinks.deliver(emitted)
       after?.(work, leftMs)
@@ -34,7 +34,7 @@ export function createEvents(config: Config, platform: Platform): EmitEvents | u
   }
 }
 
-function levelOf({ status }: PolicyEvent): 'info' | 'warn' {
+function getLevel({ status }: PolicyEvent): 'info' | 'warn' {
   return status === 'pass' || status === 'skip' ? 'info' : 'warn'
 }
 

@@ -3,16 +3,16 @@ import {
   PutEventsCommand,
   type PutEventsRequestEntry,
 } from '@aws-sdk/client-eventbridge'
-import { type AwsService, awsClient, regionIn } from '#functions/adapters/aws/client.ts'
+import { type AwsService, getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
 import { describeAwsError, loadCredentials } from '#functions/adapters/aws/errors.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_SINK_ANSWER_BYTES } from '#shared/limits/events.ts'
+import { MAX_SINK_RESPONSE_BYTES } from '#shared/limits/events.ts'
 import { DeliveryError } from './delivery.ts'
 
 const EVENTBRIDGE: AwsService<EventBridgeClient> = {
   id: 'EVENTBRIDGE',
-  maxResponseBytes: MAX_SINK_ANSWER_BYTES,
+  maxResponseBytes: MAX_SINK_RESPONSE_BYTES,
   // The sink's queue tries again.
   create: (config) => new EventBridgeClient({ ...config, maxAttempts: 1 }),
 }
@@ -23,7 +23,7 @@ const EVENTBRIDGE: AwsService<EventBridgeClient> = {
  */
 export async function putEvents(
   platform: Pick<Platform, 'env' | 'fetch'>,
-  { bus, region = regionIn(platform.env) }: { bus: string; region: string | undefined },
+  { bus, region = getRegion(platform.env) }: { bus: string; region: string | undefined },
   entries: PutEventsRequestEntry[],
   abortSignal: AbortSignal,
 ): Promise<Set<number>> {
@@ -31,7 +31,7 @@ export async function putEvents(
     throw new AdmissionError('CONFIG_INVALID', `no region for event bus ${bus}`)
   }
   try {
-    const client = awsClient(platform, EVENTBRIDGE, { region })
+    const client = getAwsClient(platform, EVENTBRIDGE, { region })
     await loadCredentials(client)
     const command = new PutEventsCommand({ Entries: entries })
     const { Entries: results = [] } = await client.send(command, { abortSignal })

@@ -20,7 +20,7 @@ interface Entry {
 }
 
 /** A Sink that puts events on a bus of EventBridge (needs `events:PutEvents`). */
-export function eventBridgeSink(
+export function createEventBridgeSink(
   { bus, source, region: named }: EventBridgeSinkConfig,
   maxEvents: number,
   { platform, region: own }: EventBridgeOptions,
@@ -42,7 +42,7 @@ export function eventBridgeSink(
     maxEvents: Math.min(maxEvents, EVENTBRIDGE_MAX_ENTRIES),
     async send(events, signal) {
       const entries = events.map(entryOf)
-      for (const part of partsOf(entries)) {
+      for (const part of splitBySize(entries)) {
         const refused = await put(
           part.map(({ entry }) => entry),
           signal,
@@ -70,7 +70,7 @@ export function eventBridgeSink(
 /**
  * Splits entries into batches within the size limit. An oversized entry is sent alone, and fails.
  */
-function partsOf(entries: readonly Entry[]): { entry: Entry; index: number }[][] {
+function splitBySize(entries: readonly Entry[]): { entry: Entry; index: number }[][] {
   const parts: { entry: Entry; index: number }[][] = []
   let room = 0
   for (const [index, entry] of entries.entries()) {

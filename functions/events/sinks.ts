@@ -1,11 +1,11 @@
-import { fetchFrom, type Platform, secretFrom } from '#functions/adapters/ports.ts'
+import { getFetch, type Platform, readSecret } from '#functions/adapters/ports.ts'
 import type { Config, HttpSinkConfig, SinkConfig } from '#functions/deployment/config.ts'
 import { DEFAULT_EVENT_BATCH } from '#shared/limits/events.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { discard } from '#shared/registry/body.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
-import { demandSuccess, type Sink } from './delivery.ts'
-import { eventBridgeSink } from './eventbridge.ts'
+import { requireSuccess, type Sink } from './delivery.ts'
+import { createEventBridgeSink } from './eventbridge.ts'
 import { SinkQueue } from './queue.ts'
 
 export interface SinkSet {
@@ -16,7 +16,7 @@ export interface SinkSet {
 export function createSinks(config: Config, platform: Platform): SinkSet {
   const { events } = config
   const { now = Date.now, log } = platform
-  const sinks = (events?.sinks ?? []).map((sink) => sinkOf(sink, config, platform))
+  const sinks = (events?.sinks ?? []).map((sink) => createSink(sink, config, platform))
   const queues = sinks.map((sink) => new SinkQueue(sink, { now, log }))
   platform.beforeEnd?.(() => Promise.all(queues.map((queue) => queue.end())))
   return {
@@ -27,11 +27,11 @@ export function createSinks(config: Config, platform: Platform): SinkSet {
   }
 }
 
-function sinkOf(sink: SinkConfig, { kms, events }: Config, platform: Platform): Sink {
+function createSink(sink: SinkConfig, { kms, events }: Config, platform: Platform): Sink {
   const maxEvents = events?.batch ?? DEFAULT_EVENT_BATCH
   return sink.kind === 'http'
-    ? httpSink(sink, maxEvents, { fetch: fetchFrom(platform), env: platform.env })
-    : eventBridgeSink(sink, maxEvents, { platform, region: kms?.region })
+    ? createHttpSink(sink, maxEvents, { fetch: getFetch(platform), env: platform.env })
+    : createEventBridgeSink(sink, maxEvents, { platform, region: kms?.region })
 }
 
 const CONTENT_TYPES: Readonly<Record<HttpSinkConfig['format'], string>> = {
@@ -44,7 +44,7 @@ const CONTENT_TYPES: Readonly<Record<HttpSinkConfig['format'], string>> = {
  * A Sink that POSTs to an endpoint of the operator. Its response is not read, and redirects are not
  * followed.
  */
-function httpSink(
+function createHttpSink(
   config: HttpSinkConfig,
   maxEvents: number,
   { fetch, env }: { fetch: FetchPort; env: Readonly<Record<string, unknown>> },
@@ -54,21 +54,21 @@ function httpSink(
     name: `http ${new URL(url).host}`,
     maxEvents,
     async send(events, signal) {
-      const own = config.headers.map(({ name, valueEnv }) => [name, secretFrom(env, valueEnv)])
+      const own = config.headers.map(({ name, valueEnv }) => [name, readSecret(env, valueEnv)])
       const response = await fetch(url, {
         method: 'POST',
         headers: { ...Object.fromEntries(own), 'content-type': CONTENT_TYPES[format] },
-        body: bodyOf(events, format),
+        body: getBody(events, format),
         redirect: 'manual',
         signal,
       })
       discard(response)
-      demandSuccess(response.status)
+      requireSuccess(response.status)
     },
   }
 }
 
-function bodyOf(events: readonly PolicyEvent[], format: HttpSinkConfig['format']): string {
+function getBody(events: readonly PolicyEvent[], format: HttpSinkConfig['format']): string {
   switch (format) {
     case 'ndjson':
       return events.map((event) => `${JSON.stringify(event)}\n`).join('')

@@ -36,7 +36,7 @@ export function parseRange(text: string): AddressRange | undefined {
 }
 
 /** True when the address lies in the range. Addresses of the other family never do. */
-export function inRange(address: Bytes, range: AddressRange): boolean {
+export function isInRange(address: Bytes, range: AddressRange): boolean {
   return (
     address.length === range.network.length &&
     address.every((byte, index) => (byte & mask(range.bits, index)) === range.network[index])

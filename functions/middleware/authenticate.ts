@@ -4,7 +4,7 @@ import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { type Bytes, equal, fromHex, utf8 } from '#shared/bytes.ts'
 import type { HashPort } from '#shared/ports.ts'
-import { type AddressRange, inRange, parseAddress, parseRange } from './address.ts'
+import { type AddressRange, isInRange, parseAddress, parseRange } from './address.ts'
 import { type Bindings, type Env, NOT_FOUND, respond } from './http.ts'
 
 export interface AuthenticateOptions {
@@ -125,7 +125,7 @@ function isAmong(hash: Bytes, known: readonly Bytes[]): boolean {
 function isWithin(text: string | undefined, ranges: readonly AddressRange[] | undefined): boolean {
   if (ranges === undefined) return true
   const address = text === undefined ? undefined : parseAddress(text)
-  return address !== undefined && ranges.some((range) => inRange(address, range))
+  return address !== undefined && ranges.some((range) => isInRange(address, range))
 }
 
 /** True when no certificate is required, or there is one that is in every list. */

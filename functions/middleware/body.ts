@@ -72,7 +72,7 @@ async function collect(
   const refused = (error: AdmissionError): Body => ({
     status: 'refused',
     error,
-    head: headOf(head),
+    head: getHead(head),
   })
   try {
     await source((chunk) => {
@@ -114,7 +114,7 @@ function decode(bytes: Uint8Array): Body {
     return { status: 'text', text: fromUtf8(bytes) }
   } catch (cause) {
     const error = new AdmissionError('JSON_INVALID', 'the body is not UTF-8', { cause })
-    return { status: 'refused', error, head: headOf(bytes) }
+    return { status: 'refused', error, head: getHead(bytes) }
   }
 }
 
@@ -123,10 +123,10 @@ function tooLarge(head: string | Uint8Array, maxBytes: number): Body {
     'REQUEST_TOO_LARGE',
     `the AdmissionReview is larger than ${maxBytes} bytes; exclude such objects with a matchCondition`,
   )
-  return { status: 'refused', error, head: typeof head === 'string' ? head : headOf(head) }
+  return { status: 'refused', error, head: typeof head === 'string' ? head : getHead(head) }
 }
 
 /** Decodes the beginning of a body, tolerating invalid UTF-8. */
-function headOf(bytes: Uint8Array): string {
+function getHead(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes.subarray(0, HEAD_BYTES))
 }

@@ -53,7 +53,7 @@ export function deadline(
   }
 }
 
-/** Runs `work` after a delay and returns a function that cancels it. Tests supply their own. */
+/** Runs `runWorker` after a delay and returns a function that cancels it. Tests supply their own. */
 export type Schedule = (work: () => void, ms: number) => () => void
 
 export const schedule: Schedule = (work, ms) => {

@@ -1,6 +1,6 @@
 import type { Hono } from 'hono/tiny'
 import type { ClientCertificate } from '#functions/adapters/ports.ts'
-import type { AfterAnswer } from '#functions/events/emit.ts'
+import type { WaitUntil } from '#functions/events/emit.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 
@@ -44,7 +44,7 @@ export interface Bindings {
   /** Set if `/readyz` should fail, to the reason. */
   notReady?: string | undefined
   /** Registers background work with the runtime. If absent, the work runs detached. */
-  afterAnswer?: AfterAnswer | undefined
+  waitUntil?: WaitUntil | undefined
 }
 
 /** The Hono environment of an app or middleware with these context variables. */

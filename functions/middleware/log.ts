@@ -66,7 +66,7 @@ export function log(options: LogOptions, phase: ReviewPhase): MiddlewareHandler<
     options.log({
       level: outcome.error === undefined ? 'info' : 'error',
       event: 'decision',
-      ...decisionRecord(cluster, phase, outcome, hash),
+      ...toDecisionRecord(cluster, phase, outcome, hash),
       trace,
       deployment,
       policySet: outcome.policySet,
@@ -77,7 +77,7 @@ export function log(options: LogOptions, phase: ReviewPhase): MiddlewareHandler<
     const { request, decision } = outcome
     if (events === undefined || request === undefined || decision === undefined) return
     const about = { cluster: cluster.name, phase, mode: cluster.mode, trace, time, ms }
-    events({ ...about, deployment, request, decision }, timeoutMs - ms, c.env.afterAnswer)
+    events({ ...about, deployment, request, decision }, timeoutMs - ms, c.env.waitUntil)
   }
 }
 
@@ -90,7 +90,7 @@ function traceId(traceparent: string | undefined): string | undefined {
  * The log record of one review. A user appears as a hash, which is stable within a cluster. Objects,
  * tokens and headers do not appear.
  */
-export function decisionRecord(
+export function toDecisionRecord(
   { name: cluster, mode }: Pick<ClusterConfig, 'name' | 'mode'>,
   phase: ReviewPhase,
   outcome: Outcome,
@@ -112,7 +112,7 @@ export function decisionRecord(
     dryRun: request?.dryRun || undefined,
     user: username === undefined ? undefined : hashUser(cluster, username, hash),
     verdict: decision === undefined ? 'unreadable' : decision.allowed ? 'allow' : 'deny',
-    cause: decision && causeOf(decision, error !== undefined),
+    cause: decision && getCause(decision, error !== undefined),
     code: decision?.status?.code ?? httpStatus,
     message: decision?.status?.message,
     warnings: decision?.warnings.length || undefined,
@@ -126,7 +126,7 @@ export function decisionRecord(
  * Why a request is denied, or would be outside audit mode: a policy rejected it, or verification
  * was inconclusive. Alarms watch the latter.
  */
-function causeOf(
+function getCause(
   { status, audited }: EngineDecision,
   hasError: boolean,
 ): 'rejected' | 'inconclusive' | undefined {

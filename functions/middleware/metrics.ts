@@ -2,7 +2,7 @@ import type { EngineDecision } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
 
-/** The CloudWatch namespace. `stagedLog` appends the stage, if there is one. */
+/** The CloudWatch namespace. `withStage` appends the stage, if there is one. */
 export const METRICS_NAMESPACE = 'Countersign'
 
 /** The environment variable that holds the deployment's stage. */
@@ -57,7 +57,7 @@ export function embeddedMetrics(
  * Wraps a log so that its metrics use a per-stage namespace, which keeps the metrics and alarms of
  * stages in one account apart. Returns `log` itself if there is no stage.
  */
-export function stagedLog(log: LogPort, stage: unknown): LogPort {
+export function withStage(log: LogPort, stage: unknown): LogPort {
   if (typeof stage !== 'string' || stage === '') return log
   const Namespace = `${METRICS_NAMESPACE}/${stage}`
   return (record) => {

@@ -3,7 +3,7 @@ import type { ClusterConfig } from '#functions/deployment/config.ts'
 import {
   type ClusterPolicies,
   type Deployment,
-  policiesOf,
+  getClusterPolicies,
 } from '#functions/deployment/deployment.ts'
 import { errorDecision, type Phase, toReview } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
@@ -63,7 +63,7 @@ export function review(
   phase: Phase,
   onUnreadable: (error: AdmissionError) => Decision,
 ): MiddlewareHandler<Env<ReviewVariables>> {
-  const clusterPolicies = perCluster((cluster) => policiesOf(deployment, cluster, hash))
+  const clusterPolicies = perCluster((cluster) => getClusterPolicies(deployment, cluster, hash))
   return async (c, next) => {
     const parsed = parseBody(await readReviewBody(c, maxBodyBytes))
     const granted = clusterPolicies(c.get('cluster'))
@@ -130,7 +130,7 @@ function engineCall(c: ReviewContext, { granted, exceptions }: ClusterPolicies):
   return {
     cluster: cluster.name,
     scope: c.req.param('scope') === 'nivpol' ? 'nivpol' : 'ivpol',
-    policies: namedPolicies(c.req.path),
+    policies: parsePolicyNames(c.req.path),
     webhookSelects: cluster.api === undefined,
     pin: pinScopeOf(cluster),
     signal,
@@ -145,7 +145,7 @@ function engineCall(c: ReviewContext, { granted, exceptions }: ClusterPolicies):
  * path without names selects every policy. In Kyverno a trailing slash would select none and admit
  * everything.
  */
-export function namedPolicies(path: string): string[] {
+export function parsePolicyNames(path: string): string[] {
   return path
     .split('/')
     .slice(6)

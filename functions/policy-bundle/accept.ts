@@ -7,7 +7,7 @@ import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, draftOf, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
 import { refused } from './errors.ts'
-import { type Audience, audienceOf, type PolicyPayload, readPayload } from './payload.ts'
+import { type Audience, getAudience, type PolicyPayload, readPayload } from './payload.ts'
 
 /** The allowed clock skew between the signer of a policy bundle and a function, milliseconds. */
 const POLICY_BUNDLE_SKEW_MS = 300_000
@@ -41,7 +41,7 @@ export async function acceptPayload(
 ): Promise<Accepted | undefined> {
   const payload = readPayload(bytes)
   const hash = toHex(await sha256(bytes))
-  checkAudience(payload.audience, audienceOf(config))
+  checkAudience(payload.audience, getAudience(config))
   const isInUse = !isNewer({ payload, hash }, inUse)
   checkTimes(payload, config, now)
   return isInUse ? undefined : prepare(payload, hash, config)
@@ -53,7 +53,7 @@ export async function acceptPayload(
  */
 export async function adoptPayload(bytes: Uint8Array, config: Config): Promise<Accepted> {
   const payload = readPayload(bytes)
-  checkAudience(payload.audience, audienceOf(config))
+  checkAudience(payload.audience, getAudience(config))
   return prepare(payload, toHex(await sha256(bytes)), config)
 }
 
@@ -61,9 +61,9 @@ async function prepare(payload: PolicyPayload, hash: string, config: Config): Pr
   const { pinned, policies } = payload
   checkPolicies(config, policies)
   const own = pinned === undefined ? config : { ...config, kms: { ...config.kms, pinned } }
-  const deployment = await deploymentOf(own, policies)
+  const deployment = await toDeployment(own, policies)
   for (const [index, policy] of policies.entries()) {
-    if (index % BATCH === BATCH - 1) await letOthersRun()
+    if (index % BATCH === BATCH - 1) await yieldToEventLoop()
     await checkRuns(policy)
   }
   return { payload, hash, deployment }
@@ -129,7 +129,7 @@ function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): voi
     const name = [policyKey(policy), policy.autogen ?? ''].join(' ').trim()
     if (seen.has(name)) throw refused(`policy ${name} appears twice`)
     seen.add(name)
-    for (const reference of referencesOf(policy)) checkReference(reference, name, config)
+    for (const reference of getReferences(policy)) checkReference(reference, name, config)
     const { secrets: known = [], credentials } = config.registries
     const unknown = [
       ...(policy.credentials?.secrets ?? []).filter(
@@ -147,7 +147,7 @@ function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): voi
 }
 
 /** A policy's KMS references. Attestors with expressions are checked at request time. */
-function referencesOf({ attestors }: CompiledPolicy): string[] {
+function getReferences({ attestors }: CompiledPolicy): string[] {
   return attestors.flatMap((attestor) => {
     const draft = draftOf(attestor)
     const isOpen = attestor.kind === 'unresolved'
@@ -164,7 +164,7 @@ function checkReference(reference: string, name: string, { kms }: Config): void 
   }
 }
 
-async function deploymentOf(
+async function toDeployment(
   config: Config,
   policies: readonly CompiledPolicy[],
 ): Promise<Deployment> {
@@ -176,7 +176,7 @@ async function deploymentOf(
   }
 }
 
-function letOthersRun(): Promise<void> {
+function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 0))
 }
 

@@ -1,5 +1,5 @@
-import { kmsKeysFrom, pinnedKms } from '#functions/adapters/kms/keys.ts'
-import { kmsFrom, type Platform } from '#functions/adapters/ports.ts'
+import { createPinnedKms, kmsKeysFrom } from '#functions/adapters/kms/keys.ts'
+import { createKms, type Platform } from '#functions/adapters/ports.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -17,7 +17,7 @@ export interface BundleKey {
  * The configured key for policy bundles. Keys pinned inside a policy bundle are never used here. A
  * KMS key is cached like any other, and `kms.verifyRemotely` has KMS confirm each signature.
  */
-export function bundleKey(
+export function createBundleKey(
   { key }: Pick<PolicyBundleConfig, 'key'>,
   config: Config,
   platform: Platform,
@@ -26,7 +26,11 @@ export function bundleKey(
 }
 
 function kmsKey(reference: string, config: Config, platform: Platform): BundleKey {
-  const keys = kmsKeysFrom(config, platform, pinnedKms(kmsFrom(platform), config.kms.pinned))
+  const keys = kmsKeysFrom(
+    config,
+    platform,
+    createPinnedKms(createKms(platform), config.kms.pinned),
+  )
   return {
     name: `the key of policyBundle.key (${reference})`,
     async verify(message, signature, signal) {

@@ -1,11 +1,11 @@
 import type { Config, PinnedKeys } from '#functions/deployment/config.ts'
 import { type PackedPolicies, unpackPolicies } from '#functions/deployment/deployment.ts'
-import { endpointsOf } from '#functions/deployment/endpoints.ts'
+import { expandEndpoint } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { refused } from './errors.ts'
-import { policyError } from './shape.ts'
+import { findShapeError } from './shape.ts'
 
 /** The most JSON values in a payload. A 50-character expression compiles to about 200. */
 const MAX_POLICY_BUNDLE_VALUES = 1_000_000
@@ -39,12 +39,12 @@ export interface PolicyPayload {
   policies: readonly CompiledPolicy[]
 }
 
-export function audienceOf({
+export function getAudience({
   endpoint,
   clusters,
 }: Pick<Config, 'endpoint' | 'clusters'>): Audience {
   return {
-    endpoints: [...new Set(Object.values(endpointsOf(endpoint)).map(String))].sort(),
+    endpoints: [...new Set(Object.values(expandEndpoint(endpoint)).map(String))].sort(),
     clusters: clusters.map(({ name }) => name).sort(),
   }
 }
@@ -129,7 +129,7 @@ function readPolicies(
   }
   const policies = unpack({ policies: packed as PackedPolicies['policies'], roots })
   for (const [index, policy] of policies.entries()) {
-    const error = policyError(policy)
+    const error = findShapeError(policy)
     if (error !== undefined) throw refused(`policies[${index}]: ${error}`)
   }
   return policies

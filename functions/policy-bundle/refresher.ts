@@ -11,10 +11,10 @@ import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from
 import { CatchUp } from './catch-up.ts'
 import { openBundle } from './envelope.ts'
 import { asBundleError } from './errors.ts'
-import { type BundleKey, bundleKey } from './key.ts'
-import { bundleRecord, outcomeOf, type RefreshResult } from './report.ts'
+import { type BundleKey, createBundleKey } from './key.ts'
+import { type RefreshResult, toBundleRecord, toRefreshResult } from './report.ts'
 import { atMost, getWaitMs, RefreshSchedule, readTimeout } from './schedule.ts'
-import { fetchBundle, nameOf } from './source/fetch.ts'
+import { describeSource, fetchBundle } from './source/fetch.ts'
 
 export interface FollowOptions {
   /** The deployment embedded at build time. */
@@ -78,7 +78,7 @@ class PolicyRefresher implements RefreshableApp {
     const { deployment, platform, build } = options
     this.#options = options
     this.#settings = settings
-    this.#key = bundleKey(settings, deployment.config, platform)
+    this.#key = createBundleKey(settings, deployment.config, platform)
     this.#embedded = build(deployment)
     this.#now = platform.now ?? Date.now
     this.#confirmedAt = this.#now()
@@ -112,7 +112,7 @@ class PolicyRefresher implements RefreshableApp {
     // A refusal must not carry the policy set hash of an expired policy bundle.
     const app = refused === undefined ? this.#app() : this.#embedded
     const reply = await app.fetch(request, { ...bindings, waitedMs, refused })
-    if (refresh !== undefined) bindings.afterAnswer?.(refresh, leftMs())
+    if (refresh !== undefined) bindings.waitUntil?.(refresh, leftMs())
     return reply
   }
 
@@ -147,7 +147,7 @@ class PolicyRefresher implements RefreshableApp {
   /** Fetches the policy bundle and switches to it if it is accepted. Never rejects. */
   async #refresh(started: number): Promise<void> {
     this.#schedule.begin(started)
-    const where = nameOf(this.#settings.source)
+    const where = describeSource(this.#settings.source)
     const outcome = await this.#outcome(where, (signal) => this.#fetchNewer(signal))
     const succeeded = outcome.kind === 'swapped' || outcome.kind === 'current'
     const now = this.#now()
@@ -188,7 +188,7 @@ class PolicyRefresher implements RefreshableApp {
       const isSwapped = found !== undefined && this.#swap(found)
       return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
     } catch (thrown) {
-      return outcomeOf(asBundleError(thrown, where), this.#inUse?.accepted)
+      return toRefreshResult(asBundleError(thrown, where), this.#inUse?.accepted)
     }
   }
 
@@ -245,7 +245,7 @@ class PolicyRefresher implements RefreshableApp {
     if (outcome.kind === 'current' && !metrics) return
     const phase = phases.join('+')
     const ageMs = now - this.#confirmedAt
-    platform.log(bundleRecord(outcome, { phase, ageMs, now, metrics }))
+    platform.log(toBundleRecord(outcome, { phase, ageMs, now, metrics }))
   }
 }
 

@@ -7,7 +7,10 @@ export type RefreshResult =
   | { kind: 'swapped' | 'current'; accepted: Accepted | undefined }
   | { kind: 'refused' | 'failed'; error: AdmissionError; accepted: Accepted | undefined }
 
-export function outcomeOf(error: AdmissionError, accepted: Accepted | undefined): RefreshResult {
+export function toRefreshResult(
+  error: AdmissionError,
+  accepted: Accepted | undefined,
+): RefreshResult {
   const kind = error.code === 'POLICY_BUNDLE_REFUSED' ? 'refused' : 'failed'
   return { kind, error, accepted }
 }
@@ -28,7 +31,7 @@ const DEFINITION = [
  * The log record of a refresh: the policy bundle in use, the time since the last success, and any
  * error. With `metrics`, the age and error count are also embedded metrics.
  */
-export function bundleRecord(
+export function toBundleRecord(
   outcome: RefreshResult,
   { phase, ageMs, now, metrics }: { phase: string; ageMs: number; now: number; metrics: boolean },
 ): Record<string, unknown> {

@@ -136,7 +136,7 @@ type Required = {
  * How a policy deviates from this version's compiled format, if it does. Expressions are checked
  * later, when they are planned.
  */
-export function policyError(policy: object): string | undefined {
+export function findShapeError(policy: object): string | undefined {
   const members = new Map<string, unknown>(Object.entries(policy))
   for (const [name, check] of Object.entries(MEMBERS)) {
     if (!check(members.get(name))) return `its ${name} is invalid or not supported by this version`

@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls'
 import { getRequestListener, type HttpBindings } from '@hono/node-server'
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response'
 import { readCertificate } from '#functions/adapters/certificate-node.ts'
-import { rawHeader } from '#functions/adapters/http/headers.ts'
+import { getRawHeader } from '#functions/adapters/http/headers.ts'
 import type { ClientCertificate } from '#functions/adapters/ports.ts'
 import type { App, BodySource } from '#functions/middleware/http.ts'
 
@@ -32,11 +32,15 @@ export function toRequestListener(
 async function handle(app: App, { method, url }: Request, { incoming, outgoing }: HttpBindings) {
   const { socket, rawHeaders } = incoming
   // Building `Headers` from all of them costs more than looking up the three that are read.
-  const request = { method, url, headers: { get: (name: string) => rawHeader(rawHeaders, name) } }
+  const request = {
+    method,
+    url,
+    headers: { get: (name: string) => getRawHeader(rawHeaders, name) },
+  }
   const { status, headers, body } = await app.fetch(request, {
-    body: sourceOf(incoming),
+    body: getSource(incoming),
     address: socket.remoteAddress,
-    certificate: () => certificateOf(socket),
+    certificate: () => getCertificate(socket),
   })
   // A `Response` would send the body through a web stream, which is slow on Node.
   outgoing.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) })
@@ -47,7 +51,7 @@ async function handle(app: App, { method, url }: Request, { incoming, outgoing }
 /** Reading a certificate costs more than a sealed review, and a connection carries thousands of those. */
 const certificates = new WeakMap<Socket, ClientCertificate | undefined>()
 
-function certificateOf(socket: Socket): ClientCertificate | undefined {
+function getCertificate(socket: Socket): ClientCertificate | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined
   if (!certificates.has(socket)) {
     const raw = socket.getPeerCertificate()?.raw
@@ -56,7 +60,7 @@ function certificateOf(socket: Socket): ClientCertificate | undefined {
   return certificates.get(socket)
 }
 
-function sourceOf(message: IncomingMessage): BodySource {
+function getSource(message: IncomingMessage): BodySource {
   return (take, signal) =>
     new Promise((resolve, reject) => {
       const end = (error?: Error) => {

@@ -160,7 +160,7 @@ class RequestsInFlight {
     }
   }
 
-  /** Calls `work` as soon as no caller waits for a response. */
+  /** Calls `runWorker` as soon as no caller waits for a response. */
   onceResponsesEnd(work: () => void): void {
     this.#once(() => ![...this.#requests].some(({ isOpen }) => isOpen), work)
   }

@@ -7,13 +7,13 @@ export async function handleRequest(
   bindings: Partial<Bindings> = {},
 ): Promise<Response> {
   const { status, headers, body } = await app.fetch(request, {
-    body: request.body === null ? '' : sourceOf(request.body),
+    body: request.body === null ? '' : getSource(request.body),
     ...bindings,
   })
   return new Response(request.method === 'HEAD' || body === '' ? null : body, { status, headers })
 }
 
-function sourceOf(stream: ReadableStream<Uint8Array>): BodySource {
+function getSource(stream: ReadableStream<Uint8Array>): BodySource {
   return async (take, signal) => {
     const reader = stream.getReader()
     // Cancelling makes the pending read come back as the end of the stream.

@@ -1,7 +1,10 @@
 import { text } from 'countersign:deployment'
-import { type TlsClientAuth, verifiedCertificate } from '#functions/adapters/certificate-worker.ts'
+import {
+  getVerifiedCertificate,
+  type TlsClientAuth,
+} from '#functions/adapters/certificate-worker.ts'
 import { portableHash } from '#functions/adapters/hash-portable.ts'
-import { jsonLog } from '#functions/adapters/log.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
 import type { EnvVars } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
@@ -12,7 +15,7 @@ import { ALL_PHASES } from './all-phases.ts'
 import { handleRequest } from './web.ts'
 
 const deployment = parseDeployment(text)
-const log = jsonLog((line) => console.log(line))
+const log = createJsonLog((line) => console.log(line))
 
 interface Context {
   waitUntil(work: Promise<void>): void
@@ -43,10 +46,10 @@ export default {
       address: request.headers.get('cf-connecting-ip') ?? undefined,
       // Set by Cloudflare; callers cannot write it.
       certificate: () =>
-        verifiedCertificate(
+        getVerifiedCertificate(
           (request as { cf?: { tlsClientAuth?: TlsClientAuth } }).cf?.tlsClientAuth,
         ),
-      afterAnswer: (work) => context?.waitUntil(work),
+      waitUntil: (work) => context?.waitUntil(work),
     })
   },
 }

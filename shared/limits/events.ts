@@ -50,4 +50,4 @@ export const EVENTBRIDGE_MAX_BYTES = 256 * KIB
 export const SINK_TIMEOUT_MS = 5000
 
 /** A sink's response, bytes: PutEvents says which entries it took. */
-export const MAX_SINK_ANSWER_BYTES = 64 * KIB
+export const MAX_SINK_RESPONSE_BYTES = 64 * KIB

@@ -4,10 +4,10 @@ import { KIB, MIB } from './units.ts'
 export const MAX_KMS_MESSAGE_BYTES = 4096
 
 /** Vault's response about a key, bytes. It lists every version, even after years of rotation. */
-export const MAX_VAULT_ANSWER_BYTES = MIB
+export const MAX_VAULT_RESPONSE_BYTES = MIB
 
 /** Timeout of one KMS request, milliseconds. */
 export const KMS_CALL_TIMEOUT_MS = 1500
 
 /** An AWS KMS response, bytes: the largest public key takes under 4 KiB. */
-export const MAX_KMS_ANSWER_BYTES = 64 * KIB
+export const MAX_KMS_RESPONSE_BYTES = 64 * KIB

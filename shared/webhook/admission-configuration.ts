@@ -1,6 +1,6 @@
 import { compareTexts } from '../policy/types.ts'
-import { type ImagePolicyWebhookConfig, REVIEW_PLUGIN } from './image-policy-webhook.ts'
-import { type CallerCredential, userOf } from './kubeconfig-user.ts'
+import { IMAGE_POLICY_WEBHOOK, type ImagePolicyWebhookConfig } from './image-policy-webhook.ts'
+import { type CallerCredential, toKubeconfigUser } from './kubeconfig-user.ts'
 import type { WebhookTarget } from './types.ts'
 
 export interface ServerOptions {
@@ -24,13 +24,13 @@ export interface ServerOptions {
 export function serverKubeconfig(options: ServerOptions): object | undefined {
   const { target, credentials } = options
   if (credentials.length === 0) return undefined
-  const names = [...new Set(hostsOf(target))].sort(compareTexts)
-  const users = names.map((name) => ({ name, user: userOf(options) }))
+  const names = [...new Set(getHosts(target))].sort(compareTexts)
+  const users = names.map((name) => ({ name, user: toKubeconfigUser(options) }))
   return { apiVersion: 'v1', kind: 'Config', users }
 }
 
 /** The kubeconfig user names for a target: each URL's host verbatim, or the Service's DNS name. */
-function hostsOf(target: WebhookTarget): string[] {
+function getHosts(target: WebhookTarget): string[] {
   if (target.kind === 'service') {
     const { name, namespace, port = 443 } = target
     return [userName(`${name}.${namespace}.svc`, String(port))]
@@ -95,5 +95,7 @@ function webhookPlugins({ folder, credentials, manifests }: ServerOptions): obje
 }
 
 function imagePolicyWebhooks({ imagePolicy }: ServerOptions): object[] {
-  return imagePolicy === undefined ? [] : [{ name: REVIEW_PLUGIN, configuration: { imagePolicy } }]
+  return imagePolicy === undefined
+    ? []
+    : [{ name: IMAGE_POLICY_WEBHOOK, configuration: { imagePolicy } }]
 }

@@ -44,7 +44,7 @@ export interface Offloaded {
  * is copied if one fails to compile in the API server. One that reads `namespaceObject`, which
  * webhooks lack, is omitted on its own. `reserved` names the webhook's other conditions.
  */
-export function offloadedConditions(
+export function selectConditions(
   source: PolicySource,
   environment: Environment,
   reserved: readonly string[] = [],
@@ -55,7 +55,7 @@ export function offloadedConditions(
   const forms = [base, ...source.variants]
   const foreign = base.matchConditions.flatMap(({ name }, index) => {
     const error = forms
-      .map((form) => errorOf(form, index, environment))
+      .map((form) => getError(form, index, environment))
       .find((each) => each !== undefined)
     return error === undefined
       ? []
@@ -74,7 +74,7 @@ export function offloadedConditions(
     base.matchConditions.map((_, index) => {
       return autogenForms(source, index)
     }),
-    { base, environment, reserved, notes, reach: reachOf(source) },
+    { base, environment, reserved, notes, reach: getReach(source) },
   )
   return { isFineGrained: true, conditions, notes }
 }
@@ -98,7 +98,7 @@ interface Reach {
   admitting: string | undefined
 }
 
-function reachOf({ base, variants }: PolicySource): Reach {
+function getReach({ base, variants }: PolicySource): Reach {
   const { namespace, matchConstraints, failurePolicy, validationActions } = base
   const { excludeResourceRules, resourceRules, namespaceSelector } = matchConstraints
   const parts: [string, boolean][] = [
@@ -191,7 +191,7 @@ function deniesErrors({ failurePolicy, validationActions }: CompiledPolicy): boo
 }
 
 /** The first compile error of a condition in the API server's environment, if any. */
-function errorOf(
+function getError(
   form: CompiledPolicy,
   index: number,
   environment: Environment,

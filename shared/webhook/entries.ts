@@ -2,12 +2,12 @@ import { sha256, toHex, utf8 } from '../bytes.ts'
 import type { Environment } from '../cel/compile/environment.ts'
 import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
-import { offloadedConditions } from './conditions.ts'
+import { selectConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
 import { ownedCondition } from './owned.ts'
-import { webhookRules } from './rules.ts'
+import { toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
-import { type PolicySource, placeOf } from './sources.ts'
+import { describePolicy, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
 
@@ -46,14 +46,14 @@ export async function preparePolicies(
   return Promise.all(
     sources.map(async (source): Promise<Prepared> => {
       const { base } = source
-      const path = placeOf(source)
+      const path = describePolicy(source)
       const selectors = resolveSelectors(base, options)
       const nothing = selectsNothing(selectors)
       if (nothing !== undefined) {
         const message = `${nothing}, so the policy would never be enforced in this cluster: change the selectors of the policy or of the cluster, or remove the policy from the cluster`
         errors.push({ path, message })
       }
-      if (webhookRules(formsOf(source)).length === 0) {
+      if (toWebhookRules(getForms(source)).length === 0) {
         const message =
           'its rules match no namespaced resources, so the policy would never be enforced: write it as an ImageValidatingPolicy'
         errors.push({ path, message })
@@ -61,7 +61,7 @@ export async function preparePolicies(
       const reserved = [bootstrapCondition(options), ownedCondition([source], 'mutate')].flatMap(
         (each) => each?.name ?? [],
       )
-      const offloaded = offloadedConditions(source, environment, reserved)
+      const offloaded = selectConditions(source, environment, reserved)
       for (const message of offloaded.notes) notes.push({ path, message })
       return {
         source,
@@ -86,7 +86,7 @@ function isExact({ matchConstraints }: CompiledPolicy): boolean {
  * lists those of both failure policies in both paths and evaluates them twice. A shadowed policy
  * (see `isShadowed`) shares an entry only with policies that have the same rules.
  */
-export async function entriesFor(policies: readonly Prepared[]): Promise<Entry[]> {
+export async function groupIntoEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   const entries = (['ivpol', 'nivpol'] as const).map(async (route) => {
     const ofRoute = policies.filter(({ source }) => source.route === route)
     const fine = ofRoute.filter(({ isFineGrained }) => isFineGrained)
@@ -101,18 +101,18 @@ export async function entriesFor(policies: readonly Prepared[]): Promise<Entry[]
 /** True if the policy is shadowed by another that would share its webhook. */
 function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean {
   const { hash, failure, source } = policy
-  const forms = formsOf(source)
+  const forms = getForms(source)
   if (!mayConvert(forms)) return false
   return all.some(
     (other) =>
       other !== policy &&
       other.hash === hash &&
       other.failure === failure &&
-      isShadowed(forms, formsOf(other.source)),
+      isShadowed(forms, getForms(other.source)),
   )
 }
 
-function formsOf({ base, variants }: PolicySource): CompiledPolicy[] {
+function getForms({ base, variants }: PolicySource): CompiledPolicy[] {
   return [base, ...variants]
 }
 
@@ -122,7 +122,7 @@ function fineEntry({ source, failure, conditions, selectors }: Prepared): Entry 
     identity: { route, failure, of: { policy: source } },
     policies: [base.name],
     sources: [source],
-    rules: webhookRules(formsOf(source)),
+    rules: toWebhookRules(getForms(source)),
     selectors,
     matchPolicy: isExact(base) ? 'Exact' : 'Equivalent',
     conditions,
@@ -142,7 +142,7 @@ function basicEntries(policies: readonly Prepared[]): Entry[] {
 async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> {
   const byHash = new Map<string, Prepared[]>()
   for (const policy of policies) {
-    const text = JSON.stringify([policy.hash, webhookRules(formsOf(policy.source))])
+    const text = JSON.stringify([policy.hash, toWebhookRules(getForms(policy.source))])
     const hash = toHex(await sha256(utf8(text)))
     byHash.set(hash, [...(byHash.get(hash) ?? []), policy])
   }
@@ -165,7 +165,7 @@ function sharedEntries(
         identity: { route: first.source.route, failure, of },
         policies: group.map(({ source }) => source.base.name).sort(compareTexts),
         sources: group.map(({ source }) => source),
-        rules: webhookRules(group.flatMap(({ source }) => formsOf(source))),
+        rules: toWebhookRules(group.flatMap(({ source }) => getForms(source))),
         selectors: first.selectors,
         matchPolicy: 'Equivalent',
         conditions: [],

@@ -9,7 +9,7 @@ import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
 
 /** The differences between the applied webhooks and the one that a policy needs. */
-export interface Shortfalls {
+export interface WebhookGaps {
   /** Why some requests do not reach the policy. */
   unsent: string[]
   /** Settings that are weaker than needed for the requests that do reach it. */
@@ -21,11 +21,11 @@ export interface Shortfalls {
  * broader webhooks make no difference. Match conditions are compared as text, so one that is not
  * known to be harmless is reported.
  */
-export function shortfallsOf(needed: Webhook, applied: readonly WebhookReach[]): Shortfalls {
+export function findGaps(needed: Webhook, applied: readonly WebhookReach[]): WebhookGaps {
   const enforcing = applied.filter((each) => !keepsDigestsOnly(each))
   if (enforcing.length === 0) return { unsent: ['there is no webhook'], weaker: [] }
   const lacking: ResourceRule[] = []
-  const found: Shortfalls[] = []
+  const found: WebhookGaps[] = []
   for (const rule of needed.rules.flatMap(singleRules)) {
     const [nearest] = enforcing
       .filter(({ rules }) => rules.some((each) => covers(each, rule)))
@@ -75,7 +75,9 @@ function rulesText(rules: readonly ResourceRule[]): string {
 
 function unsentBy(applied: WebhookReach, needed: Webhook, rule: ResourceRule): string[] {
   const selectors = (['namespaceSelector', 'objectSelector'] as const).flatMap((field) =>
-    narrowingTerms(applied[field], needed[field], field).map((term) => `${field} requires ${term}`),
+    findNarrowingTerms(applied[field], needed[field], field).map(
+      (term) => `${field} requires ${term}`,
+    ),
   )
   return [...selectors, ...unconverted(applied, needed, rule), ...skipping(applied, needed, rule)]
 }
@@ -136,14 +138,14 @@ const OPPOSITES = {
 } as const
 
 /** Lists the terms of `selector` that exclude something `other` selects, in kubectl's syntax. */
-export function narrowingTerms(
+export function findNarrowingTerms(
   selector: LabelSelector,
   other: LabelSelector,
   field: 'namespaceSelector' | 'objectSelector',
 ): string[] {
-  const given = termsOf(other)
+  const given = getTerms(other)
   if (field === 'namespaceSelector') given.push({ key: NAMESPACE_NAME_LABEL, operator: 'Exists' })
-  return termsOf(selector)
+  return getTerms(selector)
     .filter((term) => {
       const opposite = { ...term, operator: OPPOSITES[term.operator] }
       return contradiction({ matchExpressions: [...given, opposite] }) === undefined
@@ -151,7 +153,7 @@ export function narrowingTerms(
     .map(termText)
 }
 
-function termsOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): SelectorTerm[] {
+function getTerms({ matchLabels = {}, matchExpressions = [] }: LabelSelector): SelectorTerm[] {
   const labels = Object.entries(matchLabels).map(
     ([key, value]): SelectorTerm => ({ key, operator: 'In', values: [value] }),
   )

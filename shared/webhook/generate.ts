@@ -4,12 +4,12 @@ import { MAX_WEBHOOK_URL_CHARS } from '../limits/webhook.ts'
 import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
-import { type Entry, entriesFor, type Prepared, preparePolicies } from './entries.ts'
+import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks } from './keep-digests.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules } from './rules.ts'
-import { type PolicySource, policySources } from './sources.ts'
+import { groupPolicySources, type PolicySource } from './sources.ts'
 import type {
   ByPhase,
   ClientConfig,
@@ -38,12 +38,12 @@ export async function generateWebhooks(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<GeneratedWebhooks> {
-  const { sources, errors } = policySources(policies)
+  const { sources, errors } = groupPolicySources(policies)
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
-  const mutating = await configurationFor('mutate', inMutate(prepared, options), options)
-  const validating = await configurationFor('validate', prepared, options)
+  const mutating = await buildConfiguration('mutate', inMutate(prepared, options), options)
+  const validating = await buildConfiguration('validate', prepared, options)
   for (const configuration of [mutating, validating]) {
     errors.push(...validateWebhookConfiguration(configuration, options))
     errors.push(...longUrls(configuration))
@@ -60,18 +60,18 @@ export interface NeededWebhook {
 }
 
 /** The webhooks that each policy would get if it shared none with another. */
-export async function neededWebhooks(
+export async function listNeededWebhooks(
   policies: readonly CompiledPolicy[],
   options: WebhookOptions,
 ): Promise<NeededWebhook[]> {
-  const { sources } = policySources(policies)
+  const { sources } = groupPolicySources(policies)
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
     for (const policy of phase === 'mutate' ? inMutate(prepared, options) : prepared) {
       // The digest-keeping webhook, if any, comes second and is not needed here.
-      const [webhook] = (await configurationFor(phase, [policy], options)).webhooks
+      const [webhook] = (await buildConfiguration(phase, [policy], options)).webhooks
       if (webhook !== undefined) needed.push({ source: policy.source, phase, webhook })
     }
   }
@@ -89,20 +89,20 @@ export function ivpolsNeedingMutation(sources: readonly PolicySource[]): PolicyS
   return sources.filter(({ base }) => base.mutateDigest)
 }
 
-async function configurationFor(
+async function buildConfiguration(
   phase: WebhookPhase,
   policies: readonly Prepared[],
   options: WebhookOptions,
 ): Promise<WebhookConfiguration> {
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
-  const entries = await entriesFor(policies)
+  const entries = await groupIntoEntries(policies)
   const names = await entryNames(
     entries.map(({ identity }) => identity),
     phase,
     baseName,
   )
   const webhooks = entries
-    .map((entry, index) => webhookOf(entry, names[index] ?? '', phase, options))
+    .map((entry, index) => buildWebhook(entry, names[index] ?? '', phase, options))
     .filter(({ rules }) => rules.length > 0)
     .sort((a, b) => compareTexts(a.name, b.name))
   const hasExtractors = policies.some(({ source }) => source.base.images.length > 0)
@@ -127,17 +127,17 @@ function sortedByKey(map: Readonly<Record<string, string>>): Record<string, stri
   return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareTexts(a, b)))
 }
 
-function webhookOf(
+function buildWebhook(
   entry: Entry,
   name: string,
   phase: WebhookPhase,
   options: WebhookOptions,
 ): Webhook {
   const { identity, rules, matchPolicy, selectors } = entry
-  const conditions = conditionsOf(entry, phase, options)
+  const conditions = getConditions(entry, phase, options)
   return {
     name,
-    clientConfig: clientConfigOf(entry, phase, options),
+    clientConfig: getClientConfig(entry, phase, options),
     rules: phase === 'mutate' ? mutatingRules(rules) : rules,
     failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
     matchPolicy,
@@ -148,12 +148,12 @@ function webhookOf(
     ...(phase === 'mutate' ? { reinvocationPolicy: 'IfNeeded' as const } : {}),
     // A call stores nothing. With `Some` or `Unknown` the API server would refuse every dry run.
     sideEffects: 'NoneOnDryRun',
-    timeoutSeconds: timeoutOf(entry, phase, options),
+    timeoutSeconds: getTimeout(entry, phase, options),
     admissionReviewVersions: ['v1'],
   }
 }
 
-function timeoutOf(
+function getTimeout(
   { timeoutSeconds }: Entry,
   phase: WebhookPhase,
   { timeouts }: WebhookOptions,
@@ -162,7 +162,7 @@ function timeoutOf(
   return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
 }
 
-function clientConfigOf(
+function getClientConfig(
   { identity, policies }: Entry,
   phase: WebhookPhase,
   { target, caBundle }: WebhookOptions,
@@ -178,7 +178,7 @@ function clientConfigOf(
   return { service: { namespace, name, path: below(target.path ?? ''), port }, ...ca }
 }
 
-function conditionsOf(
+function getConditions(
   { conditions, identity, sources }: Entry,
   phase: WebhookPhase,
   options: WebhookOptions,

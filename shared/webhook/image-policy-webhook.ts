@@ -1,7 +1,7 @@
 import type { Diagnostic } from '../errors.ts'
 import { MAX_IMAGE_REVIEW_TTL_SECONDS } from '../limits/review.ts'
-import { type CallerCredential, userOf } from './kubeconfig-user.ts'
-import { urlErrors } from './validate.ts'
+import { type CallerCredential, toKubeconfigUser } from './kubeconfig-user.ts'
+import { findUrlErrors } from './validate.ts'
 
 /** What ImagePolicyWebhook (ImagePolicyWebhook) needs in order to send image reviews. */
 export interface ImagePolicyWebhookTarget {
@@ -29,9 +29,9 @@ export interface ImagePolicyWebhookConfig {
 }
 
 /** The plugin's name in an AdmissionConfiguration and in `--enable-admission-plugins`. */
-export const REVIEW_PLUGIN = 'ImagePolicyWebhook'
+export const IMAGE_POLICY_WEBHOOK = 'ImagePolicyWebhook'
 /** The kubeconfig of the plugin, beside the AdmissionConfiguration. */
-export const REVIEW_PLUGIN_KUBECONFIG = 'image-policy-kubeconfig.yaml'
+export const IMAGE_POLICY_KUBECONFIG = 'image-policy-kubeconfig.yaml'
 
 /** The API server's defaults. */
 export const DEFAULT_ALLOW_TTL_SECONDS = 300
@@ -48,7 +48,7 @@ export function imagePolicyWebhookConfig({
   denyTTLSeconds = DEFAULT_DENY_TTL_SECONDS,
 }: ImagePolicyWebhookTarget): ImagePolicyWebhookConfig {
   return {
-    kubeConfigFile: `${folder}/${REVIEW_PLUGIN_KUBECONFIG}`,
+    kubeConfigFile: `${folder}/${IMAGE_POLICY_KUBECONFIG}`,
     // The plugin reads 0 as "use the default".
     allowTTL: allowTTLSeconds || DISABLED,
     denyTTL: denyTTLSeconds || DISABLED,
@@ -68,7 +68,7 @@ export function imagePolicyWebhookKubeconfig(options: ImagePolicyWebhookTarget):
     apiVersion: 'v1',
     kind: 'Config',
     clusters: [{ name: 'countersign', cluster }],
-    users: [{ name: 'api-server', user: userOf(options) }],
+    users: [{ name: 'api-server', user: toKubeconfigUser(options) }],
     contexts: [{ name: 'countersign', context: { cluster: 'countersign', user: 'api-server' } }],
     'current-context': 'countersign',
   }
@@ -80,7 +80,7 @@ export function imagePolicyWebhookErrors(
   url: string,
 ): Diagnostic[] {
   const { kubeConfigFile, allowTTL, denyTTL, retryBackoff, defaultAllow } = policy
-  const errors: Diagnostic[] = urlErrors(url).map((message) => ({ path: 'server', message }))
+  const errors: Diagnostic[] = findUrlErrors(url).map((message) => ({ path: 'server', message }))
   const add = (name: string, message: string | undefined) => {
     if (message !== undefined) errors.push({ path: `imagePolicy.${name}`, message })
   }

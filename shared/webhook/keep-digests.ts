@@ -3,19 +3,19 @@ import { notOwned } from './owned.ts'
 import type { Webhook } from './types.ts'
 import { CONTROLLERS, matchesWorkload, PODS } from './workloads.ts'
 
-function podSpecOf(root: string): string {
+function getPodSpec(root: string): string {
   return `${root}.spec.?jobTemplate.spec.template.spec.or(${root}.spec.?template.spec).orValue(${root}.spec)`
 }
 
 const LOSES_DIGEST = 'countersign.dev/loses-digest'
 
 const CONTAINER_LOSES_DIGEST =
-  `['containers', 'initContainers'].exists(key, ${podSpecOf('object')}[?key].orValue([]).exists(now, ` +
-  `${podSpecOf('oldObject')}[?key].orValue([]).exists(old, old.name == now.name && old.image.startsWith(now.image + '@'))))`
+  `['containers', 'initContainers'].exists(key, ${getPodSpec('object')}[?key].orValue([]).exists(now, ` +
+  `${getPodSpec('oldObject')}[?key].orValue([]).exists(old, old.name == now.name && old.image.startsWith(now.image + '@'))))`
 
 const VOLUME_LOSES_DIGEST =
-  `${podSpecOf('object')}.?volumes.orValue([]).exists(now, now.?image.reference.hasValue() && ` +
-  `${podSpecOf('oldObject')}.?volumes.orValue([]).exists(old, old.name == now.name && old.?image.reference.orValue('').startsWith(now.image.reference + '@')))`
+  `${getPodSpec('object')}.?volumes.orValue([]).exists(now, now.?image.reference.hasValue() && ` +
+  `${getPodSpec('oldObject')}.?volumes.orValue([]).exists(old, old.name == now.name && old.?image.reference.orValue('').startsWith(now.image.reference + '@')))`
 
 const WITH_VOLUMES = `${CONTAINER_LOSES_DIGEST} || ${VOLUME_LOSES_DIGEST}`
 

@@ -2,7 +2,7 @@
 export type CallerCredential = 'certificate' | 'bearer'
 
 /** The `user` of a kubeconfig. It holds paths on the API server's host and no secrets. */
-export function userOf({
+export function toKubeconfigUser({
   folder,
   credentials,
 }: {

@@ -36,7 +36,7 @@ export async function entryNames(
   phase: WebhookPhase,
   baseName: string,
 ): Promise<string[]> {
-  const { name } = schemeOf(baseName)
+  const { name } = getScheme(baseName)
   const names = entries.map((entry) => name(entry, phase))
   const hashed = new Set<number>()
   // Repeat, because a hashed name can collide with another policy's plain name.
@@ -47,7 +47,7 @@ export async function entryNames(
     if (clashing.length === 0) return names
     for (const index of clashing) {
       const entry = entries[index]
-      if (entry !== undefined) names[index] = name(entry, phase, await hashOf(entry))
+      if (entry !== undefined) names[index] = name(entry, phase, await getHash(entry))
       hashed.add(index)
     }
   }
@@ -59,15 +59,15 @@ function isTwiceIn(names: readonly string[], text: string): boolean {
 
 /** `metadata.name` of a configuration. */
 export function configurationName(phase: WebhookPhase, baseName: string): string {
-  return schemeOf(baseName).configuration(phase)
+  return getScheme(baseName).configuration(phase)
 }
 
-async function hashOf({ route, of }: EntryIdentity): Promise<string> {
+async function getHash({ route, of }: EntryIdentity): Promise<string> {
   const identity = 'policy' in of ? `${route}/${of.policy.key}` : of.selectors
   return toHex(await sha256(utf8(identity))).slice(0, 2 * SHORT)
 }
 
-function schemeOf(baseName: string): NamingScheme {
+function getScheme(baseName: string): NamingScheme {
   return baseName === KYVERNO_BASE_NAME ? kyvernoScheme(baseName) : defaultScheme(baseName)
 }
 

@@ -37,7 +37,7 @@ export function neverFails(node: Node): boolean {
     case 'list':
       return node.optional === undefined && node.elements.every(neverFails)
     case 'select':
-      return node.test ? pathOf(node.operand) === 'request' : ALWAYS.has(pathOf(node) ?? '')
+      return node.test ? getPath(node.operand) === 'request' : ALWAYS.has(getPath(node) ?? '')
     case 'call': {
       const { fn, target, args } = node
       return TOTAL.has(fn) && [...(target ? [target] : []), ...args].every(neverFails)
@@ -48,9 +48,9 @@ export function neverFails(node: Node): boolean {
 }
 
 /** The dotted path of a field selection, such as `request.userInfo.username`, or undefined. */
-function pathOf(node: Node): string | undefined {
+function getPath(node: Node): string | undefined {
   if (node.k === 'ident') return node.name
   if (node.k !== 'select' || node.test) return undefined
-  const path = pathOf(node.operand)
+  const path = getPath(node.operand)
   return path === undefined ? undefined : `${path}.${node.field}`
 }

@@ -29,7 +29,7 @@ export function ownedCondition(
           matchesWorkload(form.matchConstraints.resourceRules, workload),
         ),
       )
-      return about.length > 0 && (phase === 'mutate' || about.every(judgesPods))
+      return about.length > 0 && (phase === 'mutate' || about.every(alsoMatchesPods))
     }),
   )
 }
@@ -57,7 +57,7 @@ export function ownedWorkloads({ expression }: WebhookCondition): Workload[] | u
  * True if the document alone proves that a policy matching a workload also matches its Pods.
  * Otherwise the function determines that at request time.
  */
-function judgesPods({ base, variants }: PolicySource): boolean {
+function alsoMatchesPods({ base, variants }: PolicySource): boolean {
   const { resourceRules, excludeResourceRules } = base.matchConstraints
   const unnamed = resourceRules.filter(({ resourceNames = [] }) => resourceNames.length === 0)
   return (

@@ -27,8 +27,8 @@ export function readReach(webhook: JsonObject): WebhookReach {
       resources: [...rule.resources],
       scope: rule.scope === 'Cluster' || rule.scope === 'Namespaced' ? rule.scope : '*',
     })),
-    namespaceSelector: selectorOf(webhook, 'namespaceSelector'),
-    objectSelector: selectorOf(webhook, 'objectSelector'),
+    namespaceSelector: getSelector(webhook, 'namespaceSelector'),
+    objectSelector: getSelector(webhook, 'objectSelector'),
     matchPolicy: criteria.isEquivalent ? 'Equivalent' : 'Exact',
     matchConditions: objectsAt(webhook, 'matchConditions').map((condition) => ({
       name: stringAt(condition, 'name'),
@@ -40,7 +40,7 @@ export function readReach(webhook: JsonObject): WebhookReach {
   }
 }
 
-function selectorOf(webhook: JsonObject, field: string): LabelSelector {
+function getSelector(webhook: JsonObject, field: string): LabelSelector {
   const selector = objectAt(webhook, field)
   const labels = Object.entries(objectAt(selector, 'matchLabels'))
   return {

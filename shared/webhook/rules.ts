@@ -7,7 +7,7 @@ import type { WebhookRule } from './types.ts'
  * sorted by groups, versions, resources, operations and scope; so are the lists within them.
  * Webhooks have no `resourceNames` or `excludeResourceRules`, so the function applies those.
  */
-export function webhookRules(policies: readonly CompiledPolicy[]): WebhookRule[] {
+export function toWebhookRules(policies: readonly CompiledPolicy[]): WebhookRule[] {
   const rules = policies.flatMap(({ namespace, matchConstraints }) =>
     matchConstraints.resourceRules
       .flatMap((rule) => (namespace === undefined ? [rule] : namespacedRules(rule)))

@@ -14,7 +14,7 @@ export interface PolicySource {
 /**
  * Groups policies with their variants, sorted by namespace and name. Duplicate names are errors.
  */
-export function policySources(policies: readonly CompiledPolicy[]): {
+export function groupPolicySources(policies: readonly CompiledPolicy[]): {
   sources: PolicySource[]
   errors: WebhookNote[]
 } {
@@ -55,6 +55,6 @@ function duplicateText(forms: readonly CompiledPolicy[]): string {
 }
 
 /** `policy team-a/signed (policies/a.yaml:3)`. */
-export function placeOf({ key, base }: PolicySource): string {
+export function describePolicy({ key, base }: PolicySource): string {
   return `policy ${key} (${base.source})`
 }

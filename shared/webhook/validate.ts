@@ -55,7 +55,7 @@ function isPem(base64: string): boolean {
 }
 
 /** All errors that the API server's validation reports for a webhook URL. */
-export function urlErrors(url: string): string[] {
+export function findUrlErrors(url: string): string[] {
   const field = new ObjectField(url, 'clientConfig.url')
   checkUrl(field)
   return field.errors.map(causeWithoutToken)

@@ -33,7 +33,7 @@ export function isShadowed(
   policies: readonly CompiledPolicy[],
   others: readonly CompiledPolicy[],
 ): boolean {
-  return areShadowed(rulesOf(policies), rulesOf(others))
+  return areShadowed(getRules(policies), getRules(others))
 }
 
 /** The same for rules. */
@@ -52,7 +52,7 @@ export function areShadowed(
 }
 
 /** The policies' rules without `resourceNames`, which webhooks do not support. */
-function rulesOf(policies: readonly CompiledPolicy[]): ResourceRule[] {
+function getRules(policies: readonly CompiledPolicy[]): ResourceRule[] {
   return policies.flatMap(({ matchConstraints }) =>
     matchConstraints.resourceRules.map(({ resourceNames: _, ...rule }) => rule),
   )

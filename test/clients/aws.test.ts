@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import { registryLogins } from '#functions/adapters/registry-credentials/credentials.ts'
-import { eventBridgeSink } from '#functions/events/eventbridge.ts'
+import { createRegistryCredentials } from '#functions/adapters/registry-credentials/credentials.ts'
+import { createEventBridgeSink } from '#functions/events/eventbridge.ts'
 import { fetchBundle } from '#functions/policy-bundle/source/fetch.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
@@ -37,7 +37,7 @@ describe.skipIf(isMissing('moto_server'))('ECR, EventBridge and S3 on moto', () 
     '123456789012.dkr-ecr-fips.us-gov-west-1.on.aws',
     '123456789012.dkr.ecr.eusc-de-east-1.amazonaws.eu',
   ])('ECR gives a login for %s', async (host) => {
-    const { credentials } = registryLogins(
+    const { credentials } = createRegistryCredentials(
       { credentials: [{ kind: 'amazon' }], plainHttp: [] },
       platformOnMoto(),
     )
@@ -51,7 +51,7 @@ describe.skipIf(isMissing('moto_server'))('ECR, EventBridge and S3 on moto', () 
   test('EventBridge takes an event, and a bus that does not exist is not tried again', async () => {
     const options = { platform: platformOnMoto(), region: 'eu-central-1' }
     const put = (bus: string) =>
-      eventBridgeSink({ kind: 'eventbridge', bus, source: 'countersign' }, 10, options).send(
+      createEventBridgeSink({ kind: 'eventbridge', bus, source: 'countersign' }, 10, options).send(
         [eventWith()],
         never(),
       )

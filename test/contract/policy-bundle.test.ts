@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { payloadOf, signedBundle, signerOf } from '#cli/commands/bundle/write.ts'
+import { createPayload, createSigner, signBundle } from '#cli/commands/bundle/write.ts'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
@@ -137,8 +137,11 @@ describe('other places and keys', () => {
   }
   const signed = async (deployment: Deployment) => {
     const { config } = deployment
-    const signer = await signerOf(config.policyBundle!, config, { keyFile: undefined, env: ENV })
-    return signedBundle(payloadOf(deployment, { sequence: 1, issuedAt: Date.now() }), signer)
+    const signer = await createSigner(config.policyBundle!, config, {
+      keyFile: undefined,
+      env: ENV,
+    })
+    return signBundle(createPayload(deployment, { sequence: 1, issuedAt: Date.now() }), signer)
   }
   const ask = async (url: string, tag: string) => {
     const headers = { 'content-type': 'application/json' }

@@ -57,11 +57,11 @@ export const SOURCES: Runtime = {
     }
     // Events are logged after the answer, and the Node server does not keep track of that work.
     const pending: Promise<void>[] = []
-    const afterAnswer = (work: Promise<void>) => pending.push(work)
+    const waitUntil = (work: Promise<void>) => pending.push(work)
     const serve = (phases: Phases) => {
       const app = createApp(deployment, platform, phases)
       const tracked: App = {
-        fetch: (request, bindings) => app.fetch(request, { ...bindings, afterAnswer }),
+        fetch: (request, bindings) => app.fetch(request, { ...bindings, waitUntil }),
       }
       return startNodeServer({ app: tracked, tls, host: '127.0.0.1' })
     }

@@ -1,8 +1,24 @@
-import {describe, expect, test} from 'vitest'
-import type {Platform} from '#functions/adapters/ports.ts'
-import {AdmissionError} from '#shared/errors.ts'
-import {hashOf} from '#test/fakes/review.ts'
-import { TOKEN, signed, unsigned, audited, type Setup, configOf, policiesIn, backend, served, lastRequestIn, UNSIGNED, LENIENT, policy, inNamespace, useWorld } from './image-review-setup.ts'
+import { describe, expect, test } from 'vitest'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import {
+  audited,
+  backend,
+  configOf,
+  inNamespace,
+  LENIENT,
+  lastRequestIn,
+  policiesIn,
+  policy,
+  type Setup,
+  served,
+  signed,
+  TOKEN,
+  UNSIGNED,
+  unsigned,
+  useWorld,
+} from './image-review-setup.ts'
 
 useWorld()
 
@@ -138,7 +154,6 @@ describe('which policies apply', () => {
   })
 })
 
-
 describe('what lets something in', () => {
   test('exceptions, for clusters that count them, and with an audit annotation', async () => {
     const policies = [policy(), exception('')]
@@ -203,14 +218,17 @@ describe('what lets something in', () => {
   test.each([
     ['Ignore', true],
     ['Fail', false],
-  ])('conditions that cannot be determined, under failurePolicy: %s', async (failurePolicy, allowed) => {
-    const spec = `  failurePolicy: ${failurePolicy}
+  ])(
+    'conditions that cannot be determined, under failurePolicy: %s',
+    async (failurePolicy, allowed) => {
+      const spec = `  failurePolicy: ${failurePolicy}
   matchConditions: [{name: t, expression: "object.metadata.annotations['prod.image-policy.k8s.io/t'] == '1'"}]`
-    const { ask } = await backend({ policies: [policy({ spec })] })
-    const answer = await ask([signed.pinned])
-    expect(answer.allowed).toBe(allowed)
-    if (allowed) expect(answer.annotations).toHaveProperty('image-policy-failed-open')
-  })
+      const { ask } = await backend({ policies: [policy({ spec })] })
+      const answer = await ask([signed.pinned])
+      expect(answer.allowed).toBe(allowed)
+      if (allowed) expect(answer.annotations).toHaveProperty('image-policy-failed-open')
+    },
+  )
 
   test('conditions that may fail only because every image is in every list are no reason to let it in', async () => {
     const created = (text: string) =>
@@ -236,7 +254,6 @@ describe('what lets something in', () => {
     expect(answer.reason).toContain('the ImageReview names no namespace')
   })
 })
-
 
 describe('what is reported', () => {
   test('one line of the log and an event for each policy, without name, user and operation', async () => {
@@ -290,7 +307,6 @@ describe('what is reported', () => {
     expect(lines.filter(({ event }) => event === 'policy')).toHaveLength(count)
   })
 })
-
 
 describe('clusters whose policies no review can decide', () => {
   const errorsOf = async (setup: Setup) => {
@@ -367,4 +383,3 @@ describe('clusters whose policies no review can decide', () => {
     expect(await errorsOf(setup())).toEqual(errors)
   })
 })
-

@@ -1,16 +1,16 @@
-import {afterAll, beforeAll, beforeEach, expect} from 'vitest'
-import {parseConfig} from '#cli/config/parse.ts'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import type {Platform} from '#functions/adapters/ports.ts'
-import {createApp} from '#functions/app.ts'
-import {createDeployment} from '#functions/deployment/create.ts'
-import type {Deployment} from '#functions/deployment/deployment.ts'
-import {ALL_PHASES} from '#functions/runtimes/all-phases.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {loadPolicies} from '#shared/policy/compile/load.ts'
-import type {CompiledPolicy} from '#shared/policy/types.ts'
-import {hashOf} from '#test/fakes/review.ts'
-import {createWorld, NO_KMS, type PushedImage, policyText, type World} from '#test/fakes/world.ts'
+import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { createApp } from '#functions/app.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { createWorld, NO_KMS, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
 /** The ImagePolicyWebhook backend, from HTTP to the registry: what it must admit and deny. */
 
@@ -99,7 +99,7 @@ export function served(
     // Events are logged after the answer.
     const pending: Promise<void>[] = []
     const response = await handleRequest(app, request, {
-      afterAnswer: (work) => pending.push(work),
+      waitUntil: (work) => pending.push(work),
     })
     await Promise.all(pending)
     return response
@@ -116,7 +116,8 @@ export function served(
 }
 
 /** The line about the last request, which the events of its policies follow. */
-export const lastRequestIn = (lines: Backend['lines']) => lines.findLast(({ event }) => event !== 'policy')
+export const lastRequestIn = (lines: Backend['lines']) =>
+  lines.findLast(({ event }) => event !== 'policy')
 
 export const reviewOf = (spec: unknown, members: object = {}) => ({
   kind: 'ImageReview',
@@ -147,22 +148,23 @@ export function policy(changes: Parameters<typeof policyText>[1] = {}): string {
   return policyText(world.keys, changes)
 }
 
-export function inNamespace(namespace: string, changes: Parameters<typeof policyText>[1] = {}): string {
+export function inNamespace(
+  namespace: string,
+  changes: Parameters<typeof policyText>[1] = {},
+): string {
   return policy(changes)
     .replace('kind: Image', 'kind: NamespacedImage')
     .replace('metadata:', `metadata:\n  namespace: ${namespace}`)
 }
 
-
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useWorld(): void {
-beforeAll(async () => {
-  world = await createWorld()
-  signed = await world.push('shop/signed', ['release'])
-  unsigned = await world.push('shop/unsigned', [])
-  audited = await world.push('shop/audited', ['release', 'audit'])
-})
-afterAll(() => world.close())
-beforeEach(() => world.reset())
-
+  beforeAll(async () => {
+    world = await createWorld()
+    signed = await world.push('shop/signed', ['release'])
+    unsigned = await world.push('shop/unsigned', [])
+    audited = await world.push('shop/audited', ['release', 'audit'])
+  })
+  afterAll(() => world.close())
+  beforeEach(() => world.reset())
 }

@@ -1,14 +1,32 @@
 import fc from 'fast-check'
-import {describe, expect, test} from 'vitest'
-import {createApp} from '#functions/app.ts'
-import {createDeployment} from '#functions/deployment/create.ts'
-import {createImageReviewApp} from '#functions/image-review.ts'
-import {MAX_REVIEWED_IMAGES} from '#shared/limits/review.ts'
-import type {CompiledPolicy} from '#shared/policy/types.ts'
-import {NO_KMS} from '#test/fakes/world.ts'
+import { describe, expect, test } from 'vitest'
+import { createApp } from '#functions/app.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import { createImageReviewApp } from '#functions/image-review.ts'
+import { MAX_REVIEWED_IMAGES } from '#shared/limits/review.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { NO_KMS } from '#test/fakes/world.ts'
 
 /** The ImagePolicyWebhook backend, from HTTP to the registry: what it must admit and deny. */
-import { TOKEN, world, signed, unsigned, audited, configOf, policiesIn, backend, served, lastRequestIn, reviewOf, read, UNSIGNED, LENIENT, policy, inNamespace, useWorld } from './image-review-setup.ts'
+import {
+  audited,
+  backend,
+  configOf,
+  inNamespace,
+  LENIENT,
+  lastRequestIn,
+  policiesIn,
+  policy,
+  read,
+  reviewOf,
+  served,
+  signed,
+  TOKEN,
+  UNSIGNED,
+  unsigned,
+  useWorld,
+  world,
+} from './image-review-setup.ts'
 
 useWorld()
 
@@ -121,7 +139,6 @@ describe('images', () => {
     })
   })
 })
-
 
 describe('what stands in the way', () => {
   test('a registry that is down denies, and the log says that the result is inconclusive', async () => {
@@ -263,7 +280,6 @@ describe('what stands in the way', () => {
   })
 })
 
-
 describe('callers', () => {
   test.each([
     ['an unknown cluster', `nowhere/${TOKEN}/image-review`, 'cluster'],
@@ -293,5 +309,3 @@ describe('callers', () => {
     }
   })
 })
-
-

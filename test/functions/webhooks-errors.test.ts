@@ -1,10 +1,10 @@
-import {describe, expect, test} from 'vitest'
-import {admitted, denied} from '#shared/admission/response.ts'
-import type {EngineCall} from '#shared/engine/types.ts'
-import {AdmissionError} from '#shared/errors.ts'
-import {type AppOptions} from '#test/fakes/app.ts'
-import {hashOf, UID} from '#test/fakes/review.ts'
-import { BEARER, policies, SET, fakeEngine, setUp, at } from './webhooks-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { admitted, denied } from '#shared/admission/response.ts'
+import type { EngineCall } from '#shared/engine/types.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { AppOptions } from '#test/fakes/app.ts'
+import { hashOf, UID } from '#test/fakes/review.ts'
+import { at, BEARER, fakeEngine, SET, setUp } from './webhooks-setup.ts'
 
 describe('time', () => {
   /** A schedule whose clock never runs by itself. */
@@ -91,7 +91,6 @@ describe('time', () => {
   })
 })
 
-
 describe('errors outside any policy', () => {
   test.each([
     [
@@ -150,7 +149,6 @@ describe('errors outside any policy', () => {
   })
 })
 
-
 describe('the log', () => {
   test('has one line per decision, with no token and no object in it', async () => {
     const { engine } = fakeEngine({
@@ -207,7 +205,6 @@ describe('the log', () => {
   })
 })
 
-
 test('a log that fails after the decision gives 500, logged once, and no admission', async () => {
   const errors: unknown[] = []
   const log: AppOptions['log'] = (record) => {
@@ -217,4 +214,3 @@ test('a log that fails after the decision gives 500, logged once, and no admissi
   const { status, text } = await setUp({ log }).post(at('prod'))
   expect([status, text, errors]).toEqual([500, 'internal error\n', ['fault']])
 })
-

@@ -1,13 +1,13 @@
-import {parseConfig} from '#cli/config/parse.ts'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import type {ClusterConfig} from '#functions/deployment/config.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {admitted} from '#shared/admission/response.ts'
-import type {Engine, EngineCall} from '#shared/engine/types.ts'
-import type {CompiledPolicy} from '#shared/policy/types.ts'
-import {type AppOptions, appWithEngine} from '#test/fakes/app.ts'
-import type {Told} from '#test/fakes/ask.ts'
-import {hashOf, review} from '#test/fakes/review.ts'
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { admitted } from '#shared/admission/response.ts'
+import type { Engine, EngineCall } from '#shared/engine/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { type AppOptions, appWithEngine } from '#test/fakes/app.ts'
+import type { Told } from '#test/fakes/ask.ts'
+import { hashOf, review } from '#test/fakes/review.ts'
 
 export const TOKEN = 'tokentokentokentokentokentoken22'
 export const OTHER_TOKEN = 'other2other2other2other2other222'
@@ -100,4 +100,3 @@ export function setUp(options: Partial<AppOptions> = {}) {
 
 export const at = (cluster: string, rest = 'ivpol/validate', token = TOKEN) =>
   `/v1/${cluster}/${token}/${rest}`
-

@@ -1,12 +1,12 @@
 import fc from 'fast-check'
-import {describe, expect, test} from 'vitest'
-import {acceptedResponse} from '#cli/http/admission-response.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {admitted} from '#shared/admission/response.ts'
-import {parseJson} from '#shared/json.ts'
-import type {Told} from '#test/fakes/ask.ts'
-import {hashOf, review, UID} from '#test/fakes/review.ts'
-import { TOKEN, OTHER_TOKEN, BEARER, policies, SET, setUp, at } from './webhooks-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { acceptedResponse } from '#cli/http/admission-response.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { admitted } from '#shared/admission/response.ts'
+import { parseJson } from '#shared/json.ts'
+import type { Told } from '#test/fakes/ask.ts'
+import { hashOf, review, UID } from '#test/fakes/review.ts'
+import { at, BEARER, OTHER_TOKEN, SET, setUp, TOKEN } from './webhooks-setup.ts'
 
 describe('callers', () => {
   test.each<[string, string, { headers?: Record<string, string>; transport?: Told }]>([
@@ -102,7 +102,6 @@ describe('callers', () => {
   })
 })
 
-
 describe('routes', () => {
   test.each(['/livez', '/readyz'])('%s needs no tenant', async (path) => {
     const { app, lines } = setUp()
@@ -172,7 +171,6 @@ describe('routes', () => {
     expect((await post(at('prod', 'ivpol/validate'))).status).toBe(200)
   })
 })
-
 
 describe('bodies', () => {
   test.each([
@@ -317,7 +315,6 @@ describe('bodies', () => {
   })
 })
 
-
 describe('whatever comes', () => {
   /** A review with some bytes of it replaced, left out or repeated. */
   const damaged = fc
@@ -350,5 +347,3 @@ describe('whatever comes', () => {
     )
   })
 })
-
-

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { jsonLog } from '#functions/adapters/log.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
 import { createApp } from '#functions/app.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
@@ -63,7 +63,7 @@ describe('what is counted in the log', () => {
     { token = TOKEN, seal = '', env = ENV, timeout = '10s' } = {},
   ) => {
     const lines: string[] = []
-    const log = jsonLog((line) => lines.push(line))
+    const log = createJsonLog((line) => lines.push(line))
     const platform = { env, log, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES, metrics: true }
     const app = createApp(world.deployment, platform, ALL_PHASES)
     const object: Json = pod(image)

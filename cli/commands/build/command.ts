@@ -10,9 +10,9 @@ import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
 import { knownFileReason } from '#cli/files/file-reason.ts'
 import { makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { kmsFrom } from '#functions/adapters/ports.ts'
-import { hashed } from '#functions/deployment/create.ts'
-import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
+import { createKms } from '#functions/adapters/ports.ts'
+import { hashDeployment } from '#functions/deployment/create.ts'
+import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { policyKey, policyKeys } from '#shared/policy/types.ts'
@@ -70,7 +70,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
     policySets: Object.fromEntries(
       deployment.config.clusters.map((cluster) => [
         cluster.name,
-        policiesOf(deployment, cluster, nodeHash).policySet,
+        getClusterPolicies(deployment, cluster, nodeHash).policySet,
       ]),
     ),
     bundles: bundles.map((bundle) => ({ ...bundle, entry: path.relative('', bundle.entry) })),
@@ -102,7 +102,7 @@ const R2_NOTE =
 /** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
 async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
   const { pinKeys } = await import('#cli/common/pin-keys.ts')
-  const deployment = await pinKeys(read, { kms: kmsFrom({ env: io.env }), now: Date.now })
+  const deployment = await pinKeys(read, { kms: createKms({ env: io.env }), now: Date.now })
   const { fetchedAt = '', keys = [] } = deployment.config.kms.pinned ?? {}
   const pinned = countAndList(
     keys.map(({ keyId }) => keyId),
@@ -216,7 +216,7 @@ async function selectClusters(
     throw new CommandError(message)
   }
   const clusters = config.clusters.filter(({ name }) => names.includes(name))
-  const granted = clusters.map((cluster) => policiesOf({ policies }, cluster, nodeHash).granted)
+  const granted = clusters.map((cluster) => getClusterPolicies({ policies }, cluster, nodeHash).granted)
   const own = policies.filter((policy) => granted.some((keys) => keys.has(policyKey(policy))))
-  return hashed({ ...config, clusters }, own)
+  return hashDeployment({ ...config, clusters }, own)
 }

@@ -4,10 +4,10 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import { policiesOf } from '#functions/deployment/deployment.ts'
+import { getClusterPolicies } from '#functions/deployment/deployment.ts'
 import { acceptPayload } from '#functions/policy-bundle/accept.ts'
 import { openBundle } from '#functions/policy-bundle/envelope.ts'
-import { bundleKey } from '#functions/policy-bundle/key.ts'
+import { createBundleKey } from '#functions/policy-bundle/key.ts'
 import { type PolicyPayload, readPayload } from '#functions/policy-bundle/payload.ts'
 import { concat, sha256, toHex } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
@@ -78,7 +78,7 @@ async function readAtMost(file: string, bytes: number): Promise<Uint8Array> {
  * Verifies a policy bundle as the functions of this config do. Throws if verification is
  * inconclusive, as when KMS does not respond.
  */
-export async function examineBundle(
+export async function verifyBundle(
   file: string,
   content: Uint8Array,
   { config, platform, now }: { config: Config; platform: Platform; now: number },
@@ -87,15 +87,15 @@ export async function examineBundle(
   if (policyBundle === undefined) throw new TypeError('the config has no policyBundle')
   let summary: BundleSummary | undefined
   try {
-    const key = bundleKey(policyBundle, config, platform)
+    const key = createBundleKey(policyBundle, config, platform)
     const payload = await openBundle(content, key, AbortSignal.timeout(CHECK_MS))
-    summary = await summaryOf({ file, content, payload, now })
+    summary = await summarize({ file, content, payload, now })
     const accepted = await acceptPayload(payload, config, undefined, now)
     if (accepted === undefined) throw new TypeError('the bundle was not accepted')
     const { deployment } = accepted
     const sets = config.clusters.map((cluster) => [
       cluster.name,
-      policiesOf(deployment, cluster, nodeHash).policySet,
+      getClusterPolicies(deployment, cluster, nodeHash).policySet,
     ])
     return {
       verdict: 'accepted',
@@ -110,7 +110,7 @@ export async function examineBundle(
   }
 }
 
-async function summaryOf({
+async function summarize({
   file,
   content,
   payload,

@@ -9,7 +9,7 @@ import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { kmsFrom, type Platform } from '#functions/adapters/ports.ts'
+import { createKms, type Platform } from '#functions/adapters/ports.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { utf8 } from '#shared/bytes.ts'
@@ -17,11 +17,11 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import {
   type BundleSummary,
-  examineBundle,
   type PolicyBundleVerdict,
   readBundleFile,
+  verifyBundle,
 } from './check.ts'
-import { type BundleTimes, payloadOf, signedBundle, signerOf } from './write.ts'
+import { type BundleTimes, createPayload, createSigner, signBundle } from './write.ts'
 
 interface BundleOptions {
   config: string
@@ -63,14 +63,14 @@ export function bundleCommand(cli: Cli): Command {
 async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCode> {
   const { out, pinKeys } = options
   const { deployment: read, policies, warnings } = await readDeployment(options.config)
-  const settings = settingsOf(read.config, options.config)
-  const times = timesOf(options, now)
-  const signer = await signerOf(settings, read.config, { keyFile: options.key, env: io.env })
+  const settings = getSettings(read.config, options.config)
+  const times = getTimes(options, now)
+  const signer = await createSigner(settings, read.config, { keyFile: options.key, env: io.env })
   const deployment = pinKeys ? await withKeys(io, read, now) : read
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
-  const text = await signedBundle(payloadOf(deployment, times), signer)
-  const context = { config: read.config, platform: platformOf(io), now }
-  const verdict = await examineBundle(out, utf8(text), context)
+  const text = await signBundle(createPayload(deployment, times), signer)
+  const context = { config: read.config, platform: createPlatform(io), now }
+  const verdict = await verifyBundle(out, utf8(text), context)
   // Never write a policy bundle that the functions would refuse.
   if (verdict.verdict === 'refused') throw new CommandError(verdict.reason)
   await writeWhole([{ file: out, content: text }])
@@ -85,36 +85,36 @@ async function check(
   now: number,
 ): Promise<ExitCode> {
   const { config } = await readConfig(options.config)
-  settingsOf(config, options.config)
-  const verdict = await verdictOn(options.check, { config, platform: platformOf(io), now })
+  getSettings(config, options.config)
+  const verdict = await getVerdict(options.check, { config, platform: createPlatform(io), now })
   report(io, options.output, verdict)
   return verdict.verdict === 'accepted' ? 0 : 1
 }
 
-async function verdictOn(
+async function getVerdict(
   file: string,
-  context: Parameters<typeof examineBundle>[2],
+  context: Parameters<typeof verifyBundle>[2],
 ): Promise<PolicyBundleVerdict> {
   try {
-    return await examineBundle(file, await readBundleFile(file), context)
+    return await verifyBundle(file, await readBundleFile(file), context)
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError) || thrown.code !== 'POLICY_BUNDLE_REFUSED') throw thrown
     return { verdict: 'refused', reason: thrown.message, summary: undefined }
   }
 }
 
-function settingsOf({ policyBundle }: Config, file: string): PolicyBundleConfig {
+function getSettings({ policyBundle }: Config, file: string): PolicyBundleConfig {
   if (policyBundle !== undefined) return policyBundle
   const message = `${file} has no policyBundle: add one with the location of the bundle and its signing key`
   throw new CommandError(message)
 }
 
-function timesOf({ sequence, expiresIn }: BundleOptions, now: number): BundleTimes {
+function getTimes({ sequence, expiresIn }: BundleOptions, now: number): BundleTimes {
   const number = sequence === undefined ? Math.floor(now / 1000) : Number(sequence)
   if (!Number.isSafeInteger(number) || number < 1) {
     throw new CommandError('--sequence: expected a positive integer')
   }
-  const lifetimeMs = expiresIn === undefined ? undefined : lifetimeOf(expiresIn)
+  const lifetimeMs = expiresIn === undefined ? undefined : getLifetime(expiresIn)
   return {
     sequence: number,
     issuedAt: now,
@@ -122,7 +122,7 @@ function timesOf({ sequence, expiresIn }: BundleOptions, now: number): BundleTim
   }
 }
 
-function lifetimeOf(text: string): number {
+function getLifetime(text: string): number {
   const [, count, unit] = /^([1-9]\d{0,4})(m|h|d)$/.exec(text) ?? []
   const ms = { m: 60_000, h: 3_600_000, d: 86_400_000 }[unit ?? '']
   if (ms !== undefined) return Number(count) * ms
@@ -132,10 +132,10 @@ function lifetimeOf(text: string): number {
 /** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
 async function withKeys(io: Io, read: Deployment, now: number): Promise<Deployment> {
   const { pinKeys } = await import('#cli/common/pin-keys.ts')
-  return pinKeys(read, { kms: kmsFrom({ env: io.env }), now: () => now })
+  return pinKeys(read, { kms: createKms({ env: io.env }), now: () => now })
 }
 
-function platformOf(io: Io): Platform {
+function createPlatform(io: Io): Platform {
   return { env: io.env, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
 }
 
@@ -143,7 +143,7 @@ function report(io: Io, format: Format, verdict: PolicyBundleVerdict): void {
   const { summary, ...rest } = verdict
   const data = summary && { ...summary, file: path.relative('', summary.file) || summary.file }
   print(io, format, { ...rest, ...data }, () =>
-    bundleText(io, data === undefined ? verdict : { ...verdict, summary: data }),
+    formatBundle(io, data === undefined ? verdict : { ...verdict, summary: data }),
   )
 }
 
@@ -163,10 +163,10 @@ Examples:
   $ countersign bundle --check prod.json --output json
 `
 
-function bundleText(io: Io, result: PolicyBundleVerdict): string {
+function formatBundle(io: Io, result: PolicyBundleVerdict): string {
   const { bold, green, red } = io.colors
   const { verdict, summary } = result
-  const lines = summary === undefined ? [] : linesOf(summary)
+  const lines = summary === undefined ? [] : formatSummary(summary)
   if (verdict === 'refused') return [red(result.reason), ...lines, ''].join('\n')
   const sets = Object.entries(result.policySets).map(([name, set]) => `${name} ${set}`)
   return [
@@ -178,7 +178,7 @@ function bundleText(io: Io, result: PolicyBundleVerdict): string {
   ].join('\n')
 }
 
-function linesOf(summary: BundleSummary): string[] {
+function formatSummary(summary: BundleSummary): string[] {
   const { bytes, bundle, sequence, issuedAt, ageSeconds, expiresAt, pinnedKeys } = summary
   return [
     row('policies', summary.policies.join(', ')),

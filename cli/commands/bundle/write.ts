@@ -3,7 +3,7 @@ import { readText } from '#cli/files/read.ts'
 import { kmsSigner, localSigner } from '#cli/signing/keys.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import { type Deployment, packPolicies } from '#functions/deployment/deployment.ts'
-import { audienceOf, PAYLOAD_TYPE, POLICY_FORMAT } from '#functions/policy-bundle/payload.ts'
+import { getAudience, PAYLOAD_TYPE, POLICY_FORMAT } from '#functions/policy-bundle/payload.ts'
 import { type Bytes, toBase64, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
@@ -28,14 +28,14 @@ export interface BundleSigner {
  * The payload to sign: the deployment's policies, pinned keys and audience. Deterministic for the
  * same deployment and times.
  */
-export function payloadOf(
+export function createPayload(
   { config, policies }: Deployment,
   { sequence, issuedAt, expiresAt }: BundleTimes,
 ): Bytes {
   const { pinned } = config.kms
   const payload = {
     format: POLICY_FORMAT,
-    audience: audienceOf(config),
+    audience: getAudience(config),
     sequence,
     issuedAt: new Date(issuedAt).toISOString(),
     ...(expiresAt !== undefined && { expiresAt: new Date(expiresAt).toISOString() }),
@@ -47,7 +47,7 @@ export function payloadOf(
 }
 
 /** Signs the payload and returns the DSSE envelope as JSON. */
-export async function signedBundle(payload: Bytes, signer: BundleSigner): Promise<string> {
+export async function signBundle(payload: Bytes, signer: BundleSigner): Promise<string> {
   const signature = await signer.sign(preAuthenticationEncoding(PAYLOAD_TYPE, payload))
   const envelope = {
     payloadType: PAYLOAD_TYPE,
@@ -62,7 +62,7 @@ export async function signedBundle(payload: Bytes, signer: BundleSigner): Promis
  * private key in `keyFile` if the config names a public key file. Throws `CONFIG_INVALID` if
  * `keyFile` is given for a KMS key or missing otherwise.
  */
-export async function signerOf(
+export async function createSigner(
   { key }: PolicyBundleConfig,
   config: Config,
   { keyFile, env }: { keyFile: string | undefined; env: Readonly<Record<string, unknown>> },
@@ -79,11 +79,11 @@ export async function signerOf(
       `give --key FILE, the PEM private key that belongs to policyBundle.key.file (${key.file})`,
     )
   }
-  const signer = localSigner(await privateKeyOf(keyFile))
+  const signer = localSigner(await parsePrivateKey(keyFile))
   return { keyId: '', sign: (message) => signer.sign(message) }
 }
 
-async function privateKeyOf(file: string): Promise<KeyObject> {
+async function parsePrivateKey(file: string): Promise<KeyObject> {
   const { text } = await readText(file, 'KEY_INVALID')
   try {
     return createPrivateKey(text)

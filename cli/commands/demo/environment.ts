@@ -9,7 +9,7 @@ import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/serve
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { kmsFrom } from '#functions/adapters/ports.ts'
+import { createKms } from '#functions/adapters/ports.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -93,7 +93,7 @@ async function deploy(registry: LocalRegistry, kms: KmsEmulator) {
   return {
     registry,
     kms,
-    keyRing: kmsKeyRing({ kms: kmsFrom({ env: ENV }), key, hash: nodeHash }),
+    keyRing: kmsKeyRing({ kms: createKms({ env: ENV }), key, hash: nodeHash }),
     ...createImages(registry, release, sigstore),
     description: [
       `registry   ${registry.url}`,

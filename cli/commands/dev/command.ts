@@ -7,7 +7,7 @@ import { listErrors, printError } from '#cli/common/output.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { hashToken } from '#cli/common/token.ts'
 import { DiskWatch } from '#cli/common/watch.ts'
-import { jsonLog } from '#functions/adapters/log.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
 import { createApp } from '#functions/app.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
@@ -65,7 +65,7 @@ async function dev(terminal: Io, options: DevOptions): Promise<ExitCode> {
   // With JSON, standard output carries only the log.
   const isJson = options.output === 'json'
   const io = isJson ? { ...terminal, out: terminal.err } : terminal
-  const log = isJson ? jsonLog((line) => terminal.out(`${line}\n`)) : undefined
+  const log = isJson ? createJsonLog((line) => terminal.out(`${line}\n`)) : undefined
   const port = parsePort('--port', options.port)
   const host = parseHost('--listen', options.listen)
   // The printed URLs use the listen address, so the certificate must include it.

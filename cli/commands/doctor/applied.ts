@@ -1,7 +1,7 @@
 import { readText } from '#cli/files/read.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { namedPolicies } from '#functions/middleware/review.ts'
+import { parsePolicyNames } from '#functions/middleware/review.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import { validateLabelSelector } from '#shared/apiserver/kinds/validation/selector.ts'
 import { causeText } from '#shared/apiserver/status.ts'
@@ -10,7 +10,7 @@ import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { readReach } from '#shared/webhook/reach.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/selectors.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
-import { defaultNeeds } from '../webhooks/setup.ts'
+import { getDefaultNeeds } from '../webhooks/setup.ts'
 import type { AppliedWebhook, AppliedWebhooks } from './types.ts'
 
 const PHASES = new Map([
@@ -25,13 +25,13 @@ const ROUTE = /\/v1\/([^/]+)\/[^/]+\/(n?ivpol)\/(mutate|validate)(?:\/.*)?$/
  * namespaces are included if the webhooks were generated with `--no-safe-selectors`. Throws
  * `CONFIG_INVALID`.
  */
-export async function appliedAndNeeded(
+export async function loadAppliedWebhooks(
   file: string,
   deployment: Deployment,
   cluster: ClusterConfig,
 ): Promise<AppliedWebhooks> {
   const applied = await readApplied(file, cluster.name)
-  const needed = await defaultNeeds(deployment, cluster, applied.webhooks.some(hasSafeSelector))
+  const needed = await getDefaultNeeds(deployment, cluster, applied.webhooks.some(hasSafeSelector))
   return { ...applied, needed }
 }
 
@@ -53,7 +53,7 @@ async function readApplied(
   file: string,
   cluster: string,
 ): Promise<Omit<AppliedWebhooks, 'needed'>> {
-  const documents = documentsOf(file, (await readText(file, 'CONFIG_INVALID')).text)
+  const documents = parseDocuments(file, (await readText(file, 'CONFIG_INVALID')).text)
   const objects = documents.flatMap((document) => {
     const items = fieldAt(document, 'items')
     return Array.isArray(items) ? items : [document]
@@ -67,14 +67,14 @@ async function readApplied(
   const webhooks = configurations.flatMap((configuration) => {
     const phase = PHASES.get(stringAt(configuration, 'kind'))
     return objectsAt(configuration, 'webhooks')
-      .flatMap((webhook) => callOf(webhook, cluster, file) ?? [])
+      .flatMap((webhook) => parseWebhook(webhook, cluster, file) ?? [])
       .map(({ reach, ...call }) => ({ ...call, ...(call.phase === phase && { reach }) }))
   })
   const hasMutating = configurations.some((each) => PHASES.get(stringAt(each, 'kind')) === 'mutate')
   return { webhooks, hasMutating }
 }
 
-function documentsOf(file: string, text: string): JsonValue[] {
+function parseDocuments(file: string, text: string): JsonValue[] {
   try {
     return parseJsonOrYaml(text)
   } catch (cause) {
@@ -85,7 +85,7 @@ function documentsOf(file: string, text: string): JsonValue[] {
   }
 }
 
-function callOf(
+function parseWebhook(
   webhook: JsonObject,
   cluster: string,
   file: string,
@@ -104,7 +104,7 @@ function callOf(
   return {
     scope: scope === 'ivpol' ? 'ivpol' : 'nivpol',
     phase: phase === 'validate' ? 'validate' : 'mutate',
-    names: namedPolicies(path),
+    names: parsePolicyNames(path),
     reach: readReach(webhook),
   }
 }

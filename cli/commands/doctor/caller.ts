@@ -12,7 +12,7 @@ export interface TimedResponse {
 }
 
 /** Cap on the response body, characters; far above the size of a real review response. */
-const MAX_ANSWER_CHARS = 4_000_000
+const MAX_RESPONSE_CHARS = 4_000_000
 /** Longer than an API server ever waits, milliseconds. */
 const TIMEOUT_MS = 35_000
 
@@ -71,7 +71,7 @@ export class Caller {
           let text = ''
           received.setEncoding('utf8')
           received.on('data', (chunk: string) => {
-            if (text.length < MAX_ANSWER_CHARS) text += chunk
+            if (text.length < MAX_RESPONSE_CHARS) text += chunk
           })
           received.once('error', reject)
           received.once('end', () =>

@@ -2,11 +2,11 @@ import { newToken } from '#cli/common/token.ts'
 import { Caller, type TimedResponse } from './caller.ts'
 import { checkDns, checkEgress, checkTls, checkUrl } from './connection.ts'
 import { checkCoverage } from './coverage.ts'
-import { type Door, doorsOf, type Route, routeUrl } from './endpoints.ts'
-import { checkImageJudged, NO_IMAGE } from './image.ts'
+import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpoints.ts'
+import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkApplied, checkNames } from './names.ts'
-import { doctorPod, dryRunReview, imageOf, imageReviewBody } from './pods.ts'
+import { createDryRunReview, createImageReviewBody, createTestPod, getImage } from './pods.ts'
 import {
   checkBodyLimit,
   checkLatency,
@@ -25,50 +25,52 @@ const SKEW_WARN_MS = 5000
 /** Clock skew at which services such as AWS may reject signed requests, milliseconds. */
 const SKEW_FAIL_MS = 60_000
 
-interface DoorState {
-  door: Door
+interface EndpointState {
+  endpoint: Endpoint
   /** Appended to check names to distinguish endpoints; empty if there is only one. */
   suffix: string
   /** The failed check that rules out further calls to this endpoint. */
-  closedBy?: string
+  failedCheck?: string
 }
 
 /**
  * Runs all checks in order. A check whose prerequisite failed is skipped with the reason; in
  * particular, the token is never sent to a host with an untrusted certificate.
  */
-export async function examine(
+export async function runChecks(
   target: ProbeTarget,
   image: string | undefined,
 ): Promise<Diagnosis[]> {
-  const doors = doorsOf(target)
+  const endpoints = listEndpoints(target)
   const diagnoses: Diagnosis[] = []
-  const states: DoorState[] = []
-  for (const door of doors) {
-    const suffix = doors.length === 1 ? '' : ` ${door.routes.join('+')}`
-    const found = await checkConnection(target, door)
+  const states: EndpointState[] = []
+  for (const endpoint of endpoints) {
+    const suffix = endpoints.length === 1 ? '' : ` ${endpoint.routes.join('+')}`
+    const found = await checkConnection(target, endpoint)
     diagnoses.push(...withSuffix(found, suffix))
-    const closedBy = found.find(({ status }) => status === 'fail')?.check
-    states.push({ door, suffix, ...(closedBy !== undefined && { closedBy }) })
-    if (closedBy === undefined) continue
-    const left = DOOR_CHECKS.filter((name) => !found.some(({ check }) => check === name))
-    diagnoses.push(...withSuffix(skipped(closedBy, suffix, left), suffix))
+    const failedCheck = found.find(({ status }) => status === 'fail')?.check
+    states.push({ endpoint, suffix, ...(failedCheck !== undefined && { failedCheck }) })
+    if (failedCheck === undefined) continue
+    const left = ENDPOINT_CHECKS.filter((name) => !found.some(({ check }) => check === name))
+    diagnoses.push(...withSuffix(skipChecks(failedCheck, suffix, left), suffix))
   }
   const caller = new Caller(target)
   try {
     await checkAccess(caller, target, { states, diagnoses })
-    await checkFunctions({ caller, target, doors }, image, { states, diagnoses })
+    await checkFunctions({ caller, target, endpoints }, image, { states, diagnoses })
   } catch (thrown) {
-    diagnoses.push(broken(thrown))
+    diagnoses.push(diagnoseConnectionError(thrown))
   } finally {
     caller.close()
   }
-  const hosts = states.flatMap(({ door, closedBy }) => (closedBy === 'url' ? [] : door))
+  const hosts = states.flatMap(({ endpoint, failedCheck }) =>
+    failedCheck === 'url' ? [] : endpoint,
+  )
   return hosts.length === 0 ? diagnoses : [...diagnoses, checkEgress(target, hosts)]
 }
 
 /** The checks of an endpoint, in the order they are made. */
-const DOOR_CHECKS = ['dns', 'tls', 'health', 'auth']
+const ENDPOINT_CHECKS = ['dns', 'tls', 'health', 'auth']
 
 /** The checks that depend on each route. */
 const ROUTE_CHECKS: Readonly<Record<Route, readonly string[]>> = {
@@ -77,11 +79,11 @@ const ROUTE_CHECKS: Readonly<Record<Route, readonly string[]>> = {
   'image-review': ['image-review', 'policies of image-review'],
 }
 
-async function checkConnection(target: ProbeTarget, door: Door): Promise<Diagnosis[]> {
-  const url = checkUrl(target, door)
+async function checkConnection(target: ProbeTarget, endpoint: Endpoint): Promise<Diagnosis[]> {
+  const url = checkUrl(target, endpoint)
   if (url.status === 'fail') return [url]
-  const dns = await checkDns(door)
-  return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(target, door))]
+  const dns = await checkDns(endpoint)
+  return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(target, endpoint))]
 }
 
 /**
@@ -90,14 +92,14 @@ async function checkConnection(target: ProbeTarget, door: Door): Promise<Diagnos
 async function checkAccess(
   caller: Caller,
   target: ProbeTarget,
-  { states, diagnoses }: { states: readonly DoorState[]; diagnoses: Diagnosis[] },
+  { states, diagnoses }: { states: readonly EndpointState[]; diagnoses: Diagnosis[] },
 ): Promise<void> {
   for (const each of states) {
-    if (each.closedBy !== undefined) continue
-    diagnoses.push(...withSuffix(await checkHealth(caller, each.door), each.suffix))
-    const auth = await checkAuth(caller, target, each.door)
+    if (each.failedCheck !== undefined) continue
+    diagnoses.push(...withSuffix(await checkHealth(caller, each.endpoint), each.suffix))
+    const auth = await checkAuth(caller, target, each.endpoint)
     diagnoses.push(...withSuffix([auth], each.suffix))
-    if (auth.status === 'fail') each.closedBy = auth.check
+    if (auth.status === 'fail') each.failedCheck = auth.check
   }
 }
 
@@ -105,14 +107,14 @@ async function checkAccess(
 async function checkFunctions(
   probe: Probe,
   image: string | undefined,
-  { states, diagnoses }: { states: readonly DoorState[]; diagnoses: Diagnosis[] },
+  { states, diagnoses }: { states: readonly EndpointState[]; diagnoses: Diagnosis[] },
 ): Promise<void> {
-  const closing = (route: Route) => {
-    const behind = states.find(({ door }) => door.routes.includes(route))
-    return behind?.closedBy && skipped(behind.closedBy, behind.suffix, ROUTE_CHECKS[route])
+  const skipRoute = (route: Route) => {
+    const behind = states.find(({ endpoint }) => endpoint.routes.includes(route))
+    return behind?.failedCheck && skipChecks(behind.failedCheck, behind.suffix, ROUTE_CHECKS[route])
   }
-  let pod = doctorPod(image)
-  const noMutate = closing('mutate')
+  let pod = createTestPod(image)
+  const noMutate = skipRoute('mutate')
   if (!noMutate) {
     const mutated = await checkMutate(probe, pod)
     diagnoses.push(...mutated.diagnoses)
@@ -120,15 +122,15 @@ async function checkFunctions(
   } else diagnoses.push(...noMutate)
   const { applied } = probe.target
   const coverage = applied ? checkCoverage(probe.target.cluster, applied) : []
-  const noValidate = closing('validate')
+  const noValidate = skipRoute('validate')
   if (!noValidate) {
     diagnoses.push(...(await checkValidate(probe, pod)))
     const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')
     if (isOther) diagnoses.push(await checkNames(probe))
     else if (!noMutate) diagnoses.push(...(await checkRemainingPolicies(probe, image, pod)))
     if (applied) diagnoses.push(await checkApplied(probe, applied.webhooks), ...coverage)
-    const { diagnoses: latency, answers } = await checkLatency(probe, pod)
-    diagnoses.push(...latency, checkClock(answers, probe.target.now()))
+    const { diagnoses: latency, responses } = await checkLatency(probe, pod)
+    diagnoses.push(...latency, checkClock(responses, probe.target.now()))
     diagnoses.push(await checkBodyLimit(probe))
     if (image === undefined) diagnoses.push(NO_IMAGE)
   } else {
@@ -138,7 +140,7 @@ async function checkFunctions(
   }
   if (probe.target.cluster.imageReview === undefined) return
   // The API server reviews images after the mutating webhooks have pinned them.
-  diagnoses.push(...(closing('image-review') || (await checkImageReview(probe, imageOf(pod)))))
+  diagnoses.push(...(skipRoute('image-review') || (await checkImageReview(probe, getImage(pod)))))
 }
 
 /** Tests the remaining groups of policies, and checks that some policy has evaluated `--image`. */
@@ -150,26 +152,26 @@ async function checkRemainingPolicies(
   const { isImageNamed, policies } = probe.target
   const { diagnoses, pods } = await checkOtherGroups(probe, image)
   if (image === undefined || !isImageNamed) return diagnoses
-  return [...diagnoses, ...(await checkImageJudged(image, policies, [mutated, ...pods]))]
+  return [...diagnoses, ...(await checkImageEvaluated(image, policies, [mutated, ...pods]))]
 }
 
 function withSuffix(diagnoses: readonly Diagnosis[], suffix: string): Diagnosis[] {
   return diagnoses.map((each) => ({ ...each, check: `${each.check}${suffix}` }))
 }
 
-/** `skip` diagnoses for the checks that the failure of `closedBy` prevents. */
-function skipped(closedBy: string, suffix: string, names: readonly string[]): Diagnosis[] {
+/** `skip` diagnoses for the checks that the failure of `failedCheck` prevents. */
+function skipChecks(failedCheck: string, suffix: string, names: readonly string[]): Diagnosis[] {
   const why =
-    closedBy === 'tls' ? ': the token is sent only to a host with a trusted certificate' : ''
-  return names.map((check) => skip(check, `skipped because ${closedBy}${suffix} failed${why}`))
+    failedCheck === 'tls' ? ': the token is sent only to a host with a trusted certificate' : ''
+  return names.map((check) => skip(check, `skipped because ${failedCheck}${suffix} failed${why}`))
 }
 
-async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> {
-  const answers = await Promise.all(
+async function checkHealth(caller: Caller, { url }: Endpoint): Promise<Diagnosis[]> {
+  const responses = await Promise.all(
     ['/livez', '/readyz'].map(async (path) => ({ path, ...(await caller.get(`${url}${path}`)) })),
   )
-  const bad = answers.filter(({ status }) => status !== 200)
-  const found = answers.map(({ path, status }) => `${path} ${status}`).join(', ')
+  const bad = responses.filter(({ status }) => status !== 200)
+  const found = responses.map(({ path, status }) => `${path} ${status}`).join(', ')
   if (bad.some(({ status }) => status >= 500)) {
     const fix = 'load balancers send no traffic to an unhealthy instance: check its log'
     return [fail('health', found, fix)]
@@ -182,12 +184,17 @@ async function checkHealth(caller: Caller, { url }: Door): Promise<Diagnosis[]> 
 }
 
 /** Checks that a random token gets 404 and the cluster's token does not. */
-async function checkAuth(caller: Caller, target: ProbeTarget, door: Door): Promise<Diagnosis> {
+async function checkAuth(
+  caller: Caller,
+  target: ProbeTarget,
+  endpoint: Endpoint,
+): Promise<Diagnosis> {
   const { cluster, bearer, client } = target
-  const route = (['validate', 'mutate'] as const).find((each) => door.routes.includes(each))
-  const body = route === undefined ? imageReviewBody() : dryRunReview(doctorPod()).body
+  const route = (['validate', 'mutate'] as const).find((each) => endpoint.routes.includes(each))
+  const body =
+    route === undefined ? createImageReviewBody() : createDryRunReview(createTestPod()).body
   const post = (token: string) =>
-    caller.post(routeUrl({ cluster, token }, door, route ?? 'image-review'), body)
+    caller.post(buildRouteUrl({ cluster, token }, endpoint, route ?? 'image-review'), body)
   const wrong = await post(newToken())
   const right = await post(target.token)
   if (wrong.status !== 404) {
@@ -216,8 +223,8 @@ async function checkAuth(caller: Caller, target: ProbeTarget, door: Door): Promi
   return fail('auth', 'the endpoint rejected the token (404)', causes.join('; or '))
 }
 
-function checkClock(answers: readonly TimedResponse[], now: number): Diagnosis {
-  const dates = answers.flatMap(({ date }) => date ?? [])
+function checkClock(responses: readonly TimedResponse[], now: number): Diagnosis {
+  const dates = responses.flatMap(({ date }) => date ?? [])
   const last = dates.at(-1)
   if (last === undefined) return skip('clock', 'no response has a Date header')
   // The header is truncated to whole seconds.
@@ -231,7 +238,7 @@ function checkClock(answers: readonly TimedResponse[], now: number): Diagnosis {
   return off > SKEW_WARN_MS ? warn('clock', found, fix) : ok('clock', found)
 }
 
-function broken(thrown: unknown): Diagnosis {
+function diagnoseConnectionError(thrown: unknown): Diagnosis {
   const { code, name, message } = thrown as { code?: string; name?: string; message?: string }
   const what = name === 'TimeoutError' ? 'no response within 35 s' : (code ?? message ?? 'unknown')
   return fail(

@@ -8,18 +8,18 @@ import { formatOption, print } from '#cli/common/output.ts'
 import { readText } from '#cli/files/read.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { policiesOf } from '#functions/deployment/deployment.ts'
-import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
-import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
+import { getClusterPolicies } from '#functions/deployment/deployment.ts'
+import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import { toImageReviewCluster } from '#functions/deployment/image-review-policies.ts'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import { caFileOf, readCaBundle } from '../webhooks/ca.ts'
+import { getCaFile, readCaBundle } from '../webhooks/ca.ts'
 import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
-import { appliedAndNeeded } from './applied.ts'
-import { examine } from './checks.ts'
-import { projectImage } from './image.ts'
+import { loadAppliedWebhooks } from './applied.ts'
+import { runChecks } from './checks.ts'
+import { pickTestImage } from './image.ts'
 import type {
   ClientIdentity,
   Diagnosis,
@@ -71,10 +71,10 @@ const MAX_CALLS = 100
 
 async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
   const { target, endpoint, image } = await toProbeTarget(io, options)
-  const diagnoses = await examine(target, image)
+  const diagnoses = await runChecks(target, image)
   const { name } = target.cluster
   const data = { cluster: name, endpoint, checks: diagnoses }
-  print(io, options.output, data, () => doctorText(io, name, diagnoses))
+  print(io, options.output, data, () => formatDiagnoses(io, name, diagnoses))
   return diagnoses.some(({ status }) => status === 'fail') ? 1 : 0
 }
 
@@ -96,16 +96,16 @@ async function toProbeTarget(
       `give the token of ${cluster.name} with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}`,
     )
   }
-  const caPath = caFileOf(options, cluster)
-  const ca = caPath && (await pemOf(caPath))
-  const bearer = options.bearerFile && (await bearerOf(options.bearerFile))
-  const client = await clientOf(options)
-  const endpoint = options.endpoint ?? endpointOf(config, cluster)
-  const { policySet, names, granted } = policiesOf(deployment, cluster, nodeHash)
+  const caPath = getCaFile(options, cluster)
+  const ca = caPath && (await readPem(caPath))
+  const bearer = options.bearerFile && (await readBearer(options.bearerFile))
+  const client = await readClientIdentity(options)
+  const endpoint = options.endpoint ?? getClusterEndpoint(config, cluster)
+  const { policySet, names, granted } = getClusterPolicies(deployment, cluster, nodeHash)
   const own = deployment.policies.filter((policy) => granted.has(policyKey(policy)))
   const target = {
     cluster,
-    endpoints: endpointsOf(endpoint),
+    endpoints: expandEndpoint(endpoint),
     token: encodeURIComponent(token),
     ...(bearer && { bearer }),
     ...(client && { client }),
@@ -113,25 +113,26 @@ async function toProbeTarget(
     policySet,
     names,
     policies: own,
-    groups: selectorGroups(cluster, own),
+    groups: groupBySelector(cluster, own),
     ...(options.applied !== undefined && {
-      applied: await appliedAndNeeded(options.applied, deployment, cluster),
+      applied: await loadAppliedWebhooks(options.applied, deployment, cluster),
     }),
-    reviewedPolicySet: policiesOf(deployment, reviewedCluster(cluster), nodeHash).policySet,
+    reviewedPolicySet: getClusterPolicies(deployment, toImageReviewCluster(cluster), nodeHash)
+      .policySet,
     isImageNamed: options.image !== undefined,
     calls,
     now: Date.now,
     signal: io.signal,
   }
-  return { target, endpoint, image: options.image ?? projectImage(own) }
+  return { target, endpoint, image: options.image ?? pickTestImage(own) }
 }
 
-async function pemOf(file: string): Promise<string> {
+async function readPem(file: string): Promise<string> {
   const { base64 } = await readCaBundle(file, Date.now())
   return fromUtf8(fromBase64(base64) ?? new Uint8Array())
 }
 
-async function clientOf({
+async function readClientIdentity({
   clientCert,
   clientKey,
 }: DoctorOptions): Promise<ClientIdentity | undefined> {
@@ -139,7 +140,7 @@ async function clientOf({
   if (clientCert === undefined || clientKey === undefined) {
     throw refusal('--client-cert and --client-key must be used together')
   }
-  const client = { cert: await textOf(clientCert), key: await textOf(clientKey) }
+  const client = { cert: await readTrimmed(clientCert), key: await readTrimmed(clientKey) }
   try {
     createSecureContext(client)
     return client
@@ -151,15 +152,15 @@ async function clientOf({
 }
 
 /** Reads a bearer token. Throws `CommandError` unless it is valid in an HTTP header. */
-async function bearerOf(file: string): Promise<string> {
-  const bearer = await textOf(file)
+async function readBearer(file: string): Promise<string> {
+  const bearer = await readTrimmed(file)
   if (/^[\x21-\x7e]+$/.test(bearer)) return bearer
   throw refusal(
     `${file}: a bearer token must not contain spaces, line breaks or non-ASCII characters`,
   )
 }
 
-async function textOf(file: string): Promise<string> {
+async function readTrimmed(file: string): Promise<string> {
   return (await readText(file, 'CONFIG_INVALID')).text.trim()
 }
 
@@ -201,7 +202,7 @@ Examples:
  * access, a policy with a namespace label selector is evaluated only at a URL whose policies all
  * share that selector. Empty if one URL covers every policy.
  */
-function selectorGroups(
+function groupBySelector(
   { api }: ClusterConfig,
   policies: readonly CompiledPolicy[],
 ): NamedPolicies[] {
@@ -231,7 +232,7 @@ const MARKS: Readonly<Record<DiagnosisStatus, string>> = {
 
 const NAME_CHARS = 8
 
-function doctorText(io: Io, cluster: string, diagnoses: readonly Diagnosis[]): string {
+function formatDiagnoses(io: Io, cluster: string, diagnoses: readonly Diagnosis[]): string {
   const { green, yellow, red, dim, bold } = io.colors
   const paint = { ok: green, warn: yellow, fail: red, skip: dim }
   const wide = Math.max(NAME_CHARS, ...diagnoses.map(({ check }) => check.length))

@@ -2,8 +2,8 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { connect, type PeerCertificate, type TLSSocket } from 'node:tls'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
-import { urlErrors } from '#shared/webhook/validate.ts'
-import { type Door, routeUrl } from './endpoints.ts'
+import { findUrlErrors } from '#shared/webhook/validate.ts'
+import { buildRouteUrl, type Endpoint } from './endpoints.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
 
 const DAY_MS = 86_400_000
@@ -12,10 +12,10 @@ const ENDS_SOON_DAYS = 14
 const CONNECT_TIMEOUT_MS = 10_000
 
 /** Checks the URLs against the API server's validation rules and the length limit. */
-export function checkUrl(target: ProbeTarget, door: Door): Diagnosis {
-  const urls = door.routes.map((route) => routeUrl(target, door, route))
+export function checkUrl(target: ProbeTarget, endpoint: Endpoint): Diagnosis {
+  const urls = endpoint.routes.map((route) => buildRouteUrl(target, endpoint, route))
   const unusable = urls.every((url) => URL.canParse(url)) ? [] : ['not a valid URL']
-  const errors = [...new Set([...urls.flatMap(urlErrors), ...unusable])]
+  const errors = [...new Set([...urls.flatMap(findUrlErrors), ...unusable])]
   if (errors.length > 0) {
     const fix = 'set endpoint in the config to https://host[:port][/path]'
     return fail('url', errors.join('; ').replaceAll(target.token, '<token>'), fix)
@@ -25,14 +25,14 @@ export function checkUrl(target: ProbeTarget, door: Door): Diagnosis {
     const found = `the URL has ${longest} characters; the limit is ${MAX_WEBHOOK_URL_CHARS}`
     return fail('url', found, 'shorten the path of endpoint')
   }
-  const isForWebhooks = door.routes.some((route) => route !== 'image-review')
+  const isForWebhooks = endpoint.routes.some((route) => route !== 'image-review')
   const below = isForWebhooks ? 'ivpol/…' : 'image-review'
-  return ok('url', `${door.url}/v1/${target.cluster.name}/<token>/${below}`)
+  return ok('url', `${endpoint.url}/v1/${target.cluster.name}/<token>/${below}`)
 }
 
 /** Checks that the host resolves, and warns about loopback and private addresses. */
-export async function checkDns({ url }: Door): Promise<Diagnosis> {
-  const host = hostOf(url)
+export async function checkDns({ url }: Endpoint): Promise<Diagnosis> {
+  const host = getHost(url)
   try {
     const addresses = (await lookup(host, { all: true })).map(({ address }) => address)
     const found = `${host} resolves to ${addresses.join(', ')}`
@@ -55,9 +55,9 @@ export async function checkDns({ url }: Door): Promise<Diagnosis> {
 }
 
 /** Checks a TLS handshake like the API server's: HTTP/1.1 only, SNI, public CAs or the caBundle. */
-export async function checkTls(target: ProbeTarget, { url }: Door): Promise<Diagnosis[]> {
+export async function checkTls(target: ProbeTarget, { url }: Endpoint): Promise<Diagnosis[]> {
   const socket = await handshake(target, url)
-  if (socket instanceof Error) return [refusedHandshake(socket)]
+  if (socket instanceof Error) return [diagnoseHandshake(socket)]
   try {
     const certificate = socket.getPeerCertificate()
     const protocol = socket.getProtocol() ?? 'unknown'
@@ -65,8 +65,8 @@ export async function checkTls(target: ProbeTarget, { url }: Door): Promise<Diag
     const reason: unknown = socket.authorized ? undefined : socket.authorizationError
     return [
       reason === undefined
-        ? trusted(certificate, protocol, target.now())
-        : distrusted(reason, certificate, { url, ca: target.ca }),
+        ? diagnoseTrusted(certificate, protocol, target.now())
+        : diagnoseUntrusted(reason, certificate, { url, ca: target.ca }),
       socket.alpnProtocol === 'http/1.1' || socket.alpnProtocol === false
         ? ok('http', 'HTTP/1.1')
         : fail(
@@ -81,7 +81,7 @@ export async function checkTls(target: ProbeTarget, { url }: Door): Promise<Diag
 }
 
 function handshake({ ca, client, signal }: ProbeTarget, url: string): Promise<TLSSocket | Error> {
-  const host = hostOf(url)
+  const host = getHost(url)
   return new Promise((resolve) => {
     const socket = connect({
       host,
@@ -106,7 +106,7 @@ function handshake({ ca, client, signal }: ProbeTarget, url: string): Promise<TL
   })
 }
 
-function refusedHandshake(error: Error & { code?: string }): Diagnosis {
+function diagnoseHandshake(error: Error & { code?: string }): Diagnosis {
   const what = error.code ?? error.message
   const fixes: Record<string, string> = {
     ECONNREFUSED:
@@ -121,7 +121,7 @@ function refusedHandshake(error: Error & { code?: string }): Diagnosis {
   return fail('tls', `connection failed (${what})`, fix)
 }
 
-function trusted(certificate: PeerCertificate, protocol: string, now: number): Diagnosis {
+function diagnoseTrusted(certificate: PeerCertificate, protocol: string, now: number): Diagnosis {
   const until = Date.parse(certificate.valid_to)
   const days = Math.floor((until - now) / DAY_MS)
   const found = `${protocol}, trusted, expires ${new Date(until).toISOString()} (${days} days)`
@@ -130,7 +130,7 @@ function trusted(certificate: PeerCertificate, protocol: string, now: number): D
     : ok('tls', found)
 }
 
-function distrusted(
+function diagnoseUntrusted(
   reason: unknown,
   certificate: PeerCertificate,
   { url, ca }: { url: string; ca: string | undefined },
@@ -152,7 +152,7 @@ function distrusted(
     case 'ERR_TLS_CERT_ALTNAME_INVALID':
       return fail(
         'tls',
-        `the certificate is valid for ${certificate.subjectaltname ?? 'no names'}, not ${hostOf(url)}`,
+        `the certificate is valid for ${certificate.subjectaltname ?? 'no names'}, not ${getHost(url)}`,
         'issue one with the host of endpoint among its subject alternative names; the common name is ignored',
       )
     default:
@@ -166,7 +166,7 @@ function distrusted(
   }
 }
 
-function hostOf(url: string): string {
+function getHost(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '')
 }
 
@@ -188,8 +188,8 @@ const MANAGED = [
 ]
 
 /** Advice on control plane egress. Always `skip`: it cannot be tested from outside the cluster. */
-export function checkEgress({ cluster }: ProbeTarget, doors: readonly Door[]): Diagnosis {
-  const hosts = [...new Set(doors.map(({ url }) => new URL(url).host))].join(' and ')
+export function checkEgress({ cluster }: ProbeTarget, endpoints: readonly Endpoint[]): Diagnosis {
+  const hosts = [...new Set(endpoints.map(({ url }) => new URL(url).host))].join(' and ')
   const from = cluster.cidrs === undefined ? '' : ' from an address in cidrs'
   const found = `cannot test from here whether the control plane can reach ${hosts}${from}`
   const credentials = cluster.mtls ?? cluster.bearer ?? cluster.imageReview

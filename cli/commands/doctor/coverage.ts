@@ -1,10 +1,10 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
-import { narrowingTerms, shortfallsOf } from '#shared/webhook/gaps.ts'
+import { findGaps, findNarrowingTerms } from '#shared/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/webhook/generate.ts'
 import type { WebhookReach } from '#shared/webhook/reach.ts'
-import { listed } from './names.ts'
-import { truncated } from './reviews.ts'
+import { formatNames } from './names.ts'
+import { truncate } from './reviews.ts'
 import { type AppliedWebhooks, type Diagnosis, fail, ok, warn } from './types.ts'
 
 const CHECK = 'coverage'
@@ -23,20 +23,20 @@ interface Difference {
 export function checkCoverage(cluster: ClusterConfig, applied: AppliedWebhooks): Diagnosis[] {
   const compared = applied.needed.filter(({ phase }) => phase === 'validate' || applied.hasMutating)
   const found = compared.map((need) => {
-    const asking = askingAbout(need, applied)
-    const { unsent, weaker } = shortfallsOf(need.webhook, asking)
+    const webhooks = findWebhooksFor(need, applied)
+    const { unsent, weaker } = findGaps(need.webhook, webhooks)
     const about = (texts: string[]) => texts.map((text) => ({ need, text }))
-    const beyond = cluster.api === undefined ? judgedBeyond(need, asking) : []
+    const beyond = cluster.api === undefined ? findMissingSelectors(need, webhooks) : []
     return { unsent: about(unsent), others: about([...weaker, ...beyond]) }
   })
   const apply = `deploy, then \`countersign webhooks --cluster ${cluster.name} --token-file FILE | kubectl apply -f -\` with the same options as before`
   // `kubectl apply` removes only what an earlier apply had set.
-  const mend = `${apply}; to remove fields that were added in the cluster, use \`kubectl replace -f -\``
-  const unsent = described(found.flatMap((each) => each.unsent))
-  const others = described(found.flatMap((each) => each.others))
+  const fix = `${apply}; to remove fields that were added in the cluster, use \`kubectl replace -f -\``
+  const unsent = describeDifferences(found.flatMap((each) => each.unsent))
+  const others = describeDifferences(found.flatMap((each) => each.others))
   const diagnoses = [
     unsent !== '' &&
-      fail(CHECK, `the webhooks miss requests that the policies match: ${unsent}`, mend),
+      fail(CHECK, `the webhooks miss requests that the policies match: ${unsent}`, fix),
     others !== '' && warn(CHECK, others, `${apply}, except --force-ignore`),
     compared.length < applied.needed.length &&
       warn(
@@ -51,7 +51,7 @@ export function checkCoverage(cluster: ClusterConfig, applied: AppliedWebhooks):
 }
 
 /** Finds the applied webhooks that call this policy. A URL without names calls all of its scope. */
-function askingAbout(need: NeededWebhook, { webhooks }: AppliedWebhooks): WebhookReach[] {
+function findWebhooksFor(need: NeededWebhook, { webhooks }: AppliedWebhooks): WebhookReach[] {
   const { route, base } = need.source
   return webhooks
     .filter(({ phase, scope }) => phase === need.phase && scope === route)
@@ -60,22 +60,27 @@ function askingAbout(need: NeededWebhook, { webhooks }: AppliedWebhooks): Webhoo
 }
 
 /** Without cluster access, only the webhook enforces the policy's namespace selector. */
-function judgedBeyond({ source }: NeededWebhook, asking: readonly WebhookReach[]): string[] {
+function findMissingSelectors(
+  { source }: NeededWebhook,
+  webhooks: readonly WebhookReach[],
+): string[] {
   const { namespaceSelector: own = {} } = source.base.matchConstraints
-  return asking
-    .flatMap(({ namespaceSelector }) => narrowingTerms(own, namespaceSelector, 'namespaceSelector'))
+  return webhooks
+    .flatMap(({ namespaceSelector }) =>
+      findNarrowingTerms(own, namespaceSelector, 'namespaceSelector'),
+    )
     .filter((term) => !term.startsWith(`${NAMESPACE_NAME_LABEL} `))
     .map((term) => `namespaceSelector lacks ${term}, so other namespaces are checked too`)
 }
 
 /** Each difference once, with its policies and phases. */
-function described(differences: readonly Difference[]): string {
+function describeDifferences(differences: readonly Difference[]): string {
   const texts = [...new Set(differences.map(({ text }) => text))]
   return texts
     .map((text) => {
       const needs = differences.filter((each) => each.text === text).map(({ need }) => need)
       const phases = [...new Set(needs.map(({ phase }) => PHASE_NAMES[phase]))].join(', ')
-      return `for ${listed(needs.map(({ source }) => source.key))} (${phases}) ${truncated(text)}`
+      return `for ${formatNames(needs.map(({ source }) => source.key))} (${phases}) ${truncate(text)}`
     })
     .join('; ')
 }

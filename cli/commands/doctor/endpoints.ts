@@ -2,7 +2,7 @@ import type { EndpointName } from '#functions/deployment/endpoints.ts'
 import type { NamedPolicies, ProbeTarget } from './types.ts'
 
 /** One base URL of the endpoint, and the routes served there. */
-export interface Door {
+export interface Endpoint {
   /** `https://host[:port][/path]` without a slash at the end. */
   url: string
   routes: readonly Route[]
@@ -18,7 +18,7 @@ const ROUTES: readonly (readonly [Route, EndpointName])[] = [
 ]
 
 /** The distinct base URLs that this cluster calls: one for all functions, or one for each. */
-export function doorsOf({ endpoints, cluster }: ProbeTarget): Door[] {
+export function listEndpoints({ endpoints, cluster }: ProbeTarget): Endpoint[] {
   const byUrl = new Map<string, Route[]>()
   for (const [route, name] of ROUTES) {
     const url = endpoints[name]
@@ -29,9 +29,9 @@ export function doorsOf({ endpoints, cluster }: ProbeTarget): Door[] {
 }
 
 /** The full URL of a route. Its path contains the token. */
-export function routeUrl(
+export function buildRouteUrl(
   { cluster, token }: Pick<ProbeTarget, 'cluster' | 'token'>,
-  { url }: Pick<Door, 'url'>,
+  { url }: Pick<Endpoint, 'url'>,
   route: Route,
   { scope, names }: NamedPolicies = { scope: 'ivpol', names: [] },
 ): string {
@@ -40,8 +40,8 @@ export function routeUrl(
 }
 
 /** Finds the endpoint that serves a route. */
-export function doorFor(doors: readonly Door[], route: Route): Door {
-  const door = doors.find(({ routes }) => routes.includes(route))
-  if (door === undefined) throw new TypeError(`no endpoint serves ${route}`)
-  return door
+export function findEndpoint(endpoints: readonly Endpoint[], route: Route): Endpoint {
+  const endpoint = endpoints.find(({ routes }) => routes.includes(route))
+  if (endpoint === undefined) throw new TypeError(`no endpoint serves ${route}`)
+  return endpoint
 }

@@ -2,14 +2,14 @@ import { AUDIT_FAILED_OPEN, AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/de
 import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
 /** Matches the start of a policy's message in a denial, a warning or an audit annotation. */
-const SENTENCE = /(?=\bPolicy \S+ (?:failed|error|not applied): )/
+const MESSAGE_START = /(?=\bPolicy \S+ (?:failed|error|not applied): )/
 const MAX_QUOTED_CHARS = 600
 
 /** A known kind of policy message, and how to report it. */
-interface Trouble {
+interface MessageRule {
   pattern: RegExp
   /** The rule applies only to the image that doctor generated, which need not exist. */
-  isForMadeUpImage?: true
+  isForGeneratedImage?: true
   status: 'ok' | 'warn' | 'fail'
   fix: string
 }
@@ -17,13 +17,13 @@ interface Trouble {
 const NAME_AN_IMAGE = 'pass one of your signed images with --image'
 
 /** The first matching rule wins. */
-const TROUBLES: readonly Trouble[] = [
+const MESSAGE_RULES: readonly MessageRule[] = [
   {
     pattern: /^Policy \S+ failed: policy not evaluated/,
     status: 'fail',
     fix: 'validate cannot verify the seal from mutate: give both functions the same outcomes.key and policies',
   },
-  { pattern: /^Policy \S+ failed: /, isForMadeUpImage: true, status: 'ok', fix: '' },
+  { pattern: /^Policy \S+ failed: /, isForGeneratedImage: true, status: 'ok', fix: '' },
   {
     pattern: /^Policy \S+ failed: /,
     status: 'warn',
@@ -34,10 +34,10 @@ const TROUBLES: readonly Trouble[] = [
     status: 'warn',
     fix: 'Pods like this one are admitted unchecked: fix the matchConditions of the policy',
   },
-  { pattern: /: no manifest /, isForMadeUpImage: true, status: 'ok', fix: '' },
+  { pattern: /: no manifest /, isForGeneratedImage: true, status: 'ok', fix: '' },
   {
     pattern: / image .*: answered 40\d/,
-    isForMadeUpImage: true,
+    isForGeneratedImage: true,
     status: 'warn',
     fix: `registries return this both for wrong credentials and for a missing repository: ${NAME_AN_IMAGE}`,
   },
@@ -79,39 +79,39 @@ export function diagnoseFindings(
   texts: readonly unknown[],
   { isImageNamed }: Pick<ProbeTarget, 'isImageNamed'>,
 ): Diagnosis {
-  const troubles = texts
-    .flatMap((text) => (typeof text === 'string' && text !== '' ? sentencesOf(text) : []))
+  const matches = texts
+    .flatMap((text) => (typeof text === 'string' && text !== '' ? splitMessages(text) : []))
     .map((sentence) => ({
       sentence,
-      ...TROUBLES.find(
-        ({ pattern, isForMadeUpImage }) =>
-          !(isForMadeUpImage && isImageNamed) && pattern.test(sentence),
+      ...MESSAGE_RULES.find(
+        ({ pattern, isForGeneratedImage }) =>
+          !(isForGeneratedImage && isImageNamed) && pattern.test(sentence),
       ),
     }))
   const worst =
-    troubles.find(({ status }) => status === 'fail') ??
-    troubles.find(({ status }) => status === 'warn')
+    matches.find(({ status }) => status === 'fail') ??
+    matches.find(({ status }) => status === 'warn')
   if (worst === undefined) return ok(check, found)
   const { sentence, status, fix = '' } = worst
   // `found` may be truncated, and the cause of an error is at its end.
   const text = found.includes(sentence)
     ? found
-    : `${found.split(/[;:]/, 1)[0]}; ${shortened(sentence)}`
+    : `${found.split(/[;:]/, 1)[0]}; ${shorten(sentence)}`
   return status === 'fail' ? fail(check, text, fix) : warn(check, text, fix)
 }
 
 /** The audit annotations that say what was admitted in spite of a policy. */
-export function findingsIn(annotations: Readonly<Record<string, unknown>>): unknown[] {
+export function getFindings(annotations: Readonly<Record<string, unknown>>): unknown[] {
   return [AUDIT_FINDINGS, AUDIT_MODE, AUDIT_FAILED_OPEN].map((key) => annotations[key])
 }
 
 /** Splits a text into policy messages. A text without any is an error of the function itself. */
-function sentencesOf(text: string): string[] {
-  const sentences = text.split(SENTENCE).filter((each) => each.search(SENTENCE) === 0)
+function splitMessages(text: string): string[] {
+  const sentences = text.split(MESSAGE_START).filter((each) => each.search(MESSAGE_START) === 0)
   return sentences.length === 0 ? [text] : sentences.map((each) => each.replace(/; $/, ''))
 }
 
-function shortened(text: string): string {
+function shorten(text: string): string {
   const half = MAX_QUOTED_CHARS / 2
   return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, half)}…${text.slice(-half)}`
 }

@@ -2,10 +2,10 @@ import { newToken } from '#cli/common/token.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
-import { doorFor, routeUrl } from './endpoints.ts'
-import { diagnoseFindings, findingsIn } from './findings.ts'
-import { imageReviewBody } from './pods.ts'
-import { diagnosePolicySet, type Probe, truncated } from './reviews.ts'
+import { buildRouteUrl, findEndpoint } from './endpoints.ts'
+import { diagnoseFindings, getFindings } from './findings.ts'
+import { createImageReviewBody } from './pods.ts'
+import { diagnosePolicySet, type Probe, truncate } from './reviews.ts'
 import { type Diagnosis, fail, type ProbeTarget } from './types.ts'
 
 const CHECK = 'image-review'
@@ -20,11 +20,11 @@ export async function checkImageReview(
   probe: Probe,
   image: string | undefined,
 ): Promise<Diagnosis[]> {
-  const { caller, target, doors } = probe
-  const door = doorFor(doors, CHECK)
-  const body = imageReviewBody(image)
+  const { caller, target, endpoints } = probe
+  const endpoint = findEndpoint(endpoints, CHECK)
+  const body = createImageReviewBody(image)
   const ask = (token: string) =>
-    caller.post(`${routeUrl({ ...target, token }, door, CHECK)}${TIMEOUT_QUERY}`, body)
+    caller.post(`${buildRouteUrl({ ...target, token }, endpoint, CHECK)}${TIMEOUT_QUERY}`, body)
   const wrong = await ask(newToken())
   if (wrong.status !== 404) {
     const fix = 'the endpoint is not Countersign: check the routes of the gateway or load balancer'
@@ -39,11 +39,11 @@ export async function checkImageReview(
   const fix =
     'the API server treats this as a failed call and admits no Pod: check the function log'
   if (status < 200 || status > 299) return [fail(CHECK, `HTTP ${status}`, fix)]
-  const read = readAnswer(text)
+  const read = readStatus(text)
   if (typeof read === 'string') return [fail(CHECK, read, fix)]
   const policies = diagnosePolicySet(
     `policies of ${CHECK}`,
-    getOwn(annotationsOf(read), AUDIT_POLICY_SET),
+    getOwn(getAnnotations(read), AUDIT_POLICY_SET),
     {
       expected: target.reviewedPolicySet,
       cluster: target.cluster.name,
@@ -53,7 +53,7 @@ export async function checkImageReview(
 }
 
 /** The `status` of an ImageReview response, or the reason the response is invalid. */
-function readAnswer(text: string): JsonObject | string {
+function readStatus(text: string): JsonObject | string {
   try {
     const answer = parseJson(text)
     if (!isJsonObject(answer)) return 'the response is not a JSON object'
@@ -74,11 +74,11 @@ function diagnoseVerdict(status: JsonObject, target: ProbeTarget): Diagnosis {
   const found =
     getOwn(status, 'allowed') === true
       ? 'allowed'
-      : `denied: ${truncated(typeof reason === 'string' ? reason : 'no reason given')}`
-  return diagnoseFindings(CHECK, found, [reason, ...findingsIn(annotationsOf(status))], target)
+      : `denied: ${truncate(typeof reason === 'string' ? reason : 'no reason given')}`
+  return diagnoseFindings(CHECK, found, [reason, ...getFindings(getAnnotations(status))], target)
 }
 
-function annotationsOf(status: JsonObject): JsonObject {
+function getAnnotations(status: JsonObject): JsonObject {
   const annotations = getOwn(status, 'auditAnnotations')
   return isJsonObject(annotations) ? annotations : {}
 }

@@ -5,7 +5,7 @@ import { imagesOf } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { viewOf } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { doctorPod, dryRunReview, outcomesOf } from './pods.ts'
+import { createDryRunReview, createTestPod, getOutcomes } from './pods.ts'
 import { type Diagnosis, skip, warn } from './types.ts'
 
 /** The start of a glob up to its first wildcard, if that has a whole registry host. */
@@ -15,7 +15,7 @@ const WITH_HOST = /^(?:[a-z0-9-]+(?:\.[a-z0-9-]+)+|localhost)(?::\d+)?\/[\w./:@-
  * Picks an image in the first registry that the policies name, so that the functions contact only
  * hosts that the operator chose. If the glob ends in a wildcard, the image need not exist.
  */
-export function projectImage(policies: readonly CompiledPolicy[]): string | undefined {
+export function pickTestImage(policies: readonly CompiledPolicy[]): string | undefined {
   const start = policies
     .flatMap(({ matchImageReferences }) => matchImageReferences)
     .map((each) => ('glob' in each ? WITH_HOST.exec(each.glob)?.[0] : undefined))
@@ -34,22 +34,22 @@ export const NO_IMAGE: Diagnosis = skip(
  * Warns if no policy checked the image, since an admitted Pod then says nothing about registries
  * and keys. `mutated` has the test Pod as each mutating webhook returned it.
  */
-export async function checkImageJudged(
+export async function checkImageEvaluated(
   image: string,
   policies: readonly CompiledPolicy[],
   mutated: readonly Record<string, unknown>[],
 ): Promise<Diagnosis[]> {
-  const view = viewOf(parseReview(parseJson(dryRunReview(doctorPod(image)).body)))
+  const view = viewOf(parseReview(parseJson(createDryRunReview(createTestPod(image)).body)))
   const matching: string[] = []
   for (const policy of policies) {
     const images = imagesOf(preparePolicy(policy, await loadRuntime(policy)), view)
     if (images.status === 'error' || images.all.length > 0)
       matching.push(recordKey(policy, policies))
   }
-  const isJudged = mutated
-    .flatMap((pod) => [...outcomesOf(pod)])
+  const isEvaluated = mutated
+    .flatMap((pod) => [...getOutcomes(pod)])
     .some(([key, { status }]) => matching.includes(key) && status !== 'skip')
-  if (isJudged) return []
+  if (isEvaluated) return []
   const cause =
     matching.length === 0
       ? `no policy matches ${image}`

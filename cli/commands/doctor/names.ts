@@ -1,6 +1,6 @@
 import { AUDIT_NOT_LOADED } from '#functions/middleware/review.ts'
-import { doctorPod } from './pods.ts'
-import { type Probe, review, truncated } from './reviews.ts'
+import { createTestPod } from './pods.ts'
+import { type Probe, review, truncate } from './reviews.ts'
 import {
   type AppliedWebhook,
   type Diagnosis,
@@ -19,14 +19,14 @@ const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 /** Checks that webhooks generated from the local files name only policies that are deployed. */
 export async function checkNames(probe: Probe): Promise<Diagnosis> {
   const check = 'names'
-  const lacking = await notDeployed(probe, inFiles(probe))
+  const lacking = await findUndeployed(probe, listLocalPolicies(probe))
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
   if (lacking.length === 0) {
     return ok(check, 'all local policies are deployed: their webhooks can be applied')
   }
   return fail(
     check,
-    `not deployed: ${listed(lacking)}; webhooks generated from the local files would deny everything`,
+    `not deployed: ${formatNames(lacking)}; webhooks generated from the local files would deny everything`,
     'deploy before you apply `countersign webhooks`; for a rename, deploy both names first',
   )
 }
@@ -38,11 +38,11 @@ export async function checkApplied(
 ): Promise<Diagnosis> {
   const check = 'applied'
   const validating = applied.filter(({ phase }) => phase === 'validate')
-  const lacking = await notDeployed(probe, validating)
+  const lacking = await findUndeployed(probe, validating)
   if (lacking !== undefined && lacking.length > 0) {
     return fail(
       check,
-      `the webhooks name ${listed(lacking)}, which the functions do not have, so they deny everything`,
+      `the webhooks name ${formatNames(lacking)}, which the functions do not have, so they deny everything`,
       'deploy the missing policies, or apply `countersign webhooks` without them',
     )
   }
@@ -52,26 +52,29 @@ export async function checkApplied(
   if (removed.length > 0) {
     return fail(
       check,
-      `the webhooks name ${listed(removed)}, which the local files do not have`,
+      `the webhooks name ${formatNames(removed)}, which the local files do not have`,
       'apply `countersign webhooks` before you deploy; for a rename, deploy both names first',
     )
   }
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
-  const unasked = inFiles(probe).flatMap((named) => notAsked(named, validating))
-  if (unasked.length === 0) return ok(check, 'the webhooks name all local policies')
+  const uncovered = listLocalPolicies(probe).flatMap((named) => findUncovered(named, validating))
+  if (uncovered.length === 0) return ok(check, 'the webhooks name all local policies')
   return warn(
     check,
-    `no validating webhook covers ${listed(unasked)}`,
+    `no validating webhook covers ${formatNames(uncovered)}`,
     'deploy, then apply `countersign webhooks`',
   )
 }
 
-function inFiles({ target }: Probe): NamedPolicies[] {
+function listLocalPolicies({ target }: Probe): NamedPolicies[] {
   return SCOPES.map((scope) => ({ scope, names: [...target.names[scope]] }))
 }
 
 /** The names that no webhook covers. A URL without names covers all policies of its scope. */
-function notAsked({ scope, names }: NamedPolicies, webhooks: readonly NamedPolicies[]): string[] {
+function findUncovered(
+  { scope, names }: NamedPolicies,
+  webhooks: readonly NamedPolicies[],
+): string[] {
   const asked = webhooks.filter((each) => each.scope === scope).map((each) => each.names)
   return names.filter((name) => !asked.some((each) => each.length === 0 || each.includes(name)))
 }
@@ -80,7 +83,7 @@ function notAsked({ scope, names }: NamedPolicies, webhooks: readonly NamedPolic
  * The policy names that the validate function lacks, or undefined if that cannot be determined. The
  * function only signals that some name is missing, so failing groups are bisected.
  */
-async function notDeployed(
+async function findUndeployed(
   probe: Probe,
   groups: readonly NamedPolicies[],
 ): Promise<string[] | undefined> {
@@ -99,7 +102,7 @@ async function notDeployed(
 
 async function hasAll(probe: Probe, named: NamedPolicies): Promise<boolean | undefined> {
   // Without an image, so that no registry is asked.
-  const pod = doctorPod()
+  const pod = createTestPod()
   const reviewed = await review(probe, 'validate', pod, named)
   if (reviewed.status === 'unusable') return undefined
   const { auditAnnotations, status } = reviewed.response
@@ -108,7 +111,7 @@ async function hasAll(probe: Probe, named: NamedPolicies): Promise<boolean | und
 }
 
 /** Names in quotes, sorted, and cut short if they are many. */
-export function listed(names: readonly string[]): string {
+export function formatNames(names: readonly string[]): string {
   const each = [...new Set(names)].sort().map((name) => JSON.stringify(name))
-  return truncated(each.join(', '))
+  return truncate(each.join(', '))
 }

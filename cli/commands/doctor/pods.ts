@@ -5,7 +5,7 @@ import { annotationOf, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { readOutcomes } from '#shared/seal/record.ts'
 
 /** An AdmissionReview as an API server sends it for a dry run of this object. */
-export function dryRunReview(object: Readonly<Record<string, unknown>>): {
+export function createDryRunReview(object: Readonly<Record<string, unknown>>): {
   uid: string
   body: string
 } {
@@ -34,7 +34,7 @@ export function dryRunReview(object: Readonly<Record<string, unknown>>): {
   return { uid, body: JSON.stringify(body) }
 }
 
-export function doctorPod(
+export function createTestPod(
   image?: string,
   annotations?: Readonly<Record<string, string>>,
 ): Record<string, unknown> {
@@ -50,21 +50,21 @@ export function doctorPod(
   }
 }
 
-/** The image of a Pod from `doctorPod`, also after a patch. */
-export function imageOf(pod: Record<string, unknown>): string | undefined {
+/** The image of a Pod from `createTestPod`, also after a patch. */
+export function getImage(pod: Record<string, unknown>): string | undefined {
   // The Pod is JSON.
   const [container] = objectsAt(pod as JsonObject, 'spec', 'containers')
   return container && stringAt(container, 'image')
 }
 
-/** What mutate recorded for each policy on a Pod from `doctorPod`. */
-export function outcomesOf(pod: Record<string, unknown>): ReturnType<typeof readOutcomes> {
+/** What mutate recorded for each policy on a Pod from `createTestPod`. */
+export function getOutcomes(pod: Record<string, unknown>): ReturnType<typeof readOutcomes> {
   // The Pod is JSON.
   return readOutcomes(annotationOf(pod as JsonObject, OUTCOMES_ANNOTATION) ?? '{}')
 }
 
 /** The ImageReview that the API server sends when a Pod with this image is created. */
-export function imageReviewBody(image?: string): string {
+export function createImageReviewBody(image?: string): string {
   return JSON.stringify({
     kind: 'ImageReview',
     apiVersion: 'imagepolicy.k8s.io/v1alpha1',

@@ -8,9 +8,9 @@ import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { Caller, TimedResponse } from './caller.ts'
-import { type Door, doorFor, routeUrl } from './endpoints.ts'
-import { diagnoseFindings, findingsIn } from './findings.ts'
-import { doctorPod, dryRunReview, outcomesOf } from './pods.ts'
+import { buildRouteUrl, type Endpoint, findEndpoint } from './endpoints.ts'
+import { diagnoseFindings, getFindings } from './findings.ts'
+import { createDryRunReview, createTestPod, getOutcomes } from './pods.ts'
 import {
   type Diagnosis,
   fail,
@@ -28,7 +28,7 @@ const MAX_QUOTED_CHARS = 300
 export interface Probe {
   caller: Caller
   target: ProbeTarget
-  doors: readonly Door[]
+  endpoints: readonly Endpoint[]
 }
 
 /** A review's response after the API server's validation of it. */
@@ -38,13 +38,13 @@ type Reviewed =
 
 /** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
 export async function review(
-  { caller, target, doors }: Probe,
+  { caller, target, endpoints }: Probe,
   phase: Phase,
   object: Record<string, unknown>,
   named: NamedPolicies | undefined = target.groups[0],
 ): Promise<Reviewed> {
-  const { uid, body } = dryRunReview(object)
-  const url = `${routeUrl(target, doorFor(doors, phase), phase, named)}?timeout=${timeoutOf(target.cluster, phase)}s`
+  const { uid, body } = createDryRunReview(object)
+  const url = `${buildRouteUrl(target, findEndpoint(endpoints, phase), phase, named)}?timeout=${getTimeout(target.cluster, phase)}s`
   const answered = await caller.post(url, body)
   if (answered.status !== 200) {
     return { status: 'unusable', reason: `HTTP ${answered.status}`, answered }
@@ -57,7 +57,7 @@ export async function review(
     }
   } catch (thrown) {
     if (!(thrown instanceof CallFailure)) throw thrown
-    return { status: 'unusable', reason: truncated(thrown.message), answered }
+    return { status: 'unusable', reason: truncate(thrown.message), answered }
   }
 }
 
@@ -77,7 +77,7 @@ export async function checkMutate(
   const isOther = policies.status === 'fail'
   return {
     diagnoses: [
-      diagnosePhase('mutate', mutated, probe.target, errorsIn(final)),
+      diagnosePhase('mutate', mutated, probe.target, getOutcomeErrors(final)),
       ...(isOther ? [policies] : []),
     ],
     pod: final,
@@ -108,7 +108,7 @@ export async function checkOtherGroups(
   const pods: Record<string, unknown>[] = []
   for (const group of probe.target.groups.slice(1)) {
     const own = { ...probe, target: { ...probe.target, groups: [group] } }
-    const mutated = await checkMutate(own, doctorPod(image))
+    const mutated = await checkMutate(own, createTestPod(image))
     pods.push(mutated.pod)
     const validated = diagnosePhase(
       'validate',
@@ -124,8 +124,8 @@ export async function checkOtherGroups(
 }
 
 /** Mutate always allows, so its errors show only in the outcomes annotation that it writes. */
-function errorsIn(pod: Record<string, unknown>): string[] {
-  return [...outcomesOf(pod)]
+function getOutcomeErrors(pod: Record<string, unknown>): string[] {
+  return [...getOutcomes(pod)]
     .filter(([, { status }]) => status === 'error')
     .map(([policy, { message }]) => `Policy ${policy} error: ${message}`)
 }
@@ -142,7 +142,7 @@ function diagnosePhase(
   }
   const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
   const code = Number(status?.code ?? 0)
-  const message = truncated(String(status?.message ?? ''))
+  const message = truncate(String(status?.message ?? ''))
   const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
   const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
   const error = auditAnnotations['mutate-error']
@@ -150,18 +150,18 @@ function diagnosePhase(
     const what = error === undefined ? found : `${found}; did not finish: ${error}`
     return fail(phase, what, 'the function failed: check its log')
   }
-  const told = warnings.length === 0 ? '' : `; warns: ${truncated(warnings.join('; '))}`
+  const warned = warnings.length === 0 ? '' : `; warns: ${truncate(warnings.join('; '))}`
   // Under Audit, an unreachable registry appears only in this annotation.
-  const findings = allowed && told === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
+  const findings = allowed && warned === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
   const audited =
-    findings === undefined ? '' : `; admitted under Audit: ${truncated(String(findings))}`
+    findings === undefined ? '' : `; admitted under Audit: ${truncate(String(findings))}`
   const texts = [
     ...errors,
     // Validate reports everything that mutate finds, so findings are read from it alone.
-    ...(phase === 'validate' ? [status?.message, ...findingsIn(auditAnnotations)] : []),
+    ...(phase === 'validate' ? [status?.message, ...getFindings(auditAnnotations)] : []),
     ...warnings.filter((each) => /^(Policy \S+ error|images were not pinned): /.test(each)),
   ]
-  return diagnoseFindings(phase, `${found}${told}${audited}`, texts, target)
+  return diagnoseFindings(phase, `${found}${warned}${audited}`, texts, target)
 }
 
 /** Compares the policy set in a response's audit annotation with that of the local files. */
@@ -175,7 +175,7 @@ export function diagnosePolicySet(
     ? fail(check, 'the response has no policy set', 'deploy the functions of this version')
     : fail(
         check,
-        `policy set ${truncated(deployed)} is deployed, but the local files have ${expected}`,
+        `policy set ${truncate(deployed)} is deployed, but the local files have ${expected}`,
         `run \`countersign build\` and deploy: the policies, exceptions or policy list of ${cluster} differ from the deployed ones. If a policy was removed, apply \`countersign webhooks\` before you deploy (docs/guides/clusters.md#changing-policies)`,
       )
 }
@@ -209,7 +209,7 @@ function diagnoseMode(reviewed: Reviewed, { cluster }: ProbeTarget): Diagnosis |
 export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
   const check = 'body'
   const large = {
-    ...doctorPod(),
+    ...createTestPod(),
     padding: 'x'.repeat(LARGE_OBJECT_CHARS),
   }
   const reviewed = await review(probe, 'validate', large)
@@ -221,7 +221,7 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
   }
   const code = Number(reviewed.response.status?.code)
   if (code >= 429) {
-    const found = `a review of 3 MiB is denied (${code}): ${truncated(String(reviewed.response.status?.message))}`
+    const found = `a review of 3 MiB is denied (${code}): ${truncate(String(reviewed.response.status?.message))}`
     return fail(check, found, 'the function failed: check its log')
   }
   if (code !== 413) return ok(check, 'a review of 3 MiB is accepted')
@@ -234,37 +234,37 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
 export async function checkLatency(
   probe: Probe,
   pod: Record<string, unknown>,
-): Promise<{ diagnoses: Diagnosis[]; answers: TimedResponse[] }> {
+): Promise<{ diagnoses: Diagnosis[]; responses: TimedResponse[] }> {
   const { target } = probe
-  const answers: TimedResponse[] = []
+  const responses: TimedResponse[] = []
   const errors: string[] = []
   for (let call = 0; call < target.calls; call++) {
     const reviewed = await review(probe, 'validate', pod)
-    answers.push(reviewed.answered)
+    responses.push(reviewed.answered)
     const code = reviewed.status === 'answered' ? Number(reviewed.response.status?.code) : 0
     if (reviewed.status === 'unusable') errors.push(reviewed.reason)
     else if (code >= 429) errors.push(`denied (${code})`)
   }
   if (errors.length > 0) {
-    const found = `${errors.length} of ${answers.length} calls failed: ${errors[0]}`
+    const found = `${errors.length} of ${responses.length} calls failed: ${errors[0]}`
     const fix = 'each failed call denies a Pod: check the logs of the gateway and the function'
-    return { diagnoses: [fail('latency', found, fix)], answers }
+    return { diagnoses: [fail('latency', found, fix)], responses }
   }
-  const times = answers.map(({ ms }) => ms).sort((a, b) => a - b)
+  const times = responses.map(({ ms }) => ms).sort((a, b) => a - b)
   const [median = 0, slowest = 0] = [times[times.length >> 1], times.at(-1)]
-  const seconds = timeoutOf(target.cluster, 'validate')
-  const found = `median ${median.toFixed(0)} ms, slowest ${slowest.toFixed(0)} ms of ${answers.length}; validate may take ${seconds} s, mutate ${timeoutOf(target.cluster, 'mutate')} s`
+  const seconds = getTimeout(target.cluster, 'validate')
+  const found = `median ${median.toFixed(0)} ms, slowest ${slowest.toFixed(0)} ms of ${responses.length}; validate may take ${seconds} s, mutate ${getTimeout(target.cluster, 'mutate')} s`
   const fix =
     'raise timeouts in the config and the webhooks, move the function closer to the cluster, or give it more memory or provisioned concurrency'
-  if (slowest >= seconds * 1000) return { diagnoses: [fail('latency', found, fix)], answers }
+  if (slowest >= seconds * 1000) return { diagnoses: [fail('latency', found, fix)], responses }
   const diagnosis = slowest > seconds * 500 ? warn('latency', found, fix) : ok('latency', found)
-  return { diagnoses: [diagnosis], answers }
+  return { diagnoses: [diagnosis], responses }
 }
 
-function timeoutOf({ timeouts }: ClusterConfig, phase: Phase): number {
+function getTimeout({ timeouts }: ClusterConfig, phase: Phase): number {
   return timeouts[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
 }
 
-export function truncated(text: string): string {
+export function truncate(text: string): string {
   return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, MAX_QUOTED_CHARS - 1)}…`
 }

@@ -2,7 +2,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Format } from '#cli/common/io.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
 import { ENDPOINT_URL } from '#cli/config/schema/endpoint.ts'
-import { AWS_REGION, rejectionOf } from '#cli/config/schema/values.ts'
+import { AWS_REGION, getRejection } from '#cli/config/schema/values.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 
 export const TARGET_NAMES = ['aws', 'cloudflare', 'server'] as const
@@ -51,7 +51,7 @@ function checkValues({ cluster, endpoint, region }: InitOptions): Diagnostic[] {
     // The value is written into YAML unquoted.
     const isPlain = !/['"\\#]|:( |$)/.test(value)
     const message =
-      rejectionOf(rule, value) ??
+      getRejection(rule, value) ??
       (isPlain ? undefined : 'must not contain a quote, backslash or #, or end with a colon')
     return message === undefined ? [] : [{ path: option, message }]
   })

@@ -3,7 +3,7 @@ import { MANIFEST_NAME, readInput } from '#cli/common/input.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
-import { minorOf } from '../webhooks/version.ts'
+import { parseMinor } from '../webhooks/version.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
 import { getLibraryPaths } from './library/source.ts'
 import type { OpenedImages } from './options.ts'
@@ -47,7 +47,7 @@ export async function readScanInput(
     libraries: libraries.files,
     baseline: await getBaseline(job),
     isForBaseline: flags.writeBaseline !== undefined,
-    minor: settings.minor ?? minorOf(project.kubernetes),
+    minor: settings.minor ?? parseMinor(project.kubernetes),
     errors: omissions.errors(),
     notices: [
       ...project.notices,

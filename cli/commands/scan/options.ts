@@ -5,7 +5,7 @@ import { userNamed } from '#shared/apiserver/input/user.ts'
 import type { ScanFile, ScanInput } from '#shared/scan/input.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
-import { minorOf } from '../webhooks/version.ts'
+import { parseMinor } from '../webhooks/version.ts'
 
 /** The options of `scan` that concern image policies. */
 export interface ScanImageOptions {
@@ -82,7 +82,7 @@ export function toScanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
     skipKinds: flags.skipKind,
     user: flags.user ? userNamed(flags.user, flags.group) : undefined,
     namespace: flags.namespace,
-    minor: minorOf(flags.kubernetes),
+    minor: parseMinor(flags.kubernetes),
     isComplete: flags.complete,
     hasControllers: flags.controllers,
     isStrict: flags.strict,

@@ -1,7 +1,7 @@
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
-import { configIn } from '#cli/config/default-path.ts'
+import { findConfigIn } from '#cli/config/default-path.ts'
 import type { ScanFile, ScanInput } from '#shared/scan/input.ts'
 import { scanFiles } from '#shared/scan/judge/scan.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
@@ -74,7 +74,7 @@ async function judge(
 /** Finds the project, if any. Throws `CONFIG_INVALID`, and `POLICY_INVALID` for an unreadable folder. */
 async function openImages(io: Io, options: ScanImageOptions): Promise<OpenedImages> {
   // Under --watch, a config can be made after the start.
-  const config = options.config ?? (options.project ? configIn('.')?.file : undefined)
+  const config = options.config ?? (options.project ? findConfigIn('.')?.file : undefined)
   if (config === undefined && !options.images && options.registry === undefined) {
     return { images: undefined, policies: [], paths: [], notices: [], close: () => undefined }
   }

@@ -1,7 +1,7 @@
 import type { ServerBundles, SharedBundle } from '#functions/adapters/ports.ts'
 
 /** A worker's request for the newest policy bundle. It may include one that the worker verified. */
-export interface BundleQuestion {
+export interface BundleQuery {
   kind: 'bundle'
   offer: SharedBundle | undefined
 }
@@ -9,7 +9,7 @@ export interface BundleQuestion {
 /**
  * The primary replies to each request in order, and sends a worker each policy bundle only once.
  */
-export interface BundleAnswer {
+export interface BundleReply {
   kind: 'bundle'
   changed: SharedBundle | undefined
 }
@@ -19,7 +19,7 @@ export class NewestBundle {
   readonly #sent = new WeakMap<object, SharedBundle | undefined>()
   #newest: SharedBundle | undefined
 
-  answer(worker: object, { offer }: BundleQuestion): BundleAnswer {
+  answer(worker: object, { offer }: BundleQuery): BundleReply {
     if (offer && (this.#newest === undefined || offer.sequence > this.#newest.sequence)) {
       this.#newest = offer
     }
@@ -34,11 +34,11 @@ export class NewestBundle {
  * arrive after a review that was sent once another worker had already switched.
  */
 export class PrimaryBundles implements ServerBundles {
-  readonly #ask: (question: BundleQuestion) => void
+  readonly #ask: (question: BundleQuery) => void
   readonly #waiting: ((newest: SharedBundle | undefined) => void)[] = []
   #newest: SharedBundle | undefined
 
-  constructor(ask: (question: BundleQuestion) => void) {
+  constructor(ask: (question: BundleQuery) => void) {
     this.#ask = ask
   }
 
@@ -49,7 +49,7 @@ export class PrimaryBundles implements ServerBundles {
     })
   }
 
-  receive({ changed }: BundleAnswer): void {
+  receive({ changed }: BundleReply): void {
     this.#newest = changed ?? this.#newest
     this.#waiting.shift()?.(this.#newest)
   }

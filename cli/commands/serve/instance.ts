@@ -28,7 +28,7 @@ export interface InstancePlan {
 }
 
 /** A running server: one process, or a pool of them. */
-export interface Answering {
+export interface RunningServer {
   port: number
   useTls(tls: ServerTls): void
   samples(): Promise<Samples>
@@ -37,7 +37,7 @@ export interface Answering {
 }
 
 /** One of several processes, which gets its connections from the primary. */
-export interface WorkerInstance extends Omit<Answering, 'port'> {
+export interface WorkerInstance extends Omit<RunningServer, 'port'> {
   /** False once it is stopping and takes no more. */
   accept(socket: Socket): boolean
 }
@@ -47,7 +47,7 @@ export async function startInstance(
   plan: InstancePlan,
   env: EnvVars,
   write: LogPort,
-): Promise<Answering> {
+): Promise<RunningServer> {
   const { host, port } = plan.settings
   const { app, run } = await prepare(plan, env, write)
   const server = await listen({ app, tls: plan.tls, host, port }, ADDRESS_FLAGS)
@@ -85,7 +85,7 @@ async function prepare(
     serverBundles,
   })
   await app.prepare()
-  const run = (server: Omit<NodeServer, 'port'>): Omit<Answering, 'port'> => {
+  const run = (server: Omit<NodeServer, 'port'>): Omit<RunningServer, 'port'> => {
     const ticks = setInterval(() => void app.refresh(), BUNDLE_TICK_MS)
     return {
       useTls: server.useTls,
@@ -147,7 +147,7 @@ class ServerApp implements App {
   async fetch(request: RequestLike, bindings: Bindings): Promise<Reply> {
     const reply = await this.#app.fetch(request, {
       ...bindings,
-      afterAnswer: this.#afterAnswer,
+      waitUntil: this.#waitUntil,
       notReady: this.#notReady(),
     })
     // Sends the caller's next review over a new connection, which leads to another replica.
@@ -162,7 +162,7 @@ class ServerApp implements App {
     await Promise.all(this.#lastWork.map((work) => work()))
   }
 
-  readonly #afterAnswer = (work: Promise<void>): void => {
+  readonly #waitUntil = (work: Promise<void>): void => {
     this.#background.add(work)
     void work.then(() => this.#background.delete(work))
   }

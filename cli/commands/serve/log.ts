@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { jsonLog } from '#functions/adapters/log.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
 import { MAX_LOG_BACKLOG_CHARS } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 
@@ -17,7 +17,7 @@ export class ServerLog {
     this.#io = io
   }
 
-  readonly log: LogPort = jsonLog((line) => this.write(`${line}\n`))
+  readonly log: LogPort = createJsonLog((line) => this.write(`${line}\n`))
 
   write(lines: string): void {
     if (this.#waiting.length < MAX_LOG_BACKLOG_CHARS) this.#waiting += lines

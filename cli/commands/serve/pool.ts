@@ -6,7 +6,7 @@ import type { ServerTls } from '#functions/runtimes/node.ts'
 import { MAX_WORKER_RESTART_MS, WORKER_KILL_MS, WORKER_RESTART_MS } from '#shared/limits/server.ts'
 import { NewestBundle } from './bundles.ts'
 import { Dispatcher } from './dispatcher.ts'
-import type { Answering, InstancePlan } from './instance.ts'
+import type { InstancePlan, RunningServer } from './instance.ts'
 import type { ServerLog } from './log.ts'
 import { declareWorkers } from './metrics.ts'
 import { Metrics, mergeSamples, type Samples, withoutGauges } from './samples.ts'
@@ -26,7 +26,7 @@ export async function startPool(
   plan: InstancePlan,
   output: ServerLog,
   config: string,
-): Promise<Answering> {
+): Promise<RunningServer> {
   const pool = new Pool(plan, output)
   await pool.start(config)
   return pool
@@ -44,7 +44,7 @@ interface Member {
   ended: Promise<boolean>
 }
 
-class Pool implements Answering {
+class Pool implements RunningServer {
   port = 0
   readonly #deployment: string
   readonly #settings: ServeSettings
@@ -56,7 +56,7 @@ class Pool implements Answering {
     const message: ToWorker = { kind: 'connection' }
     // If the worker has just died, its exit handler closes the connection.
     member.worker.send(message, socket, { keepOpen: true }, () => undefined)
-    tell(member, { kind: 'confirm' })
+    sendTo(member, { kind: 'confirm' })
   })
   #tls: ServerTls | undefined
   readonly #metrics = new Metrics()
@@ -99,11 +99,11 @@ class Pool implements Answering {
 
   useTls(tls: ServerTls): void {
     this.#tls = tls
-    for (const member of this.#members) tell(member, { kind: 'tls', tls })
+    for (const member of this.#members) sendTo(member, { kind: 'tls', tls })
   }
 
   async samples(): Promise<Samples> {
-    await Promise.all([...this.#members].filter(({ hears }) => hears).map(askForSamples))
+    await Promise.all([...this.#members].filter(({ hears }) => hears).map(requestSamples))
     const own = await this.#metrics.read()
     const living = [...this.#members].map(({ samples }) => samples)
     return mergeSamples([own, this.#ofEnded, ...living])
@@ -112,7 +112,7 @@ class Pool implements Answering {
   async stop(): Promise<boolean> {
     this.#state = 'stopping'
     for (const timer of this.#restarts) clearTimeout(timer)
-    for (const member of this.#members) tell(member, { kind: 'stop' })
+    for (const member of this.#members) sendTo(member, { kind: 'stop' })
     const { shutdownDelayMs, shutdownTimeoutMs } = this.#settings
     const closing = setTimeout(() => this.#dispatcher.close(), shutdownDelayMs)
     const late = setTimeout(
@@ -149,7 +149,7 @@ class Pool implements Answering {
     return new Promise((resolve, reject) => {
       worker.on('message', (message: FromWorker) => {
         if (message.kind === 'waiting') this.#begin(member)
-        else if (message.kind === 'bundle') tell(member, this.#bundle.answer(member, message))
+        else if (message.kind === 'bundle') sendTo(member, this.#bundle.answer(member, message))
         else if (message.kind === 'failed') reason = message.message
         else if (message.kind === 'confirm') this.#dispatcher.confirm(member, message.isRefused)
         else if (message.kind === 'ready') {
@@ -171,7 +171,7 @@ class Pool implements Answering {
   #begin(member: Member): void {
     member.hears = true
     const plan = { deployment: this.#deployment, settings: this.#settings, tls: this.#tls }
-    tell(member, this.#state === 'stopping' ? { kind: 'stop' } : { kind: 'start', ...plan })
+    sendTo(member, this.#state === 'stopping' ? { kind: 'stop' } : { kind: 'start', ...plan })
   }
 
   #replace(member: Member, reason: string, failures: number): void {
@@ -205,12 +205,12 @@ class Pool implements Answering {
   }
 }
 
-function tell({ worker, hears }: Member, message: ToWorker): void {
+function sendTo({ worker, hears }: Member, message: ToWorker): void {
   // Sending to a worker that has just died fails, which is harmless.
   if (hears) worker.send(message, () => undefined)
 }
 
-function askForSamples(member: Member): Promise<void> {
+function requestSamples(member: Member): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {
       clearTimeout(late)
@@ -219,6 +219,6 @@ function askForSamples(member: Member): Promise<void> {
     }
     const late = setTimeout(done, WORKER_METRICS_MS)
     member.onSamples.add(done)
-    tell(member, { kind: 'samples' })
+    sendTo(member, { kind: 'samples' })
   })
 }

@@ -5,7 +5,7 @@ import type { ExitCode, Io } from '#cli/common/io.ts'
 import { listen } from '#cli/common/listen.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { type EnvVars, missingVariables, toSecret } from '#functions/adapters/ports.ts'
+import { type EnvVars, findMissingVariables, toSecret } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { type Env, INTERNAL_ERROR, respond, textReply, toApp } from '#functions/middleware/http.ts'
 import type { NodeServer } from '#functions/runtimes/node.ts'
@@ -14,19 +14,19 @@ import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
-import { type Answering, startInstance } from './instance.ts'
+import { type RunningServer, startInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
 import { startPool } from './pool.ts'
 import { formatSamples, Metrics, type Samples } from './samples.ts'
-import { type ServeOptions, type ServeSettings, settingsOf } from './settings.ts'
+import { parseSettings, type ServeOptions, type ServeSettings } from './settings.ts'
 import { followTls, readTls, type TlsFiles } from './tls.ts'
-import { isWorker, work } from './worker.ts'
+import { isWorker, runWorker } from './worker.ts'
 
 /** Serves until `io.signal` fires. Throws if the server cannot start. */
 export async function serve(io: Io, options: ServeOptions): Promise<ExitCode> {
   // A server that can no longer write its log has failed, and should be restarted.
   io.presetExitCode(1)
-  const code = isWorker(io) ? await work(io) : await lead(io, options)
+  const code = isWorker(io) ? await runWorker(io) : await runPrimary(io, options)
   // Calls that were cut off would keep the process alive until their own timeouts.
   if (code !== 0) setTimeout(() => process.exit(code), WORKER_KILL_MS / 2).unref()
   return code
@@ -36,11 +36,11 @@ export async function serve(io: Io, options: ServeOptions): Promise<ExitCode> {
  * Runs the primary process, which reads the files and serves the metrics. With a single worker, it
  * serves the reviews too.
  */
-async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
-  const settings = settingsOf(options)
+async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
+  const settings = parseSettings(options)
   const { tlsFiles } = settings
   const { deployment, warnings } = await readDeployment(options.config)
-  refuseUnfit(deployment.config, io.env, tlsFiles)
+  runPreflightChecks(deployment.config, io.env, tlsFiles)
   const tls = tlsFiles && (await readTls(tlsFiles))
   const output = new ServerLog(io)
   const { log } = output
@@ -50,7 +50,7 @@ async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
   own
     .gauge('info', 'The version, and the hash of config and policies.', { labelNames })
     .set(about, 1)
-  let answering: Answering | undefined
+  let answering: RunningServer | undefined
   const metrics = await serveMetrics(settings, async () => [
     (await answering?.samples()) ?? [],
     await own.read(),
@@ -72,7 +72,7 @@ async function lead(io: Io, options: ServeOptions): Promise<ExitCode> {
       expiry.set(Date.parse(tls.certificate.notAfter) / 1000)
       void followTls(tlsFiles, tls, {
         signal: over.signal,
-        log: countingReloads(own, log),
+        log: countReloads(own, log),
         use: ({ pem, certificate }) => {
           answering?.useTls(pem)
           expiry.set(Date.parse(certificate.notAfter) / 1000)
@@ -120,7 +120,7 @@ function logNotes(
   }
 }
 
-function countingReloads(metrics: Metrics, log: LogPort): LogPort {
+function countReloads(metrics: Metrics, log: LogPort): LogPort {
   const reloads = metrics.counter('tls_reloads_total', 'Changes of the TLS files.', ['outcome'])
   for (const outcome of ['swapped', 'refused']) reloads.inc({ outcome }, 0)
   return (record) => {
@@ -152,8 +152,8 @@ async function serveMetrics(
  * Throws `CONFIG_INVALID` listing everything that would make reviews fail. Unlike a function, which
  * starts anyway so that it can deny, a server that fails to start leaves the old replicas running.
  */
-function refuseUnfit(config: Config, env: EnvVars, tls: TlsFiles | undefined): void {
-  const missing = new Set(missingVariables(config, env))
+function runPreflightChecks(config: Config, env: EnvVars, tls: TlsFiles | undefined): void {
+  const missing = new Set(findMissingVariables(config, env))
   const { key } = config.outcomes
   const secrets = key.kind === 'secrets' ? key.secrets : []
   const errors: Diagnostic[] = [...missing]

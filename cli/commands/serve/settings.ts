@@ -43,7 +43,7 @@ export interface ServeSettings {
 export const ADDRESS_FLAGS = { host: '--host', port: '--port' }
 
 /** Throws `CONFIG_INVALID`. */
-export function settingsOf(options: ServeOptions): ServeSettings {
+export function parseSettings(options: ServeOptions): ServeSettings {
   const { workers, metricsPort, metricsHost } = options
   // URLs contain tokens, so plain HTTP listens on loopback unless `--host` says otherwise.
   const host = parseHost('--host', options.host) ?? (options.plainHttp && '127.0.0.1')
@@ -53,7 +53,7 @@ export function settingsOf(options: ServeOptions): ServeSettings {
   const ms = (flag: string, text: string, least: number) =>
     parseWholeNumber(flag, text, least, MAX_SHUTDOWN_SECONDS) * 1000
   return {
-    tlsFiles: tlsFilesOf(options),
+    tlsFiles: getTlsFiles(options),
     host,
     port: parsePort('--port', options.port),
     workers:
@@ -72,7 +72,7 @@ export function settingsOf(options: ServeOptions): ServeSettings {
   }
 }
 
-function tlsFilesOf(options: ServeOptions): TlsFiles | undefined {
+function getTlsFiles(options: ServeOptions): TlsFiles | undefined {
   const { tlsCert: cert, tlsKey: key, clientCa, plainHttp } = options
   if (plainHttp) {
     if ((cert ?? key ?? clientCa) === undefined) return undefined

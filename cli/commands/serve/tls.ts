@@ -27,7 +27,7 @@ export interface CheckedTls {
 
 /** Throws `CONFIG_INVALID`, naming the option and what is wrong with its file. */
 export async function readTls(files: TlsFiles): Promise<CheckedTls> {
-  return checked(files, await contentsOf(files))
+  return checked(files, await readContents(files))
 }
 
 /**
@@ -44,7 +44,7 @@ export async function followTls(
   let told: string | undefined
   while (await setTimeout(TLS_POLL_MS, true, { signal }).catch(() => false)) {
     try {
-      const pem = await contentsOf(files)
+      const pem = await readContents(files)
       const now = JSON.stringify(pem)
       // A partly written chain can look complete, so wait until the contents stop changing.
       const isSettled = now === before
@@ -69,7 +69,7 @@ export async function followTls(
   }
 }
 
-async function contentsOf({ cert, key, clientCa }: TlsFiles): Promise<ServerTls> {
+async function readContents({ cert, key, clientCa }: TlsFiles): Promise<ServerTls> {
   const read = (flag: string, file: string) =>
     readFile(file, 'utf8').catch((thrown: unknown) => {
       throw badInput(`${flag} ${file}: ${knownFileReason(thrown) ?? 'cannot be read'}`)

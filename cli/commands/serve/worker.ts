@@ -4,7 +4,7 @@ import type { ExitCode, Io } from '#cli/common/io.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import type { ServerTls } from '#functions/runtimes/node.ts'
 import { toAdmissionError } from '#shared/errors.ts'
-import { type BundleAnswer, type BundleQuestion, PrimaryBundles } from './bundles.ts'
+import { type BundleQuery, type BundleReply, PrimaryBundles } from './bundles.ts'
 import { startWorkerInstance, type WorkerInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
 import type { Samples } from './samples.ts'
@@ -23,7 +23,7 @@ export type ToWorker =
   | { kind: 'confirm' }
   | { kind: 'samples' }
   | { kind: 'stop' }
-  | BundleAnswer
+  | BundleReply
 
 export type FromWorker =
   | { kind: 'waiting' }
@@ -31,14 +31,14 @@ export type FromWorker =
   | { kind: 'confirm'; isRefused: boolean }
   | { kind: 'failed'; message: string }
   | { kind: 'samples'; samples: Samples }
-  | BundleQuestion
+  | BundleQuery
 
 export function isWorker(io: Io): boolean {
   return cluster.isWorker && io.env[WORKER_VARIABLE] !== undefined
 }
 
 /** Runs one worker until the primary stops it or it receives a signal. */
-export async function work(io: Io): Promise<ExitCode> {
+export async function runWorker(io: Io): Promise<ExitCode> {
   const output = new ServerLog(io)
   process.once('exit', () => output.flush())
   const tell = (message: FromWorker) =>

@@ -6,8 +6,8 @@ import { checkConfig } from '#cli/config/files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { OCI_EMPTY } from '#cli/signing/attach.ts'
 import { pushBlob } from '#cli/signing/push.ts'
-import { kmsFrom } from '#functions/adapters/ports.ts'
-import { ecrApi } from '#functions/adapters/registry-credentials/hosts.ts'
+import { createKms } from '#functions/adapters/ports.ts'
+import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import type { RegistrySession } from '#shared/registry/types.ts'
@@ -141,10 +141,10 @@ async function loadSignerCredentials(
 ): Promise<CredentialsPort> {
   const docker = await loadDockerCredentials(io, note)
   const amazon = oncePerHost(async (host) => {
-    const api = ecrApi(host)
+    const api = findEcrApi(host)
     if (api === undefined) return undefined
-    const { amazonLogin } = await import('#functions/adapters/registry-credentials/amazon.ts')
-    return (await amazonLogin(api, { env: io.env }, io.signal)).credential
+    const { getAmazonCredentials } = await import('#functions/adapters/registry-credentials/amazon.ts')
+    return (await getAmazonCredentials(api, { env: io.env }, io.signal)).credential
   })
   return async (host, repository, signal) =>
     (await docker(host, repository, signal)) ?? amazon(host)
@@ -192,7 +192,7 @@ async function isSignedAlready(
     annotations,
   })
   // The public key is at hand, so KMS is never called.
-  const kms = createKmsKeys({ port: kmsFrom({ env: {} }), now: Date.now })
+  const kms = createKmsKeys({ port: createKms({ env: {} }), now: Date.now })
   const { candidates } = await createVerifier({ now: Date.now, kms, thorough: true }).verifyImage(
     { reference, repository: store, descriptor },
     attestor,

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
-import { configIn } from '#cli/config/default-path.ts'
+import { findConfigIn } from '#cli/config/default-path.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { createScriptedClient, type ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
@@ -14,7 +14,7 @@ import type { Simulation } from '#shared/apiserver/types.ts'
 import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { escapeLines } from '#shared/reports/terminal/printer.ts'
-import { minorOf, versionNotes } from '../webhooks/version.ts'
+import { parseMinor, getVersionNotes } from '../webhooks/version.ts'
 import { formatYaml, jsonText } from './data.ts'
 import { readGiven } from './files.ts'
 import { findHooks, parseOwnRoute } from './hooks.ts'
@@ -55,8 +55,8 @@ async function play(session: SimulateSession) {
   const project = await readProject([...given.cluster, ...given.manifests], session)
   await protectInputs(options, inputs, project)
   const version = options.kubernetes ?? project?.cluster.kubernetes
-  const minor = minorOf(version)
-  for (const note of versionNotes(version)) notes.add(note)
+  const minor = parseMinor(version)
+  for (const note of getVersionNotes(version)) notes.add(note)
   const { manifests, old, cluster: held } = withoutImagePolicies(given)
   const cluster = [...held, ...(project?.configurations ?? [])]
   const hooks = findHooks([...cluster, ...old, ...manifests])
@@ -89,7 +89,7 @@ async function play(session: SimulateSession) {
 }
 
 function protectInputs(
-  { html, record, config = configIn('.')?.file }: SimulateOptions,
+  { html, record, config = findConfigIn('.')?.file }: SimulateOptions,
   inputs: readonly string[],
   project: SimulatedProject | undefined,
 ): Promise<void> {

@@ -5,10 +5,10 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createLive } from '#functions/adapters/live.ts'
 import {
   type EnvVars,
-  kmsFrom,
-  missingVariables,
+  createKms,
+  findMissingVariables,
   type Platform,
-  vaultFrom,
+  createLazyVault,
 } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
@@ -68,7 +68,7 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       // Tags are not cached, so that a command sees an image that was just pushed.
       tagCacheSeconds: 0,
     }
-    const live = createLive({ ...config, registries }, platform, kmsFrom(platform))
+    const live = createLive({ ...config, registries }, platform, createKms(platform))
     return { live, notes: [], ...(http !== undefined && { http }) }
   }
   const docker = offline ? ANONYMOUS : await readDockerCredentials(env)
@@ -88,8 +88,8 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       now,
       kms: createKmsKeys({
         ...kms,
-        port: offline ? NO_KMS : kmsFrom(platform),
-        vaultPort: vaultFrom(platform, 'VAULT_TOKEN'),
+        port: offline ? NO_KMS : createKms(platform),
+        vaultPort: createLazyVault(platform, 'VAULT_TOKEN'),
         now,
       }),
       revocation: { fetch, allowedHosts: config?.revocation?.allow ?? [] },
@@ -118,7 +118,7 @@ export async function createProjectClients(
   options: Pick<TestClientOptions, 'fetch' | 'env' | 'offline' | 'layouts'> & { config: Config },
   isConfigured: boolean,
 ): Promise<TestClients> {
-  const missing = options.offline ? [] : missingVariables(options.config, options.env)
+  const missing = options.offline ? [] : findMissingVariables(options.config, options.env)
   const usesDockerCredentials = !isConfigured || missing.length > 0
   const clients = await createTestClients({
     ...options,

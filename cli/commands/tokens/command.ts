@@ -4,16 +4,16 @@ import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Format } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
-import { configIn } from '#cli/config/default-path.ts'
+import { findConfigIn } from '#cli/config/default-path.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
-import { rejectionOf } from '#cli/config/schema/values.ts'
+import { getRejection } from '#cli/config/schema/values.ts'
 import { replaceText } from '#cli/files/write.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { getClusterEndpoint, expandEndpoint } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { textWithHashes } from './edit-config.ts'
+import { replaceHashes } from './edit-config.ts'
 
 interface TokenOptions {
   cluster: string
@@ -56,7 +56,7 @@ export function tokensCommand(cli: Cli): Command {
 
 /** Rejects an invalid name up front, so that the error blames the option and not the file. */
 function checkClusterName(name: string): void {
-  const rejection = rejectionOf(CLUSTER_NAME, name)
+  const rejection = getRejection(CLUSTER_NAME, name)
   if (rejection === undefined) return
   const message = `--cluster ${JSON.stringify(name.slice(0, 100))}: ${rejection}`
   throw new AdmissionError('CONFIG_INVALID', message)
@@ -137,7 +137,7 @@ function webhooksInvocation(config: Config, { cluster: name, config: file }: Tok
 }
 
 function configFlag(file: string): string {
-  return file === configIn('.')?.file ? '' : ` --config ${shellWord(file)}`
+  return file === findConfigIn('.')?.file ? '' : ` --config ${shellWord(file)}`
 }
 
 /** Quotes a string for the shell if necessary. */
@@ -159,8 +159,8 @@ function report(
   outcome: { yaml: YamlFile; config: Config; token?: string; revoked?: number; next: string },
 ): void {
   const { token, next, yaml, config } = outcome
-  const { mutate, validate, imageReview } = endpointsOf(
-    endpointOf(config, clusterIn(config, options.cluster)),
+  const { mutate, validate, imageReview } = expandEndpoint(
+    getClusterEndpoint(config, clusterIn(config, options.cluster)),
   )
   const base = `v1/${options.cluster}/${token}`
   const urls = {
@@ -232,7 +232,7 @@ async function setHashes(
   cluster: YAMLMap | string,
   hashes: readonly string[],
 ): Promise<Config> {
-  const text = textWithHashes(yaml, cluster, hashes)
+  const text = replaceHashes(yaml, cluster, hashes)
   const config = checkConfig(yaml)
   await replaceText(yaml.file, text)
   return config

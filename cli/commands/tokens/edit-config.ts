@@ -26,7 +26,7 @@ interface Edit {
  * reserialised with its comments. Also updates `yaml.document`. `cluster` is the cluster's node, or
  * the name of one to add.
  */
-export function textWithHashes(
+export function replaceHashes(
   yaml: YamlFile,
   cluster: YAMLMap | string,
   hashes: readonly string[],
@@ -37,7 +37,7 @@ export function textWithHashes(
       : newHashes(yaml.text, cluster, hashes)
   const edited = edits && applyEdits(yaml.text, edits.map(withLineEndingsOf(yaml.text)))
   if (typeof cluster === 'string') addCluster(yaml, cluster, hashes)
-  else cluster.set('tokens', keptAndNew(yaml, cluster, hashes))
+  else cluster.set('tokens', mergeHashes(yaml, cluster, hashes))
   if (edited !== undefined && parsesTo(edited, yaml.document)) return edited
   const whole = { start: 0, end: 0, text: yaml.document.toString({ lineWidth: 0 }) }
   return withLineEndingsOf(yaml.text)(whole).text
@@ -63,9 +63,9 @@ function newHashes(text: string, cluster: YAMLMap, hashes: readonly string[]): E
   const list = cluster.get('tokens', true)
   if (!isSeq(list) || !list.range) return firstHashes(text, cluster, hashes)
   const [start, end] = list.range
-  if (list.flow) return [{ start, end, text: flowOf(hashes) }]
-  const current = valuesOf(list)
-  const lines = list.items.map((item) => lineOf(text, item))
+  if (list.flow) return [{ start, end, text: formatFlow(hashes) }]
+  const current = getValues(list)
+  const lines = list.items.map((item) => getLine(text, item))
   const [first] = lines
   const last = lines.at(-1)
   if (first === undefined || last === undefined) return undefined
@@ -75,7 +75,7 @@ function newHashes(text: string, cluster: YAMLMap, hashes: readonly string[]): E
     ...lines
       .filter((_, index) => !hashes.includes(current[index] ?? ''))
       .map((line) => ({ ...line, text: '' })),
-    insertion(last.end, blockOf(indent, added)),
+    insertion(last.end, formatBlock(indent, added)),
   ]
 }
 
@@ -86,15 +86,15 @@ function firstHashes(
   hashes: readonly string[],
 ): Edit[] | undefined {
   const last = cluster.items.at(-1)
-  if (cluster.flow) return last && [insertion(endOf(last), `, "tokens": ${flowOf(hashes)}`)]
-  const own = pairOf(cluster, 'tokens')
-  const name = pairOf(cluster, 'name')
+  if (cluster.flow) return last && [insertion(getEnd(last), `, "tokens": ${formatFlow(hashes)}`)]
+  const own = getPair(cluster, 'tokens')
+  const name = getPair(cluster, 'name')
   const at = own ?? name
   if (at === undefined || !isNode(at.key) || !at.key.range) return undefined
-  const { start, end } = lineOf(text, at.key)
+  const { start, end } = getLine(text, at.key)
   const indent = ' '.repeat(at.key.range[0] - start)
   const key = own === undefined ? `${indent}tokens:\n` : ''
-  return [insertion(end, `${key}${blockOf(`${indent}  `, hashes)}`)]
+  return [insertion(end, `${key}${formatBlock(`${indent}  `, hashes)}`)]
 }
 
 /** The edit that appends a cluster, creating the `clusters` list if needed. */
@@ -105,16 +105,16 @@ function newCluster(yaml: YamlFile, name: string, hashes: readonly string[]): Ed
   const [first] = clusters.items
   const last = clusters.items.at(-1)
   if (clusters.flow) {
-    const cluster = `{ "name": ${JSON.stringify(name)}, "tokens": ${flowOf(hashes)} }`
+    const cluster = `{ "name": ${JSON.stringify(name)}, "tokens": ${formatFlow(hashes)} }`
     const [start, end] = clusters.range
     if (last === undefined) return [{ start, end, text: `[${cluster}]` }]
     return [insertion(isNode(last) ? (last.range?.[1] ?? end) : end, `, ${cluster}`)]
   }
   if (first === undefined || last === undefined) return undefined
-  const { start } = lineOf(text, first)
+  const { start } = getLine(text, first)
   const indent = text.slice(start, text.indexOf('-', start))
-  const at = endOfItem(text, lineOf(text, last).end, indent.length)
-  return [insertion(at, `${breakBefore(text, at)}${clusterOf(indent, name, hashes)}`)]
+  const at = endOfItem(text, getLine(text, last).end, indent.length)
+  return [insertion(at, `${breakBefore(text, at)}${formatCluster(indent, name, hashes)}`)]
 }
 
 function firstCluster(
@@ -124,9 +124,9 @@ function firstCluster(
 ): Edit[] | undefined {
   const root = document.contents
   if (!isMap(root) || root.flow) return undefined
-  const cluster = clusterOf('  ', name, hashes)
-  const own = pairOf(root, 'clusters')
-  const at = own === undefined ? text.length : lineOf(text, own.key).end
+  const cluster = formatCluster('  ', name, hashes)
+  const own = getPair(root, 'clusters')
+  const at = own === undefined ? text.length : getLine(text, own.key).end
   const key = own === undefined ? 'clusters:\n' : ''
   return [insertion(at, `${breakBefore(text, at)}${key}${cluster}`)]
 }
@@ -139,25 +139,25 @@ function breakBefore(text: string, at: number): string {
   return at === 0 || text.slice(0, at).endsWith('\n') ? '' : '\n'
 }
 
-function pairOf(map: YAMLMap, name: string): Pair | undefined {
+function getPair(map: YAMLMap, name: string): Pair | undefined {
   return map.items.find(({ key }) => isScalar(key) && key.value === name)
 }
 
 /** The end offset of a pair in a flow map. */
-function endOf({ key, value }: Pair): number {
+function getEnd({ key, value }: Pair): number {
   return [value, key].flatMap((node) => (isNode(node) && node.range ? [node.range[1]] : []))[0] ?? 0
 }
 
-function clusterOf(indent: string, name: string, hashes: readonly string[]): string {
+function formatCluster(indent: string, name: string, hashes: readonly string[]): string {
   const head = `${indent}- name: ${stringify(name).trim()}\n${indent}  tokens:\n`
-  return `${head}${blockOf(`${indent}    `, hashes)}`
+  return `${head}${formatBlock(`${indent}    `, hashes)}`
 }
 
-function blockOf(indent: string, hashes: readonly string[]): string {
+function formatBlock(indent: string, hashes: readonly string[]): string {
   return hashes.map((hash) => `${indent}- ${quoted(hash)}\n`).join('')
 }
 
-function flowOf(hashes: readonly string[]): string {
+function formatFlow(hashes: readonly string[]): string {
   return `[${hashes.map(quoted).join(', ')}]`
 }
 
@@ -175,7 +175,7 @@ function endOfItem(text: string, end: number, dashIndent: number): number {
 }
 
 /** The range of the whole lines that a node spans, including the last line break. */
-function lineOf(text: string, node: unknown): { start: number; end: number } {
+function getLine(text: string, node: unknown): { start: number; end: number } {
   const [from = 0, to = 0] = (isNode(node) && node.range) || []
   // A block collection's range reaches to the next token, so the white space behind it is not its own.
   const last = text.slice(0, to).trimEnd().length
@@ -198,7 +198,7 @@ function quoted(hash: string): string {
   return `"${hash}"`
 }
 
-function valuesOf(list: YAMLSeq): string[] {
+function getValues(list: YAMLSeq): string[] {
   // toJSON of a sequence is an array.
   return (list.toJSON() as unknown[]).map(String)
 }
@@ -211,10 +211,10 @@ function addCluster({ document }: YamlFile, name: string, hashes: readonly strin
 }
 
 /** The list of a cluster with these values; the nodes (and comments) of those that stay are kept. */
-function keptAndNew({ document }: YamlFile, cluster: YAMLMap, hashes: readonly string[]): Node {
+function mergeHashes({ document }: YamlFile, cluster: YAMLMap, hashes: readonly string[]): Node {
   const list = cluster.get('tokens')
   if (!isSeq(list)) return document.createNode(hashes)
-  const current = valuesOf(list)
+  const current = getValues(list)
   list.items = list.items.filter((_, index) => hashes.includes(current[index] ?? ''))
   for (const hash of hashes) if (!current.includes(hash)) list.add(hash)
   return list

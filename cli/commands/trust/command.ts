@@ -5,17 +5,21 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { checkConfig } from '#cli/config/files.ts'
-import { authoritiesOf, changesOf, type TrustedAuthority } from '#cli/config/trust/authorities.ts'
+import {
+  diffAuthorities,
+  listAuthorities,
+  type TrustedAuthority,
+} from '#cli/config/trust/authorities.ts'
 import {
   metadataFolder,
+  parseRoleState,
   type RepositoryState,
   readState,
-  stateOf,
 } from '#cli/config/trust/metadata.ts'
-import { checkMirror, mirrorOf, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
+import { checkMirror, normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { type Refreshed, refresh } from '#cli/config/trust/refresh.ts'
-import { publicGoodSeed } from '#cli/config/trust/seed.ts'
-import { concerns } from '#cli/config/trust/store.ts'
+import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
+import { getRootWarnings } from '#cli/config/trust/store.ts'
 import { readBytesIfThere } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { writeWhole } from '#cli/files/write.ts'
@@ -106,7 +110,7 @@ async function configTargets(config: string | undefined): Promise<Target[]> {
   const { trust: entries = [] } = checkConfig(await readYaml(config))
   const from = (name: string) => resolveFrom(path.dirname(config), name)
   return entries.map(({ mirror, trustedRoot, root }: TrustEntry) => ({
-    mirror: mirrorOf(mirror),
+    mirror: normalizeMirror(mirror),
     file: from(trustedRoot),
     ...(root === undefined ? {} : { root: from(root) }),
   }))
@@ -133,9 +137,9 @@ async function online(
     mirror,
     file,
     status: isSame ? 'unchanged' : options.check ? 'outdated' : 'updated',
-    changes: isSame ? [] : changesOf(authoritiesIn(before), authoritiesOf(trustedRoot)),
+    changes: isSame ? [] : diffAuthorities(authoritiesIn(before), listAuthorities(trustedRoot)),
     metadata: state,
-    notes: concerns(trustedRoot, state, now),
+    notes: getRootWarnings(trustedRoot, state, now),
   }
 }
 
@@ -157,11 +161,11 @@ async function readable(refreshed: Refreshed): Promise<Refreshed> {
 async function readInitialRoot({ mirror, file, root }: Target): Promise<Uint8Array> {
   if (root !== undefined) {
     const bytes = await readBytesIfThere(root)
-    if (bytes !== undefined && stateOf(bytes, 'root') !== undefined) return bytes
+    if (bytes !== undefined && parseRoleState(bytes, 'root') !== undefined) return bytes
     const found = bytes === undefined ? 'there is no such file' : 'it is not a TUF root'
     throw new CommandError(`root ${root}: ${found}`)
   }
-  if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
+  if (mirror === PUBLIC_GOOD) return loadPublicGoodSeed().root
   const kept = await readBytesIfThere(path.join(metadataFolder(file), 'root.json'))
   if (kept !== undefined) return kept
   const message = `${mirror}: its first refresh needs --root, its TUF root from a source you trust`
@@ -172,22 +176,22 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
   const { mirror, file } = target
   const report = await onDisk(target, now)
   if (report.status !== 'missing' || options.check || mirror !== PUBLIC_GOOD) return report
-  const { root, trustedRoot } = publicGoodSeed()
+  const { root, trustedRoot } = loadPublicGoodSeed()
   await writeWhole([
     { file, content: trustedRoot },
     // The only metadata from which the trusted root's age can be determined later.
     { file: path.join(metadataFolder(file), 'root.json'), content: root },
   ])
-  const state = stateOf(root, 'root')
+  const state = parseRoleState(root, 'root')
   const metadata: RepositoryState = state === undefined ? {} : { root: state }
-  const changes = changesOf([], authoritiesOf(trustedRoot))
+  const changes = diffAuthorities([], listAuthorities(trustedRoot))
   return {
     mirror,
     file,
     status: 'updated',
     changes,
     metadata,
-    notes: concerns(trustedRoot, metadata, now),
+    notes: getRootWarnings(trustedRoot, metadata, now),
   }
 }
 
@@ -218,7 +222,7 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
     status: 'unchanged',
     changes: [],
     metadata,
-    notes: concerns(bytes, metadata, now),
+    notes: getRootWarnings(bytes, metadata, now),
   }
 }
 
@@ -228,7 +232,7 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
 function authoritiesIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] {
   if (trustedRoot === undefined) return []
   try {
-    return authoritiesOf(trustedRoot)
+    return listAuthorities(trustedRoot)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return []
     throw thrown

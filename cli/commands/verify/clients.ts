@@ -2,10 +2,10 @@ import { loadDockerCredentials } from '#cli/common/credential-helpers.ts'
 import type { Io } from '#cli/common/io.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { kmsFrom, missingVariables, type Platform, vaultFrom } from '#functions/adapters/ports.ts'
+import { createKms, findMissingVariables, type Platform, createLazyVault } from '#functions/adapters/ports.ts'
 import {
-  type RegistryLogins,
-  registryLogins,
+  type ConfiguredCredentials,
+  createRegistryCredentials,
 } from '#functions/adapters/registry-credentials/credentials.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
@@ -60,8 +60,8 @@ export async function openClients(
   const vault =
     settings.kms.vault?.address === config?.kms.vault?.address ? config?.kms.vault : undefined
   const kms = createKmsKeys({
-    port: kmsFrom({ env }),
-    vaultPort: vaultFrom({ env }, vault && env[vault.tokenEnv] ? vault.tokenEnv : 'VAULT_TOKEN'),
+    port: createKms({ env }),
+    vaultPort: createLazyVault({ env }, vault && env[vault.tokenEnv] ? vault.tokenEnv : 'VAULT_TOKEN'),
     now: Date.now,
     ...settings.kms,
   })
@@ -91,7 +91,7 @@ async function loginsOf({
   env,
   signal,
   warn,
-}: ClientOptions): Promise<RegistryLogins> {
+}: ClientOptions): Promise<ConfiguredCredentials> {
   const docker = await loadDockerCredentials({ env, signal }, warn)
   if (config === undefined)
     return { credentials: docker, credentialsFor: () => docker, tokenHosts: {} }
@@ -116,7 +116,7 @@ async function loginsOf({
     hash: nodeHash,
     maxBodyBytes: MAX_BODY_BYTES,
   }
-  const logins = registryLogins(withVariables(config, env, unused), platform)
+  const logins = createRegistryCredentials(withVariables(config, env, unused), platform)
   return {
     ...logins,
     credentials: orDocker(logins.credentials),
@@ -130,7 +130,7 @@ function withVariables(
   env: Io['env'],
   unused: (why: string) => void,
 ): Config['registries'] {
-  const missing = missingVariables(config, env)
+  const missing = findMissingVariables(config, env)
   const credentials = config.registries.credentials.filter((source) => {
     const name = missing.find((each) => Object.values(source).includes(each))
     if (name !== undefined) unused(`variable ${name} is not set`)

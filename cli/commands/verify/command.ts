@@ -4,7 +4,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
-import { loadPolicyFolder, type TellNote } from '#cli/config/policy-files.ts'
+import { loadPolicyFolder, type ReportNote } from '#cli/config/policy-files.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
@@ -110,7 +110,7 @@ async function chosenDemands(
     kmsEndpoints: kms.endpoints ?? [],
     ...defined({ kmsRegion: kms.region, kmsVault: kms.vault }),
   }
-  const tell: TellNote = ({ file, message }) => warn(`${file} ${message}`)
+  const tell: ReportNote = ({ file, message }) => warn(`${file} ${message}`)
   const { policies, warnings } = await loadPolicyFolder(where, settings, tell)
   // Warnings without a line are about files that bring no policy. The others are for `lint`.
   for (const note of warnings) if (note.line === 0) tell(note)

@@ -17,7 +17,7 @@ export interface CaBundle {
 }
 
 /** The endpoint's CA file: `--ca-bundle`, or else the cluster's `webhooks.caFile`. */
-export function caFileOf(
+export function getCaFile(
   { caBundle, config }: { caBundle?: string; config: string },
   { webhooks }: ClusterConfig,
 ): string | undefined {
@@ -37,7 +37,7 @@ export async function readCaBundle(file: string, now: number): Promise<CaBundle>
   const ends: number[] = []
   for (const [index, block] of blocks.entries()) {
     const path = `${file}: certificate ${index + 1}`
-    const error = errorOf(block, now, ends)
+    const error = getError(block, now, ends)
     if (error !== undefined) errors.push({ path, message: error })
   }
   if (blocks.length === 0) errors.push({ path: file, message: 'holds no PEM certificate' })
@@ -48,7 +48,7 @@ export async function readCaBundle(file: string, now: number): Promise<CaBundle>
   return { base64: toBase64(utf8(pem)), until: new Date(Math.min(...ends)).toISOString() }
 }
 
-function errorOf(block: string, now: number, ends: number[]): string | undefined {
+function getError(block: string, now: number, ends: number[]): string | undefined {
   let certificate: X509Certificate
   try {
     certificate = new X509Certificate(block)

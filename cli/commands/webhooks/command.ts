@@ -6,16 +6,16 @@ import { listErrors } from '#cli/common/output.ts'
 import { unreachable } from '#shared/errors.ts'
 import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
 import {
-  differingFiles,
-  filesOf,
+  findChangedFiles,
+  findStaleFiles,
   type OutputFile,
-  staleFiles,
+  renderFiles,
+  toYaml,
   writeFiles,
-  yamlOf,
 } from './files.ts'
 import type { SetupOptions } from './options.ts'
 import { type ClusterSetup, FLAVOURS, setUpCluster } from './setup.ts'
-import { setupText } from './text.ts'
+import { formatSetup } from './text.ts'
 import { TOKEN_VARIABLE } from './token.ts'
 
 interface WebhooksOptions extends SetupOptions {
@@ -100,11 +100,11 @@ async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
     throw new CommandError(`--server-folder ${serverFolder}: expected an absolute path`)
   }
   const setup = await setUpCluster(io, options, Date.now())
-  const files = filesOf(setup, serverFolder)
+  const files = renderFiles(setup, serverFolder)
   if (out !== undefined && check) return compare(io, files, out)
   if (out !== undefined) {
     await writeFiles(out, files)
-    for (const name of await staleFiles(out, files)) {
+    for (const name of await findStaleFiles(out, files)) {
       io.err(`${out}/${name} is left over from an earlier run: remove it\n`)
     }
   }
@@ -114,8 +114,8 @@ async function run(io: Io, options: WebhooksOptions): Promise<ExitCode> {
 }
 
 async function compare(io: Io, files: readonly OutputFile[], out: string): Promise<ExitCode> {
-  const differing = await differingFiles(out, files)
-  const stale = await staleFiles(out, files)
+  const differing = await findChangedFiles(out, files)
+  const stale = await findStaleFiles(out, files)
   for (const name of differing) io.out(`${out}/${name} is out of date\n`)
   for (const name of stale) io.out(`${out}/${name} is no longer generated\n`)
   if (differing.length + stale.length > 0) return 1
@@ -139,11 +139,11 @@ function print(
       : files.filter(({ name, isForServer }) => !isForServer && name !== 'kustomization.yaml')
   switch (format) {
     case 'text':
-      io.out(setupText(io, setup, files, out))
+      io.out(formatSetup(io, setup, files, out))
       return
     case 'yaml':
       io.err(notesText(setup, files, printed, out))
-      io.out(printed.map(yamlOf).join('---\n'))
+      io.out(printed.map(toYaml).join('---\n'))
       return
     case 'json': {
       io.err(notesText(setup, files, printed, out))

@@ -6,7 +6,10 @@ import {
   admissionConfiguration,
   serverKubeconfig,
 } from '#shared/webhook/admission-configuration.ts'
-import { REVIEW_PLUGIN, REVIEW_PLUGIN_KUBECONFIG } from '#shared/webhook/image-policy-webhook.ts'
+import {
+  IMAGE_POLICY_KUBECONFIG,
+  IMAGE_POLICY_WEBHOOK,
+} from '#shared/webhook/image-policy-webhook.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'
 
@@ -26,7 +29,7 @@ export interface OutputFile {
 export const FILE_NAMES: readonly string[] = [
   'admission-configuration.yaml',
   'companion.yaml',
-  REVIEW_PLUGIN_KUBECONFIG,
+  IMAGE_POLICY_KUBECONFIG,
   'kubeconfig.yaml',
   'kustomization.yaml',
   'mutating-webhooks.yaml',
@@ -43,7 +46,7 @@ const COMPANION_COMMENTS = [
 ]
 
 /** The files of a setup; deterministic. `folder` is their location on the API server's host. */
-export function filesOf(setup: ClusterSetup, folder: string): OutputFile[] {
+export function renderFiles(setup: ClusterSetup, folder: string): OutputFile[] {
   return [...objectFiles(setup), ...serverFiles(setup, folder)]
 }
 
@@ -164,7 +167,7 @@ function serverFiles(setup: ClusterSetup, folder: string): OutputFile[] {
 function imagePolicyWebhookComments({ imagePolicyWebhook }: ClusterSetup): string[] {
   if (imagePolicyWebhook === undefined) return []
   return [
-    `${REVIEW_PLUGIN} is off until the API server is also started with it in --enable-admission-plugins.`,
+    `${IMAGE_POLICY_WEBHOOK} is off until the API server is also started with it in --enable-admission-plugins.`,
     ...imagePolicyWebhook.notes,
   ]
 }
@@ -174,11 +177,11 @@ function imagePolicyWebhookKubeconfig(
   { kubeconfig }: ImagePolicyWebhookSetup,
 ): OutputFile {
   return {
-    name: REVIEW_PLUGIN_KUBECONFIG,
+    name: IMAGE_POLICY_KUBECONFIG,
     isForServer: true,
     isSecret: !token.isPlaceholder,
     comments: [
-      `The backend that ${REVIEW_PLUGIN} calls for cluster ${cluster.name}.`,
+      `The backend that ${IMAGE_POLICY_WEBHOOK} calls for cluster ${cluster.name}.`,
       token.isPlaceholder
         ? `Replace ${token.text} in the URL with the token of the cluster before an API server reads this.`
         : 'The URL contains the cluster token: make this file readable only by the API server.',
@@ -203,7 +206,7 @@ function webhookComments({ cluster, token, notes }: ClusterSetup): string[] {
   ]
 }
 
-export function yamlOf({ comments, objects }: Pick<OutputFile, 'comments' | 'objects'>): string {
+export function toYaml({ comments, objects }: Pick<OutputFile, 'comments' | 'objects'>): string {
   const head = comments.map((line) => `# ${line}\n`).join('')
   const documents = objects.map(kubernetesYaml)
   return `${head}${documents.join('---\n')}`
@@ -220,28 +223,31 @@ export async function writeFiles(folder: string, files: readonly OutputFile[]): 
   await writeWhole(
     files.map((file) => ({
       file: path.join(folder, file.name),
-      content: yamlOf(file),
+      content: toYaml(file),
       mode: file.isSecret ? SECRET_MODE : FILE_MODE,
     })),
   )
 }
 
 /** Names of the files that are missing below the folder or hold something else. */
-export async function differingFiles(
+export async function findChangedFiles(
   folder: string,
   files: readonly OutputFile[],
 ): Promise<string[]> {
   const differing = await Promise.all(
     files.map(async (file) => {
       const found = await readTextIfThere(path.join(folder, file.name))
-      return found === yamlOf(file) ? [] : [file.name]
+      return found === toYaml(file) ? [] : [file.name]
     }),
   )
   return differing.flat()
 }
 
 /** Files left by a run with other options, which applying the whole folder would pick up. */
-export async function staleFiles(folder: string, files: readonly OutputFile[]): Promise<string[]> {
+export async function findStaleFiles(
+  folder: string,
+  files: readonly OutputFile[],
+): Promise<string[]> {
   const written = new Set(files.map(({ name }) => name))
   const others = FILE_NAMES.filter((name) => !written.has(name))
   const found = await Promise.all(

@@ -1,15 +1,15 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
-import { reviewedCluster } from '#functions/deployment/image-review-policies.ts'
+import { toImageReviewCluster } from '#functions/deployment/image-review-policies.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import {
+  IMAGE_POLICY_WEBHOOK,
   type ImagePolicyWebhookConfig,
   imagePolicyWebhookConfig,
   imagePolicyWebhookErrors,
   imagePolicyWebhookKubeconfig,
-  REVIEW_PLUGIN,
 } from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
@@ -39,7 +39,7 @@ export interface ImagePolicyWebhookInput {
 }
 
 /** All conflicts between ImagePolicyWebhook and these options or this cluster's config. */
-export function imagePolicyWebhookRefusals(
+export function findImagePolicyWebhookConflicts(
   options: SetupOptions,
   { name, imageReview }: ClusterConfig,
   index: number,
@@ -80,18 +80,18 @@ export function setUpImagePolicyWebhook(
   }
   const config = imagePolicyWebhookConfig(options)
   const errors = imagePolicyWebhookErrors(config, options.url).map(({ path, message }) => ({
-    path: `${REVIEW_PLUGIN} ${path}`,
+    path: `${IMAGE_POLICY_WEBHOOK} ${path}`,
     message,
   }))
   return {
     config,
     kubeconfig: imagePolicyWebhookKubeconfig(options),
-    notes: [...notesOn(config, cluster), ...pinningNotes(cluster, policies)],
+    notes: [...collectNotes(config, cluster), ...pinningNotes(cluster, policies)],
     errors,
   }
 }
 
-function notesOn(
+function collectNotes(
   { allowTTL, denyTTL }: ImagePolicyWebhookConfig,
   { mode }: ClusterConfig,
 ): string[] {
@@ -111,7 +111,7 @@ function notesOn(
 /** Warns about policies that require digests, because ImagePolicyWebhook cannot pin tags. */
 function pinningNotes(cluster: ClusterConfig, policies: readonly CompiledPolicy[]): string[] {
   if (cluster.mode === 'audit') return []
-  const listed = reviewedCluster(cluster).policies
+  const listed = toImageReviewCluster(cluster).policies
   const strict = policies
     .filter(({ verifyDigest, validationActions }) => {
       return verifyDigest && validationActions.includes('Deny')

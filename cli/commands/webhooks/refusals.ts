@@ -10,7 +10,7 @@ export class Refusals {
     this.#cluster = cluster
   }
 
-  /** Runs `work`; if it throws an AdmissionError, records that and returns undefined. */
+  /** Runs `runWorker`; if it throws an AdmissionError, records that and returns undefined. */
   async from<T>(work: () => T | Promise<T>): Promise<T | undefined> {
     try {
       return await work()

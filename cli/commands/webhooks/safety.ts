@@ -4,7 +4,7 @@ import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { SetupOptions } from './options.ts'
 
 /** Warnings for the operator about what bypasses the webhooks and what fails open. */
-export function safetyNotes(
+export function getSafetyNotes(
   { safeSelectors, forceIgnore, imagePolicy }: SetupOptions,
   { webhooks, imageReview, mode }: ClusterConfig,
 ): string[] {

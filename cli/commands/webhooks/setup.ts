@@ -3,14 +3,14 @@ import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { type Deployment, policiesOf } from '#functions/deployment/deployment.ts'
-import { type Endpoints, endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
+import { type Endpoints, getClusterEndpoint, expandEndpoint } from '#functions/deployment/endpoints.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import { type Companion, companionPolicies } from '#shared/webhook/companion/generate.ts'
-import { generateWebhooks, type NeededWebhook, neededWebhooks } from '#shared/webhook/generate.ts'
-import { REVIEW_PLUGIN } from '#shared/webhook/image-policy-webhook.ts'
+import { type Companion, generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
+import { generateWebhooks, type NeededWebhook, listNeededWebhooks } from '#shared/webhook/generate.ts'
+import { IMAGE_POLICY_WEBHOOK } from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
 import { mergeSelectors, SAFE_NAMESPACES } from '#shared/webhook/selectors.ts'
@@ -20,18 +20,18 @@ import type {
   WebhookOptions,
   WebhookTarget,
 } from '#shared/webhook/types.ts'
-import { type CaBundle, caFileOf, readCaBundle } from './ca.ts'
+import { type CaBundle, getCaFile, readCaBundle } from './ca.ts'
 import {
   type ImagePolicyWebhookSetup,
-  imagePolicyWebhookRefusals,
+  findImagePolicyWebhookConflicts,
   setUpImagePolicyWebhook,
 } from './image-review.ts'
 import type { Flavour, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
-import { imagePolicyWebhookNotes, safetyNotes } from './safety.ts'
-import { targetOf } from './target.ts'
-import { type UrlToken, urlToken } from './token.ts'
-import { minorOf, staticNotes } from './version.ts'
+import { imagePolicyWebhookNotes, getSafetyNotes } from './safety.ts'
+import { resolveTarget } from './target.ts'
+import { type UrlToken, resolveUrlToken } from './token.ts'
+import { parseMinor, getStaticNotes } from './version.ts'
 
 export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
 
@@ -68,13 +68,13 @@ export async function setUpCluster(
   const refusals = new Refusals(cluster.name)
   const checked = await checkOptions(refusals, options, cluster, clusters.indexOf(cluster))
   refusals.add(expiryErrors(cluster, clusters.indexOf(cluster), now))
-  const token = await refusals.from(() => urlToken(io, options, cluster))
-  const caPath = caFileOf(options, cluster)
+  const token = await refusals.from(() => resolveUrlToken(io, options, cluster))
+  const caPath = getCaFile(options, cluster)
   const ca = caPath === undefined ? undefined : await refusals.from(() => readCaBundle(caPath, now))
   const inputs: SetupInputs = {
     options,
     cluster,
-    endpoints: endpointsOf(endpointOf(deployment.config, cluster)),
+    endpoints: expandEndpoint(getClusterEndpoint(deployment.config, cluster)),
     credentials: credentialsOf(cluster),
     policies: policiesFor(deployment, cluster),
     onMissing: deployment.config.outcomes.onMissing,
@@ -113,11 +113,11 @@ async function checkOptions(
   index: number,
 ): Promise<{ minor: number | undefined; notes: readonly string[] } | undefined> {
   const checked = await refusals.from(() => {
-    const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
-    return { minor, notes: options.flavour === 'static' ? staticNotes(options, minor) : [] }
+    const minor = parseMinor(options.kubernetes ?? cluster.kubernetes)
+    return { minor, notes: options.flavour === 'static' ? getStaticNotes(options, minor) : [] }
   })
   if (wantsImagePolicyWebhook(options))
-    refusals.add(imagePolicyWebhookRefusals(options, cluster, index))
+    refusals.add(findImagePolicyWebhookConflicts(options, cluster, index))
   return refusals.isEmpty ? checked : undefined
 }
 
@@ -169,7 +169,7 @@ async function checkedParts(
 async function partsOf(inputs: SetupInputs, token: string): Promise<Parts> {
   const { options, cluster, endpoints, credentials, policies, onMissing, minor, caBundle } = inputs
   const ca = caBundle === undefined ? {} : { caBundle }
-  const target = targetOf(options, endpoints, `/v1/${cluster.name}/${token}`)
+  const target = resolveTarget(options, endpoints, `/v1/${cluster.name}/${token}`)
   const webhookOptions = optionsFor(options, cluster, {
     target,
     onMissing,
@@ -181,7 +181,7 @@ async function partsOf(inputs: SetupInputs, token: string): Promise<Parts> {
       ? undefined
       : await generateWebhooks(policies, webhookOptions)
   const companion =
-    options.companion && webhooks && (await companionPolicies(webhooks.mutating, webhookOptions))
+    options.companion && webhooks && (await generateCompanionPolicies(webhooks.mutating, webhookOptions))
   const folder = options.serverFolder
   const imagePolicyWebhook = wantsImagePolicyWebhook(options)
     ? setUpImagePolicyWebhook({ cluster, policies, endpoints, token, credentials, folder, ...ca })
@@ -201,9 +201,9 @@ function notesOn(
     ...about(first),
     ...(webhooks?.notes ?? []),
     ...(companion?.notes ?? []),
-    ...(webhooks ? about(safetyNotes(options, cluster)) : []),
+    ...(webhooks ? about(getSafetyNotes(options, cluster)) : []),
     ...(imagePolicyWebhook
-      ? about(imagePolicyWebhookNotes(options, imagePolicyWebhook), REVIEW_PLUGIN)
+      ? about(imagePolicyWebhookNotes(options, imagePolicyWebhook), IMAGE_POLICY_WEBHOOK)
       : []),
   ]
 }
@@ -228,7 +228,7 @@ export function defaultNeeds(
 ): Promise<NeededWebhook[]> {
   const more = { target: { kind: 'url', base: '' }, minor: NEWEST_MINOR } as const
   const options = defaults(deployment, cluster, more, safeSelectors)
-  return neededWebhooks(policiesFor(deployment, cluster), options)
+  return listNeededWebhooks(policiesFor(deployment, cluster), options)
 }
 
 function defaults(
@@ -242,7 +242,7 @@ function defaults(
 }
 
 function policiesFor(deployment: Deployment, cluster: ClusterConfig): CompiledPolicy[] {
-  const { granted } = policiesOf(deployment, cluster, nodeHash)
+  const { granted } = getClusterPolicies(deployment, cluster, nodeHash)
   return deployment.policies.filter((policy) => granted.has(policyKey(policy)))
 }
 

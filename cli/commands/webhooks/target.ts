@@ -8,7 +8,7 @@ import type { WebhookTarget } from '#shared/webhook/types.ts'
  * `below` is the path with cluster and token. Throws `CommandError` if `service` is malformed or
  * the functions are on different hosts.
  */
-export function targetOf(
+export function resolveTarget(
   { service }: { service?: string },
   { mutate, validate }: Endpoints,
   below: string,

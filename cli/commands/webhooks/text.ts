@@ -1,14 +1,14 @@
 import type { Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
-import { REVIEW_PLUGIN } from '#shared/webhook/image-policy-webhook.ts'
+import { IMAGE_POLICY_WEBHOOK } from '#shared/webhook/image-policy-webhook.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/webhook/types.ts'
 import type { OutputFile } from './files.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'
 
 /** A text summary of the webhooks, their rules, the notes and the files. Omits the token. */
-export function setupText(
+export function formatSetup(
   io: Io,
   setup: ClusterSetup,
   files: readonly OutputFile[],
@@ -38,7 +38,7 @@ function imagePolicyWebhookText(io: Io, { config }: ImagePolicyWebhookSetup): st
   const { allowTTL, denyTTL, retryBackoff } = config
   const ttls = [allowTTL, denyTTL].map((seconds) => (seconds < 0 ? 'off' : `${seconds} s`))
   return [
-    `${io.colors.bold(REVIEW_PLUGIN)}\n`,
+    `${io.colors.bold(IMAGE_POLICY_WEBHOOK)}\n`,
     `  allowTTL ${ttls[0]}, denyTTL ${ttls[1]}, first retry after ${retryBackoff} ms, defaultAllow: false\n`,
     '    calls /image-review\n',
     '    rules core: pods,pods/ephemeralcontainers (CREATE,UPDATE)\n',

@@ -37,7 +37,7 @@ const MAX_TOKEN_INPUT_BYTES = 4096
  * against the hashes in the config. Throws `CONFIG_INVALID`, never quoting the token, if it is
  * missing or does not belong to this cluster.
  */
-export async function urlToken(
+export async function resolveUrlToken(
   io: Io,
   { tokenFile, tokenPlaceholder }: TokenSource,
   cluster: ClusterConfig,

@@ -7,7 +7,7 @@ const STATIC_MINOR = 36
 const STATIC_DEFAULT_MINOR = 37
 
 /** Parses the Kubernetes minor version, capped at the newest known. Throws `CommandError`. */
-export function minorOf(version: string | undefined): number | undefined {
+export function parseMinor(version: string | undefined): number | undefined {
   if (version === undefined) return undefined
   const minor = writtenMinor(version)
   if (Number.isNaN(minor)) throw refusal(`Kubernetes ${version}: expected a version such as 1.31`)
@@ -25,7 +25,7 @@ function writtenMinor(version: string): number {
 }
 
 /** Returns a note if the version is newer than the newest known one. */
-export function versionNotes(version = ''): string[] {
+export function getVersionNotes(version = ''): string[] {
   return writtenMinor(version) > NEWEST_MINOR
     ? [`Kubernetes ${version} is treated as 1.${NEWEST_MINOR}, the newest known version`]
     : []
@@ -35,7 +35,7 @@ export function versionNotes(version = ''): string[] {
  * Notes on manifest-based admission in this version. Throws `CommandError` if the API server
  * could not load the files.
  */
-export function staticNotes(
+export function getStaticNotes(
   { service }: { service?: string },
   minor: number | undefined,
 ): string[] {

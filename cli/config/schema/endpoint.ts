@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { urlErrors } from '#shared/webhook/validate.ts'
+import { findUrlErrors } from '#shared/webhook/validate.ts'
 import { formatted } from './values.ts'
 
 const PATTERN = /^https:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/
@@ -7,7 +7,7 @@ const PATTERN = /^https:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/
 /** The base URL of webhook URLs: one that API servers can parse and call. */
 export const ENDPOINT_URL = formatted(
   'endpoint',
-  (url) => PATTERN.test(url) && urlErrors(url).length === 0 && URL.canParse(url),
+  (url) => PATTERN.test(url) && findUrlErrors(url).length === 0 && URL.canParse(url),
   'expected https://host[:port][/path] without user, query or fragment; API servers accept nothing else',
 ).meta({ pattern: PATTERN.source })
 

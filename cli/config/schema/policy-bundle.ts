@@ -4,12 +4,12 @@ import {
   checkFields,
   either,
   file,
+  getRejection,
   HTTPS_URL,
   type Issue,
   integer,
   KMS_KEY,
   ORIGIN,
-  rejectionOf,
   text,
 } from './values.ts'
 
@@ -111,7 +111,7 @@ function checkS3(fields: Record<string, unknown>): Issue[] {
   }
   // Without an endpoint the region becomes part of a host name of AWS.
   if (endpoint !== undefined || typeof region !== 'string') return []
-  const rejection = rejectionOf(AWS_REGION, region)
+  const rejection = getRejection(AWS_REGION, region)
   return rejection ? [{ path: ['region'], message: `${rejection}, or set endpoint` }] : []
 }
 

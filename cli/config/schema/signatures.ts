@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { isMirror, mirrorOf } from '../trust/mirror.ts'
+import { isMirror, normalizeMirror } from '../trust/mirror.ts'
 import { checkList, file, formatted, HOST, type Issue, set } from './values.ts'
 
 const MIRROR = formatted(
@@ -28,7 +28,7 @@ export const TRUST = z.array(TRUSTED_ROOT).min(1).max(16).check(checkList(checkM
 function checkMirrors(entries: unknown[]): Issue[] {
   const mirrors = entries.map((entry) => {
     const { mirror }: { mirror?: unknown } = Object(entry)
-    return mirror === undefined || typeof mirror === 'string' ? mirrorOf(mirror) : undefined
+    return mirror === undefined || typeof mirror === 'string' ? normalizeMirror(mirror) : undefined
   })
   return mirrors.flatMap((mirror, index) => {
     const first = mirrors.indexOf(mirror)

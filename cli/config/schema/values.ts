@@ -159,6 +159,6 @@ export const KMS_KEY = text(
 )
 
 /** Why a schema rejects a value, or undefined if it accepts it. */
-export function rejectionOf(schema: z.ZodString, value: string): string | undefined {
+export function getRejection(schema: z.ZodString, value: string): string | undefined {
   return schema.safeParse(value).error?.issues[0]?.message
 }

@@ -39,7 +39,7 @@ const MEMBERS: readonly [string, AuthorityKind][] = [
 ]
 
 /** Lists the authorities of a root that `loadTrustedRoot` has accepted. Throws `JSON_INVALID`. */
-export function authoritiesOf(trustedRoot: Uint8Array): TrustedAuthority[] {
+export function listAuthorities(trustedRoot: Uint8Array): TrustedAuthority[] {
   const json = decodeJson(trustedRoot)
   return MEMBERS.flatMap(([member, kind]) =>
     listOf(dig(json, member)).map((each) => read(kind, each)),
@@ -61,7 +61,7 @@ function read(kind: AuthorityKind, value: JsonValue): TrustedAuthority {
   ])
   return {
     kind,
-    name: nameOf(value) || subjectOf(raw[0]) || 'unnamed',
+    name: getName(value) || subjectOf(raw[0]) || 'unnamed',
     id: hash.digest('hex').slice(0, 16),
     from: textOf(dig(validity, 'start')),
     ...(until === undefined ? {} : { until }),
@@ -89,14 +89,14 @@ function readCertificate(der: Bytes): X509Certificate | undefined {
   }
 }
 
-function nameOf(value: JsonValue): string {
+function getName(value: JsonValue): string {
   const address = textOf(dig(value, 'baseUrl')) || textOf(dig(value, 'uri'))
   const subject = ['commonName', 'organization'].map((part) => textOf(dig(value, 'subject', part)))
   return address || subject.filter(Boolean).join(', ')
 }
 
 /** Additions and validity changes in the new root's order, then removals in the old root's. */
-export function changesOf(
+export function diffAuthorities(
   before: readonly TrustedAuthority[],
   after: readonly TrustedAuthority[],
 ): Change[] {
@@ -118,7 +118,7 @@ export function changesOf(
  * Why new signatures cannot be verified, if so: all certificate authorities have expired, or all
  * logs and timestamp authorities have.
  */
-export function endedReason(
+export function describeExpired(
   authorities: readonly TrustedAuthority[],
   now: number,
 ): string | undefined {
@@ -134,7 +134,7 @@ export function endedReason(
 }
 
 /** One message for each kind whose last authority has expired or expires soon. */
-export function endingSoon(authorities: readonly TrustedAuthority[], now: number): string[] {
+export function describeExpiring(authorities: readonly TrustedAuthority[], now: number): string[] {
   return MEMBERS.flatMap(([, kind]) => {
     const end = lastEnd(authorities.filter((each) => each.kind === kind))
     if (end > now + TRUST_ENDS_SOON_DAYS * DAY_MS) return []

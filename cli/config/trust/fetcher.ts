@@ -52,7 +52,7 @@ export function createFetcher({ folder, signal, httpError }: FetcherOptions): Mi
     try {
       return await work()
     } catch (thrown) {
-      if (!(thrown instanceof LengthError)) fetcher.unreachable = `${name}: ${reasonOf(thrown)}`
+      if (!(thrown instanceof LengthError)) fetcher.unreachable = `${name}: ${getReason(thrown)}`
       throw thrown
     }
   }
@@ -80,7 +80,7 @@ async function readUpTo(response: Response, maxLength: number, name: string): Pr
   return concat(...chunks)
 }
 
-function reasonOf(thrown: unknown): string {
+function getReason(thrown: unknown): string {
   const { name, cause } = thrown as { name?: string; cause?: { code?: string } }
   if (name === 'TimeoutError') return `no response within ${TUF_DOWNLOAD_MS} ms`
   return cause?.code ?? name ?? 'failed'

@@ -35,14 +35,14 @@ export async function readState(folder: string): Promise<RepositoryState> {
   const state: RepositoryState = {}
   for (const role of ROLES) {
     const bytes = await readBytesIfThere(path.join(folder, `${role}.json`))
-    const read = bytes && stateOf(bytes, role)
+    const read = bytes && parseRoleState(bytes, role)
     if (read) state[role] = read
   }
   return state
 }
 
 /** The version and expiry of a role's metadata, unverified. Undefined if it is malformed. */
-export function stateOf(metadata: Uint8Array, role: Role): RoleState | undefined {
+export function parseRoleState(metadata: Uint8Array, role: Role): RoleState | undefined {
   try {
     const signed = dig(decodeJson(metadata), 'signed')
     const [version, expires] = [dig(signed, 'version'), dig(signed, 'expires')]
@@ -56,7 +56,10 @@ export function stateOf(metadata: Uint8Array, role: Role): RoleState | undefined
 }
 
 /** A message if the expiry of the metadata shows that a refresh is overdue. */
-export function staleness({ timestamp, root }: RepositoryState, now: number): string | undefined {
+export function describeStaleness(
+  { timestamp, root }: RepositoryState,
+  now: number,
+): string | undefined {
   const end = Date.parse((timestamp ?? root)?.expires ?? '')
   if (!(end + (timestamp ? TRUST_STALE_DAYS * DAY_MS : 0) < now)) return undefined
   return `its TUF metadata expired on ${dayOf(end)}`

@@ -4,7 +4,7 @@ import { AdmissionError } from '#shared/errors.ts'
 export const PUBLIC_GOOD = 'https://tuf-repo-cdn.sigstore.dev'
 
 /** Normalizes a mirror URL for comparison, without a trailing slash. Defaults to public-good. */
-export function mirrorOf(mirror: string | undefined): string {
+export function normalizeMirror(mirror: string | undefined): string {
   if (mirror === undefined) return PUBLIC_GOOD
   const url = URL.canParse(mirror) ? new URL(mirror).href : mirror
   return url.replace(/\/+$/, '')
@@ -28,7 +28,7 @@ const isLoopback = (host: string) => /^(localhost|\[::1\]|127\.\d+\.\d+\.\d+)$/.
  * contain credentials.
  */
 export function checkMirror(text: string | undefined): string {
-  if (text === undefined || isMirror(text)) return mirrorOf(text)
+  if (text === undefined || isMirror(text)) return normalizeMirror(text)
   throw new AdmissionError(
     'CONFIG_INVALID',
     '--mirror: expected https://host[/path] without user, query or fragment (http:// only for localhost)',

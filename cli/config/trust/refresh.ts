@@ -37,7 +37,7 @@ type Failure = { status: 'refused'; reason: string } | { status: 'unreachable'; 
  * `unreachable` that it could not be completed.
  */
 export function refresh(request: RefreshRequest): Promise<Refreshed> {
-  return inScratch((scratch) => refreshIn(scratch, request))
+  return withTempFolder((scratch) => refreshIn(scratch, request))
 }
 
 /**
@@ -48,7 +48,7 @@ export function fetchTargets(
   request: Omit<RefreshRequest, 'file'>,
   names: readonly string[],
 ): Promise<Uint8Array[]> {
-  return inScratch(async (scratch) => {
+  return withTempFolder(async (scratch) => {
     const targets = await download(scratch, request, names)
     if (Array.isArray(targets)) return targets
     const code = targets.status === 'refused' ? 'HTTP_REFUSED' : 'HTTP_UNAVAILABLE'
@@ -57,7 +57,7 @@ export function fetchTargets(
   })
 }
 
-async function inScratch<T>(work: (scratch: string) => Promise<T>): Promise<T> {
+async function withTempFolder<T>(work: (scratch: string) => Promise<T>): Promise<T> {
   const scratch = await mkdtemp(path.join(tmpdir(), 'countersign-trust-'))
   try {
     return await work(scratch)
@@ -81,7 +81,7 @@ async function download(
   try {
     await updater.refresh()
     const targets: Uint8Array[] = []
-    for (const name of names) targets.push(await targetOf(updater, name))
+    for (const name of names) targets.push(await resolveTarget(updater, name))
     return targets
   } catch (thrown) {
     return failure(thrown, fetcher)
@@ -144,7 +144,7 @@ function createUpdater(
   }
 }
 
-async function targetOf(updater: Updater, name: string): Promise<Uint8Array> {
+async function resolveTarget(updater: Updater, name: string): Promise<Uint8Array> {
   const target = await updater.getTargetInfo(name)
   if (target === undefined) throw new Error(`the repository has no target ${name}`)
   return readFile(await updater.downloadTarget(target))

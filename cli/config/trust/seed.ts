@@ -19,7 +19,7 @@ export interface Seed {
  * to verify earlier signatures and to start a refresh. Throws `TypeError` if the package's layout
  * has changed.
  */
-export function publicGoodSeed(): Seed {
+export function loadPublicGoodSeed(): Seed {
   const file = createRequire(import.meta.url).resolve('@sigstore/tuf/seeds.json')
   const seeds = dig(parseJson(readFileSync(file, 'utf8')), PUBLIC_GOOD)
   const root = bytesOf(dig(seeds, 'root.json'))

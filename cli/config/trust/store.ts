@@ -7,10 +7,16 @@ import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/error
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
-import { authoritiesOf, endedReason, endingSoon } from './authorities.ts'
-import { metadataFolder, type RepositoryState, readState, staleness, stateOf } from './metadata.ts'
-import { mirrorOf, PUBLIC_GOOD } from './mirror.ts'
-import { publicGoodSeed } from './seed.ts'
+import { describeExpired, describeExpiring, listAuthorities } from './authorities.ts'
+import {
+  describeStaleness,
+  metadataFolder,
+  parseRoleState,
+  type RepositoryState,
+  readState,
+} from './metadata.ts'
+import { normalizeMirror, PUBLIC_GOOD } from './mirror.ts'
+import { loadPublicGoodSeed } from './seed.ts'
 
 /** The trusted roots that policies may name by their mirror. */
 export interface TrustStore {
@@ -42,7 +48,7 @@ export async function loadTrust(
   const known = new Map<string, Entry>()
   for (const [index, entry] of entries.entries()) {
     const loaded = await loadEntry(entry, { folder, index, now, errors })
-    if (loaded !== undefined) known.set(mirrorOf(entry.mirror), loaded)
+    if (loaded !== undefined) known.set(normalizeMirror(entry.mirror), loaded)
   }
   if (errors.length > 0) {
     const lines = errors.map((error) => `${error.path}: ${error.message}`)
@@ -55,7 +61,7 @@ function createStore(known: ReadonlyMap<string, Entry>, now: number): TrustStore
   const used = new Map<string, Entry>()
   let seed: Entry | undefined
   const find = (mirror: string | undefined) => {
-    const name = mirrorOf(mirror)
+    const name = normalizeMirror(mirror)
     if (name === PUBLIC_GOOD && !known.has(name)) seed ??= seedEntry(now)
     const entry = known.get(name) ?? (name === PUBLIC_GOOD ? seed : undefined)
     if (entry !== undefined) used.set(name, entry)
@@ -72,17 +78,19 @@ function createStore(known: ReadonlyMap<string, Entry>, now: number): TrustStore
 
 /** The packaged public-good snapshot. It is read only if a policy needs it. */
 function seedEntry(now: number): Entry {
-  const seed = publicGoodSeed()
-  const root = stateOf(seed.root, 'root')
+  const seed = loadPublicGoodSeed()
+  const root = parseRoleState(seed.root, 'root')
   const about = 'the trusted root of the public-good instance that came with this package'
   const fix = '`countersign trust` fetches the current one for the trust list of the config'
   return {
     text: fromUtf8(seed.trustedRoot),
     rootHash: sha256Hex(seed.root),
-    notes: concerns(seed.trustedRoot, root === undefined ? {} : { root }, now).map((concern) => ({
-      path: 'trust',
-      message: `${about}: ${concern}; ${fix}`,
-    })),
+    notes: getRootWarnings(seed.trustedRoot, root === undefined ? {} : { root }, now).map(
+      (concern) => ({
+        path: 'trust',
+        message: `${about}: ${concern}; ${fix}`,
+      }),
+    ),
   }
 }
 
@@ -97,18 +105,18 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
   const { folder, index, now, errors } = loading
   const at = (member: string) => `trust[${index}].${member}`
   const file = resolveFrom(folder, entry.trustedRoot)
-  const fix = `\`${commandFor(entry, folder)}\` writes it`
+  const fix = `\`${formatTrustCommand(entry, folder)}\` writes it`
   const trustedRoot = await attempt(at('trustedRoot'), errors, async () => {
     const bytes = await readBounded(file, fix)
     await loadTrustedRoot(bytes)
-    const reason = endedReason(authoritiesOf(bytes), now)
+    const reason = describeExpired(listAuthorities(bytes), now)
     if (reason !== undefined)
       throw new AdmissionError('CONFIG_INVALID', `${file}: ${reason}; ${fix}`)
     return bytes
   })
   const rootHash = await attempt(at('root'), errors, async () => {
     if (entry.root === undefined) return undefined
-    return rootHashOf(
+    return getRootHash(
       await readBounded(
         resolveFrom(folder, entry.root),
         'it is 1.root.json or a later one of the mirror',
@@ -118,11 +126,11 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
   })
   if (trustedRoot === undefined) return undefined
   const state = await readState(metadataFolder(file))
-  const refresh = `\`${commandFor(entry, folder)}\` refreshes it`
+  const refresh = `\`${formatTrustCommand(entry, folder)}\` refreshes it`
   return {
     text: fromUtf8(trustedRoot),
     ...(rootHash === undefined ? {} : { rootHash }),
-    notes: concerns(trustedRoot, state, now).map((concern) => ({
+    notes: getRootWarnings(trustedRoot, state, now).map((concern) => ({
       path: at('trustedRoot'),
       message: `${file}: ${concern}; ${refresh}`,
     })),
@@ -132,15 +140,22 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
 /**
  * Warnings about a usable trusted root, as clauses: authorities near expiry, and stale metadata.
  */
-export function concerns(trustedRoot: Uint8Array, state: RepositoryState, now: number): string[] {
-  const stale = staleness(state, now)
-  return [...endingSoon(authoritiesOf(trustedRoot), now), ...(stale === undefined ? [] : [stale])]
+export function getRootWarnings(
+  trustedRoot: Uint8Array,
+  state: RepositoryState,
+  now: number,
+): string[] {
+  const stale = describeStaleness(state, now)
+  return [
+    ...describeExpiring(listAuthorities(trustedRoot), now),
+    ...(stale === undefined ? [] : [stale]),
+  ]
 }
 
 /** The command line that writes an entry's trusted root. */
-function commandFor({ mirror, trustedRoot, root }: TrustEntry, folder: string): string {
+function formatTrustCommand({ mirror, trustedRoot, root }: TrustEntry, folder: string): string {
   const options = [
-    ...(mirrorOf(mirror) === PUBLIC_GOOD ? [] : ['--mirror', mirror]),
+    ...(normalizeMirror(mirror) === PUBLIC_GOOD ? [] : ['--mirror', mirror]),
     ...(root === undefined ? [] : ['--root', resolveFrom(folder, root)]),
     '--out',
     resolveFrom(folder, trustedRoot),
@@ -172,8 +187,8 @@ async function readBounded(file: string, fix: string): Promise<Bytes> {
 }
 
 /** SHA-256 hex of a TUF root. Throws `CONFIG_INVALID` if it is malformed. */
-function rootHashOf(root: Uint8Array, file: string): string {
-  if (stateOf(root, 'root') === undefined) {
+function getRootHash(root: Uint8Array, file: string): string {
+  if (parseRoleState(root, 'root') === undefined) {
     throw new AdmissionError(
       'CONFIG_INVALID',
       `${file} is not a TUF root: it has no signed.version and signed.expires`,

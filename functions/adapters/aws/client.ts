@@ -62,12 +62,12 @@ const clients = new WeakMap<AwsPlatform, Cache<SdkClient>>()
  * the SDK's default provider chain, with the STS of the environment's region (a private network may
  * allow no other), or else of the service's region.
  */
-export function awsClient<Client extends SdkClient>(
+export function getAwsClient<Client extends SdkClient>(
   platform: AwsPlatform,
   service: AwsService<Client>,
   target: AwsTarget,
 ): Client {
-  const { env = {}, credentials = credentialsIn(env) } = platform
+  const { env = {}, credentials = getCredentials(env) } = platform
   const { region, endpoint, fips, dualStack } = target
   const client = keep(platform, [service.id, region, endpoint, fips, dualStack], () => {
     const requestHandler = createRequestHandler(
@@ -76,7 +76,7 @@ export function awsClient<Client extends SdkClient>(
     )
     // The chain is borrowed from a client, as a Worker's bundle cannot import it. All services share
     // it, and it holds a role's credentials until they expire.
-    const sts = { region: regionIn(env) ?? region }
+    const sts = { region: getRegion(env) ?? region }
     const defaultChain = () =>
       keep(platform, ['credentials', sts.region], () =>
         service.create({ ...sts, requestHandler }, sts),
@@ -98,11 +98,11 @@ function keep(platform: AwsPlatform, key: readonly unknown[], create: () => SdkC
 }
 
 /** The region that the environment names, if any. */
-export function regionIn(env: EnvVars): string | undefined {
+export function getRegion(env: EnvVars): string | undefined {
   return variable(env, 'AWS_REGION') ?? variable(env, 'AWS_DEFAULT_REGION')
 }
 
-function credentialsIn(env: EnvVars): AwsCredentials | undefined {
+function getCredentials(env: EnvVars): AwsCredentials | undefined {
   const accessKeyId = variable(env, 'AWS_ACCESS_KEY_ID')
   const secretAccessKey = variable(env, 'AWS_SECRET_ACCESS_KEY')
   const sessionToken = variable(env, 'AWS_SESSION_TOKEN')

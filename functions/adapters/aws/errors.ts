@@ -23,8 +23,8 @@ export function describeAwsError(thrown: unknown): AwsFailure {
     const kind = thrown.code === 'CONFIG_INVALID' ? 'config' : 'unavailable'
     return { kind, reason: thrown.message }
   }
-  const name = errorNameOf(thrown)
-  const status = statusOf(thrown)
+  const name = getErrorName(thrown)
+  const status = getStatus(thrown)
   if (name === 'EndpointError') return { kind: 'config', reason: NO_ENDPOINT }
   if (status === undefined) {
     const cause = networkCodeOf(thrown)
@@ -55,7 +55,9 @@ export async function loadCredentials(client: {
     await client.config.credentials()
   } catch (cause) {
     const wasAsked =
-      cause instanceof TypeError || cause instanceof AdmissionError || statusOf(cause) !== undefined
+      cause instanceof TypeError ||
+      cause instanceof AdmissionError ||
+      getStatus(cause) !== undefined
     if (!wasAsked) {
       const message =
         'no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or role'
@@ -68,13 +70,13 @@ export async function loadCredentials(client: {
 }
 
 /** The error's name, if it is one word and so safe to print. */
-export function errorNameOf(thrown: unknown): string {
+export function getErrorName(thrown: unknown): string {
   const name = thrown instanceof Error || thrown instanceof DOMException ? thrown.name : ''
   return /^[A-Za-z]{1,80}$/.test(name) ? name : 'unknown error'
 }
 
 /** The SDK records the HTTP status even if it cannot parse the response. */
-export function statusOf(thrown: unknown): number | undefined {
+export function getStatus(thrown: unknown): number | undefined {
   const { $metadata } = Object(thrown) as { $metadata?: { httpStatusCode?: unknown } }
   const status = $metadata?.httpStatusCode
   return typeof status === 'number' ? status : undefined

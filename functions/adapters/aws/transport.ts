@@ -74,7 +74,7 @@ async function send(
   const { method, body, hostname } = request
   try {
     signal.throwIfAborted()
-    const response = await fetch(urlOf(request), {
+    const response = await fetch(getUrl(request), {
       method,
       headers,
       ...(body !== undefined && { body }),
@@ -101,7 +101,7 @@ async function send(
   }
 }
 
-function urlOf({ protocol, hostname, port, path, query = {} }: SignedRequest): string {
+function getUrl({ protocol, hostname, port, path, query = {} }: SignedRequest): string {
   const pairs = Object.entries(query).flatMap(([name, values]) =>
     [values].flat().map((value) => [name, value ?? ''].map(encodeURIComponent).join('=')),
   )

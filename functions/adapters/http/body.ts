@@ -28,7 +28,7 @@ export class ReceivedBody implements ChunkReader {
   /** Throws for more than `MAX_CONTENT_CODINGS`. */
   constructor(received: IncomingMessage, encoding: string | null) {
     this.#received = received
-    this.#unpackers = encoding === null ? [] : unpackersFor(encoding)
+    this.#unpackers = encoding === null ? [] : createDecoders(encoding)
     const fail = (cause: Error) => this.#fail(cause)
     let source: Readable = received.on('error', fail)
     // Proxies label empty bodies as compressed too, which zlib takes for a truncated stream.
@@ -92,7 +92,7 @@ export class ReceivedBody implements ChunkReader {
 }
 
 /** None if a coding is unknown: the body is then given as it came, as the Fetch standard says. */
-function unpackersFor(encoding: string): Transform[] {
+function createDecoders(encoding: string): Transform[] {
   const codings = encoding.toLowerCase().split(',')
   if (codings.length > MAX_CONTENT_CODINGS) {
     throw new Error(`more than ${MAX_CONTENT_CODINGS} content codings`)

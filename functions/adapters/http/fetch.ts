@@ -4,7 +4,7 @@ import { Cache } from '#shared/cache.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
 import { ReceivedBody } from './body.ts'
-import { rawHeader } from './headers.ts'
+import { getRawHeader } from './headers.ts'
 
 /** The kept-alive connections of one scheme and one set of CAs. */
 class Connections {
@@ -87,7 +87,7 @@ export function createNodeFetch(options: { ca?: string; now?: () => number } = {
       if (url.username !== '' || url.password !== '')
         throw new Error('the URL contains credentials')
       pools[protocol] ??= new Connections(protocol, ca, now)
-      const request = requestOf(url, init)
+      const request = toRequestOptions(url, init)
       const canRepeat = request.method === 'GET' || request.method === 'HEAD'
       const maxIdleMs = canRepeat ? IDLE_CONNECTION_MS : IDLE_CONNECTION_FOR_WRITES_MS
       return await exchange(pools[protocol], request, init, maxIdleMs, canRepeat)
@@ -106,7 +106,10 @@ export function fetchTrusting(ca: string): FetchPort {
   return fetch
 }
 
-function requestOf(url: URL, { method = 'GET', headers: given, body }: FetchInit): RequestOptions {
+function toRequestOptions(
+  url: URL,
+  { method = 'GET', headers: given, body }: FetchInit,
+): RequestOptions {
   const headers: Record<string, string> = { accept: '*/*', 'user-agent': 'countersign' }
   if (typeof body === 'string') headers['content-type'] = 'text/plain;charset=UTF-8'
   for (const [written, value] of Object.entries(given ?? {})) {
@@ -163,7 +166,7 @@ function exchange(
     sent.on('response', (received) => {
       isSettled = true
       const status = received.statusCode ?? 0
-      const headers = { get: (name: string) => rawHeader(received.rawHeaders, name) ?? null }
+      const headers = { get: (name: string) => getRawHeader(received.rawHeaders, name) ?? null }
       try {
         if (request.method === 'HEAD' || WITHOUT_BODY.includes(status)) received.resume()
         else body = new ReceivedBody(received, headers.get('content-encoding'))

@@ -1,6 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { networkCodeOf } from '#shared/registry/fetch.ts'
-import { errorNameOf, NO_ENDPOINT, statusOf } from '../aws/errors.ts'
+import { getErrorName, getStatus, NO_ENDPOINT } from '../aws/errors.ts'
 
 /** What an error of the KMS client means: the code, the reason in words, and whether a second try may help. */
 export interface KmsFailure {
@@ -46,8 +46,8 @@ const OUTAGES: Readonly<Record<string, string>> = {
  */
 export function describeKmsError(thrown: unknown, isSent = true): KmsFailure {
   if (thrown instanceof AdmissionError) return unavailable(thrown.message, false)
-  const name = errorNameOf(thrown)
-  const status = statusOf(thrown)
+  const name = getErrorName(thrown)
+  const status = getStatus(thrown)
   const named = (reason: string) => `${reason} (${name})`
   if (Object.hasOwn(REFUSALS, name)) return refused(named(REFUSALS[name] ?? ''))
   if (Object.hasOwn(OUTAGES, name)) return unavailable(named(OUTAGES[name] ?? ''), true)

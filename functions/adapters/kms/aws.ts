@@ -7,10 +7,10 @@ import {
   VerifyCommand,
 } from '@aws-sdk/client-kms'
 import type { Bytes } from '#shared/bytes.ts'
-import { KMS_CALL_TIMEOUT_MS, MAX_KMS_ANSWER_BYTES } from '#shared/limits/kms.ts'
+import { KMS_CALL_TIMEOUT_MS, MAX_KMS_RESPONSE_BYTES } from '#shared/limits/kms.ts'
 import type { KmsKey, KmsPort, KmsPublicKey, KmsVerification } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
-import { type AwsPlatform, type AwsService, awsClient } from '../aws/client.ts'
+import { type AwsPlatform, type AwsService, getAwsClient } from '../aws/client.ts'
 import { describeKmsError } from './aws-error.ts'
 import { callKms, timedOut } from './call.ts'
 
@@ -27,10 +27,10 @@ export interface AwsKmsOptions extends AwsPlatform {
   setupMs?: number
 }
 
-/** AWS KMS, for `awsClient`. */
+/** AWS KMS, for `getAwsClient`. */
 export const KMS: AwsService<KMSClient> = {
   id: 'KMS',
-  maxResponseBytes: MAX_KMS_ANSWER_BYTES,
+  maxResponseBytes: MAX_KMS_RESPONSE_BYTES,
   // `callKms` retries: the SDK's own backoff after throttling is longer than a webhook can wait.
   create: (config) => new KMSClient({ ...config, maxAttempts: 1 }),
 }
@@ -159,7 +159,7 @@ class AwsKms implements KmsPort {
       signal,
       timeoutMs: setupMs + callTimeoutMs,
       describe: (thrown) => describeKmsError(thrown, isSent),
-      send: async (attempt) => send(awsClient(this.#options, KMS, key), timedWithin(attempt)),
+      send: async (attempt) => send(getAwsClient(this.#options, KMS, key), timedWithin(attempt)),
     })
   }
 }

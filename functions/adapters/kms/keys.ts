@@ -2,24 +2,24 @@ import type { Config, PinnedKeys } from '#functions/deployment/config.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys, type KmsKeys } from '#shared/signature/keys/kms.ts'
-import { type Platform, vaultFrom } from '../ports.ts'
+import { createLazyVault, type Platform } from '../ports.ts'
 
 /**
  * Access to keys in AWS KMS and, if configured, Vault. Throws `CONFIG_INVALID` for bad settings.
  */
 export function kmsKeysFrom({ kms }: Config, platform: Platform, port: KmsPort): KmsKeys {
   const { now = Date.now } = platform
-  const vaultPort = kms.vault && vaultFrom(platform, kms.vault.tokenEnv)
+  const vaultPort = kms.vault && createLazyVault(platform, kms.vault.tokenEnv)
   return createKmsKeys({ port, now, ...kms, ...(vaultPort && { vaultPort }) })
 }
 
 /** A KmsPort that serves pinned public keys and delegates everything else, such as sealing. */
-export function pinnedKms(kms: KmsPort, pinned: PinnedKeys | undefined): KmsPort {
+export function createPinnedKms(kms: KmsPort, pinned: PinnedKeys | undefined): KmsPort {
   if (pinned === undefined) return kms
-  const known = new Map(pinned.keys.map((key) => [placeOf(key), key]))
+  const known = new Map(pinned.keys.map((key) => [getPlace(key), key]))
   return {
     async getPublicKey(key, signal) {
-      const found = known.get(placeOf(key))
+      const found = known.get(getPlace(key))
       const spki = found && fromBase64(found.spki)
       return found && spki ? { ...found, spki } : kms.getPublicKey(key, signal)
     },
@@ -29,6 +29,6 @@ export function pinnedKms(kms: KmsPort, pinned: PinnedKeys | undefined): KmsPort
 }
 
 /** Identifies a key across regions and endpoints. */
-export function placeOf({ keyId, region, endpoint = '' }: KmsKey): string {
+export function getPlace({ keyId, region, endpoint = '' }: KmsKey): string {
   return JSON.stringify([keyId, region, endpoint])
 }

@@ -1,7 +1,7 @@
 import { toBase64 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
-import { KMS_CALL_TIMEOUT_MS, MAX_VAULT_ANSWER_BYTES } from '#shared/limits/kms.ts'
+import { KMS_CALL_TIMEOUT_MS, MAX_VAULT_RESPONSE_BYTES } from '#shared/limits/kms.ts'
 import { MAX_DOCUMENT_VALUES } from '#shared/limits/registry.ts'
 import type {
   FetchInit,
@@ -101,7 +101,7 @@ function checkedToken(token: string): string {
 async function readData(response: FetchResponse, signal: AbortSignal): Promise<Data> {
   const reader = { signal, onBytes: () => {} }
   try {
-    const bytes = await readResponseBody(response, MAX_VAULT_ANSWER_BYTES, reader, 'answer')
+    const bytes = await readResponseBody(response, MAX_VAULT_RESPONSE_BYTES, reader, 'answer')
     const bounds = { maxDepth: MAX_VAULT_DEPTH, maxValues: MAX_DOCUMENT_VALUES }
     const answer = decodeJson(bytes, bounds)
     const data = isJsonObject(answer) ? getOwn(answer, 'data') : undefined
@@ -110,9 +110,9 @@ async function readData(response: FetchResponse, signal: AbortSignal): Promise<D
     // Other errors come from the connection rather than the body.
     if (!(thrown instanceof AdmissionError)) throw thrown
     const reason = thrown.code === 'JSON_INVALID' ? 'it is not JSON' : 'it is too large'
-    throw new VaultAnswerError(reason, { cause: thrown })
+    throw new VaultResponseError(reason, { cause: thrown })
   }
-  throw new VaultAnswerError('it has no data')
+  throw new VaultResponseError('it has no data')
 }
 
 /** Extracts the latest version of a transit key. */
@@ -121,12 +121,12 @@ function toPublicKey(data: Data): VaultPublicKey & { deleted: boolean } {
   const version = getOwn(data, 'latest_version')
   const keys = getOwn(data, 'keys')
   if (typeof type !== 'string' || typeof version !== 'number' || !isJsonObject(keys)) {
-    throw new VaultAnswerError('it describes no transit key')
+    throw new VaultResponseError('it describes no transit key')
   }
   const latest = getOwn(keys, String(version))
   const publicKey = isJsonObject(latest) ? getOwn(latest, 'public_key') : ''
   if (latest === undefined || typeof publicKey !== 'string') {
-    throw new VaultAnswerError('it lacks the latest version of the key')
+    throw new VaultResponseError('it lacks the latest version of the key')
   }
   // A symmetric key has no public key. The caller rejects it by its type.
   return { type, version, publicKey, deleted: getOwn(data, 'soft_deleted') === true }
@@ -146,7 +146,7 @@ function verifyBody({ input, hash, signature, version }: VaultVerification): obj
 function toVerdict(data: Data): boolean {
   const valid = getOwn(data, 'valid')
   if (typeof valid === 'boolean') return valid
-  throw new VaultAnswerError('it does not say whether the signature is valid')
+  throw new VaultResponseError('it does not say whether the signature is valid')
 }
 
 /** A non-200 response from Vault. The body is not read, because errors may echo the request. */
@@ -160,7 +160,7 @@ class VaultStatusError extends Error {
 }
 
 /** A 200 response whose body is not in Vault's format. */
-class VaultAnswerError extends Error {}
+class VaultResponseError extends Error {}
 
 /** Statuses with a specific meaning in Vault. */
 const STATUSES: Readonly<Record<number, string>> = {
@@ -179,7 +179,7 @@ const TRANSIENT: ReadonlySet<number> = new Set([408, 412, 425, 429, 472, 473])
 
 function describeVaultError(thrown: unknown): KmsFailure {
   if (thrown instanceof VaultStatusError) return describeStatus(thrown.status)
-  if (thrown instanceof VaultAnswerError) {
+  if (thrown instanceof VaultResponseError) {
     return unavailable(`invalid response, ${thrown.message}`, false)
   }
   const { name, cause } = Object(thrown) as { name?: unknown; cause?: unknown }

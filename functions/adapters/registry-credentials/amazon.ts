@@ -3,9 +3,9 @@ import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_TOKEN_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import { withTimeout } from '#shared/timeout.ts'
-import { type AwsPlatform, type AwsService, awsClient } from '../aws/client.ts'
+import { type AwsPlatform, type AwsService, getAwsClient } from '../aws/client.ts'
 import { describeAwsError, loadCredentials } from '../aws/errors.ts'
-import type { Login } from './cache.ts'
+import type { ExpiringCredential } from './cache.ts'
 import type { EcrApi } from './hosts.ts'
 
 /** What both services return. */
@@ -32,11 +32,11 @@ const CODES = {
  * Public `ecr-public:GetAuthorizationToken` and `sts:GetServiceBearerToken`. Throws one of `CODES`,
  * `REGISTRY_TOO_LARGE` or `DEADLINE_EXCEEDED`.
  */
-export async function amazonLogin(
+export async function getAmazonCredentials(
   api: EcrApi,
   platform: AwsPlatform,
   signal: AbortSignal,
-): Promise<Login> {
+): Promise<ExpiringCredential> {
   const isPublic = api.service === 'ecr-public'
   const getToken = isPublic ? (await import('./amazon-public.ts')).getPublicToken : getPrivateToken
   const what = `${isPublic ? 'ECR Public' : 'ECR'} GetAuthorizationToken in ${api.region}`
@@ -60,7 +60,7 @@ async function getPrivateToken(
   platform: AwsPlatform,
   abortSignal: AbortSignal,
 ): Promise<EcrToken | undefined> {
-  const client = awsClient(platform, ECR, api)
+  const client = getAwsClient(platform, ECR, api)
   await loadCredentials(client)
   const response = await client.send(new GetAuthorizationTokenCommand({}), { abortSignal })
   return response.authorizationData?.[0]

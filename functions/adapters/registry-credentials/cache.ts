@@ -7,16 +7,16 @@ import type { RegistryCredential } from '#shared/ports.ts'
  * Cloud credentials are renewed this long before they expire, milliseconds, because registry tokens
  * are still requested with them.
  */
-export const LOGIN_SLACK_MS = 60_000
+export const RENEW_BEFORE_EXPIRY_MS = 60_000
 
 /**
  * How long a provider's refusal is cached, milliseconds. It is short, so new permissions apply
  * soon.
  */
-export const LOGIN_REFUSAL_TTL_MS = 10_000
+export const REFUSAL_TTL_MS = 10_000
 
 /** A credential and its expiry in epoch milliseconds. */
-export interface Login {
+export interface ExpiringCredential {
   credential: RegistryCredential
   expiresAt: number
 }
@@ -26,7 +26,7 @@ export interface Login {
  * never across requests. A refusal is cached briefly, since an immediate retry would only fill the
  * provider's log. Outages are not cached.
  */
-export class LoginCache {
+export class CredentialCache {
   readonly #now: () => number
   readonly #settled = new Cache<RegistryCredential | AdmissionError>(MAX_KEPT_TOKENS)
   /** Keyed by the request's signal, so entries are collected with the request. */
@@ -40,7 +40,7 @@ export class LoginCache {
   async get(
     key: string,
     signal: AbortSignal,
-    obtain: () => Promise<Login>,
+    obtain: () => Promise<ExpiringCredential>,
   ): Promise<RegistryCredential> {
     const known = this.#settled.get(key, this.#now())
     if (known instanceof AdmissionError) throw known
@@ -52,16 +52,19 @@ export class LoginCache {
     return call
   }
 
-  async #obtain(key: string, obtain: () => Promise<Login>): Promise<RegistryCredential> {
-    const askedAt = this.#now()
+  async #obtain(
+    key: string,
+    obtain: () => Promise<ExpiringCredential>,
+  ): Promise<RegistryCredential> {
+    const requestedAt = this.#now()
     try {
       const { credential, expiresAt } = await obtain()
-      const longest = askedAt + MAX_REGISTRY_TOKEN_TTL_MS
-      this.#settled.set(key, credential, Math.min(expiresAt - LOGIN_SLACK_MS, longest))
+      const longest = requestedAt + MAX_REGISTRY_TOKEN_TTL_MS
+      this.#settled.set(key, credential, Math.min(expiresAt - RENEW_BEFORE_EXPIRY_MS, longest))
       return credential
     } catch (thrown) {
       if (thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED') {
-        this.#settled.set(key, thrown, this.#now() + LOGIN_REFUSAL_TTL_MS)
+        this.#settled.set(key, thrown, this.#now() + REFUSAL_TTL_MS)
       }
       throw thrown
     }

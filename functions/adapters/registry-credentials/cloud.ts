@@ -42,7 +42,7 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
     )
     const answer = read(body, what)
     if (status === 200 && answer !== undefined) return answer
-    const reason = answer === undefined ? '' : errorOf(answer)
+    const reason = answer === undefined ? '' : getError(answer)
     const said = `${what}: answered ${status}${reason === '' ? '' : ` ${reason}`}`
     if (TRANSIENT.has(reason)) throw new AdmissionError('REGISTRY_THROTTLED', said)
     if (status === 200) throw new AdmissionError('REGISTRY_UNREACHABLE', `${said} without JSON`)
@@ -54,14 +54,14 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
  * Reads a token that must be a valid header value. Otherwise throws `REGISTRY_UNREACHABLE`, since
  * the response cannot have come from the provider.
  */
-export function tokenIn(answer: RegistryObject, name: string, what: string): string {
+export function readToken(answer: RegistryObject, name: string, what: string): string {
   const value = field(answer, name)
   if (typeof value === 'string' && /^[\x21-\x7e]+$/.test(value)) return value
   throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: the response has no ${name}`)
 }
 
 /** `expires_in` of an OAuth 2 response, milliseconds. */
-export function lifetimeOf(answer: RegistryObject): number {
+export function getLifetime(answer: RegistryObject): number {
   const seconds = field(answer, 'expires_in')
   return typeof seconds === 'number' && seconds >= 0 ? seconds * 1000 : REGISTRY_TOKEN_TTL_MS
 }
@@ -79,7 +79,7 @@ function read(body: Uint8Array, what: string): RegistryObject | undefined {
  * The error code in an OAuth 2 (`error`) or registry (`errors`) response. Free text
  * could contain anything and is omitted.
  */
-function errorOf(answer: RegistryObject): string {
+function getError(answer: RegistryObject): string {
   const errors = field(answer, 'errors')
   const first =
     Array.isArray(errors) && isJsonObject(errors[0]) ? field(errors[0], 'code') : undefined

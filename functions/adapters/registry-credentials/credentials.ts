@@ -8,12 +8,12 @@ import {
 } from '#shared/registry/credentials.ts'
 import { parseHostPattern } from '#shared/registry/host-pattern.ts'
 import type { CredentialNames, CredentialProvider } from '#shared/registry/types.ts'
-import { fetchFrom, type Platform, secretFrom } from '../ports.ts'
-import { type Login, LoginCache } from './cache.ts'
+import { getFetch, type Platform, readSecret } from '../ports.ts'
+import { CredentialCache, type ExpiringCredential } from './cache.ts'
 import { createCloudCall } from './cloud.ts'
-import { ecrApi, isHostOf } from './hosts.ts'
+import { findEcrApi, isHostOf } from './hosts.ts'
 
-export interface RegistryLogins {
+export interface ConfiguredCredentials {
   /** The default look-up: host entries and docker configs first, then providers. */
   credentials: CredentialsPort
   /** Only the credentials that a policy names, Secrets first. Other hosts are used anonymously. */
@@ -36,14 +36,14 @@ interface Provider {
  * `CONFIG_INVALID` if missing or invalid. Secrets and providers are read on demand, so their errors
  * fail only the calls that need them.
  */
-export function registryLogins(
+export function createRegistryCredentials(
   { credentials, secrets = [] }: Config['registries'],
   platform: Platform,
-): RegistryLogins {
+): ConfiguredCredentials {
   const { env } = platform
   const fixed = credentials.filter(isStatic)
-  const keychain = credentialsFrom(fixed.flatMap((source) => entriesOf(source, env)))
-  const providers = providersOf(credentials.filter(isProvider), platform)
+  const keychain = credentialsFrom(fixed.flatMap((source) => getEntries(source, env)))
+  const providers = createProviders(credentials.filter(isProvider), platform)
   const secretNamed = (name: string): readonly CredentialEntry[] => {
     const found = secrets.find((secret) => secret.name === name)
     if (found === undefined) throw missing(`registries.secrets has no ${JSON.stringify(name)}`)
@@ -53,21 +53,21 @@ export function registryLogins(
     if (name === 'default') return keychain
     const own = providers.filter(({ source }) => source.kind === name)
     if (own.length === 0) throw missing(`registries.credentials has no provider ${name}`)
-    return portOf(own)
+    return toCredentialPort(own)
   }
   return {
-    credentials: firstOf(() => [keychain, portOf(providers)]),
+    credentials: chainPorts(() => [keychain, toCredentialPort(providers)]),
     credentialsFor: (names) =>
-      firstOf(() => [
+      chainPorts(() => [
         credentialsFrom(names.secrets.flatMap(secretNamed)),
         ...names.providers.map(providerNamed),
       ]),
-    tokenHosts: Object.fromEntries(fixed.flatMap(tokenHostOf)),
+    tokenHosts: Object.fromEntries(fixed.flatMap(getTokenHost)),
   }
 }
 
 /** Tries ports in order. They are created on first use, so a missing one fails only those calls. */
-function firstOf(make: () => readonly CredentialsPort[]): CredentialsPort {
+function chainPorts(make: () => readonly CredentialsPort[]): CredentialsPort {
   let ports: readonly CredentialsPort[] | undefined
   return async (host, repository, signal) => {
     ports ??= make()
@@ -83,7 +83,7 @@ function firstOf(make: () => readonly CredentialsPort[]): CredentialsPort {
  * Logs in through the provider that operates the registry, preferring an entry that lists the host.
  * No other provider is tried if it fails.
  */
-function portOf(providers: readonly Provider[]): CredentialsPort {
+function toCredentialPort(providers: readonly Provider[]): CredentialsPort {
   return async (host, _repository, signal) => {
     const name = host.toLowerCase()
     const own = providers.filter(({ source }) => isHostOf(source.kind, name))
@@ -95,10 +95,10 @@ function portOf(providers: readonly Provider[]): CredentialsPort {
 }
 
 /** Provider modules are imported lazily, so deployments load only those they use. */
-function providersOf(sources: readonly ProviderSource[], platform: Platform): Provider[] {
+function createProviders(sources: readonly ProviderSource[], platform: Platform): Provider[] {
   const { env, log, now = Date.now } = platform
-  const cache = new LoginCache(now)
-  const call = createCloudCall({ fetch: fetchFrom(platform), now })
+  const cache = new CredentialCache(now)
+  const call = createCloudCall({ fetch: getFetch(platform), now })
   const warned = new Set<string>()
   // ECR Public shows the same content to everyone. Credentials only raise the rate limit.
   const anonymousAt = (host: string) => (thrown: unknown) => {
@@ -110,56 +110,58 @@ function providersOf(sources: readonly ProviderSource[], platform: Platform): Pr
   return sources.map((source, index) => ({
     source,
     async login(host, signal) {
-      const cached = (key: string, obtain: () => Promise<Login>) =>
+      const cached = (key: string, obtain: () => Promise<ExpiringCredential>) =>
         cache.get(`${index} ${key}`, signal, obtain)
       switch (source.kind) {
         case 'github':
-          return basic('countersign', secretFrom(env, source.tokenEnv))
+          return basic('countersign', readSecret(env, source.tokenEnv))
         case 'amazon': {
-          const api = ecrApi(host)
+          const api = findEcrApi(host)
           if (api === undefined) return undefined
-          const { amazonLogin } = await import('./amazon.ts')
+          const { getAmazonCredentials } = await import('./amazon.ts')
           // One token works for every account.
-          const login = cached(JSON.stringify(api), () => amazonLogin(api, platform, signal))
+          const login = cached(JSON.stringify(api), () =>
+            getAmazonCredentials(api, platform, signal),
+          )
           return api.service === 'ecr-public' ? login.catch(anonymousAt(host)) : login
         }
         case 'google': {
-          const { googleLogin } = await import('./google.ts')
+          const { getGoogleCredentials } = await import('./google.ts')
           const variable = source.serviceAccountKeyEnv
-          const key = secretFrom(env, variable)
-          return cached('', () => googleLogin({ call, now, key, variable }, signal))
+          const key = readSecret(env, variable)
+          return cached('', () => getGoogleCredentials({ call, now, key, variable }, signal))
         }
         case 'azure': {
-          const { azureLogin, directoryLogin } = await import('./azure.ts')
+          const { getAzureCredentials, getEntraToken } = await import('./azure.ts')
           const options = {
             call,
             now,
-            tenant: secretFrom(env, source.tenantEnv),
-            clientId: secretFrom(env, source.clientIdEnv),
-            clientSecret: secretFrom(env, source.clientSecretEnv),
+            tenant: readSecret(env, source.tenantEnv),
+            clientId: readSecret(env, source.clientIdEnv),
+            clientSecret: readSecret(env, source.clientSecretEnv),
           }
-          const directory = () => cached('', () => directoryLogin(options, signal))
-          return cached(host, () => azureLogin(host, options, directory, signal))
+          const directory = () => cached('', () => getEntraToken(options, signal))
+          return cached(host, () => getAzureCredentials(host, options, directory, signal))
         }
       }
     },
   }))
 }
 
-function entriesOf(source: StaticSource, env: Platform['env']): readonly CredentialEntry[] {
+function getEntries(source: StaticSource, env: Platform['env']): readonly CredentialEntry[] {
   if (source.kind === 'docker-config') return docker(source.dockerConfigEnv, env)
   const pattern = parseHostPattern(source.host)
   if (pattern === undefined) throw missing(`registries.credentials: no host: ${source.host}`)
-  const username = secretFrom(env, source.usernameEnv)
-  const password = secretFrom(env, source.passwordEnv)
+  const username = readSecret(env, source.usernameEnv)
+  const password = readSecret(env, source.passwordEnv)
   return [{ pattern, credential: basic(username, password) }]
 }
 
 function docker(variable: string, env: Platform['env']): readonly CredentialEntry[] {
-  return parseDockerConfig(secretFrom(env, variable), variable)
+  return parseDockerConfig(readSecret(env, variable), variable)
 }
 
-function tokenHostOf(source: StaticSource): [string, string[]][] {
+function getTokenHost(source: StaticSource): [string, string[]][] {
   return source.kind === 'basic' && source.tokenHost !== undefined
     ? [[source.host, [source.tokenHost]]]
     : []

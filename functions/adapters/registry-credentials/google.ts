@@ -1,7 +1,7 @@
 import { fromBase64, toBase64Url, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import type { Login } from './cache.ts'
-import { type CloudCall, lifetimeOf, tokenIn } from './cloud.ts'
+import type { ExpiringCredential } from './cache.ts'
+import { type CloudCall, getLifetime, readToken } from './cloud.ts'
 
 /**
  * Lifetime of a Google service account's JWT assertion, milliseconds: Google allows an hour, and
@@ -30,20 +30,20 @@ const SCOPES =
  * RS256). Throws `CONFIG_INVALID` if the variable holds no such key, and otherwise like a
  * CloudCall.
  */
-export async function googleLogin(
+export async function getGoogleCredentials(
   { call, now, key, variable }: GoogleOptions,
   signal: AbortSignal,
-): Promise<Login> {
+): Promise<ExpiringCredential> {
   const account = readKey(key, variable)
-  const askedAt = now()
+  const requestedAt = now()
   const form = new URLSearchParams({
     grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer',
-    assertion: await assertionOf(account, askedAt, variable),
+    assertion: await signAssertion(account, requestedAt, variable),
   })
   const answer = await call(TOKEN_URL, form, signal)
-  const password = tokenIn(answer, 'access_token', TOKEN_URL)
+  const password = readToken(answer, 'access_token', TOKEN_URL)
   const credential = { kind: 'basic', username: 'oauth2accesstoken', password } as const
-  return { credential, expiresAt: askedAt + lifetimeOf(answer) }
+  return { credential, expiresAt: requestedAt + getLifetime(answer) }
 }
 
 interface Account {
@@ -82,7 +82,7 @@ function readKey(text: string, variable: string): Account {
   return { email, keyId, privateKey }
 }
 
-async function assertionOf(
+async function signAssertion(
   { email, keyId, privateKey }: Account,
   now: number,
   variable: string,

@@ -1,5 +1,5 @@
 /** Providers that issue credentials for the registries they operate. */
-export type LoginProvider = 'amazon' | 'azure' | 'google' | 'github'
+export type CloudProvider = 'amazon' | 'azure' | 'google' | 'github'
 
 /** The API that issues the credentials of an ECR registry, as the registry's name implies it. */
 export interface EcrApi {
@@ -17,7 +17,7 @@ const ECR =
  * one token works for every account that grants access. A FIPS or dual-stack registry gets the
  * matching API, because its users may be unable to reach any other.
  */
-export function ecrApi(host: string): EcrApi | undefined {
+export function findEcrApi(host: string): EcrApi | undefined {
   if (host === 'public.ecr.aws' || host === 'ecr-public.aws.com') {
     // ECR Public issues tokens only in us-east-1.
     const dualStack = host === 'ecr-public.aws.com'
@@ -25,7 +25,7 @@ export function ecrApi(host: string): EcrApi | undefined {
   }
   const [, separator, fips, region, suffix] = ECR.exec(host) ?? []
   if (region === undefined) return undefined
-  const { domain, dualStackDomain } = awsPartition(region)
+  const { domain, dualStackDomain } = getAwsPartition(region)
   // AWS's own tools spell the European Sovereign Cloud's dual-stack names without `on.`.
   const isBare = region.startsWith('eusc-') && suffix === dualStackDomain
   const dualStack = suffix === `on.${dualStackDomain}` || isBare
@@ -33,8 +33,8 @@ export function ecrApi(host: string): EcrApi | undefined {
   return { service: 'ecr', region, fips: fips !== undefined, dualStack }
 }
 
-const HOSTS: Readonly<Record<LoginProvider, (host: string) => boolean>> = {
-  amazon: (host) => ecrApi(host) !== undefined,
+const HOSTS: Readonly<Record<CloudProvider, (host: string) => boolean>> = {
+  amazon: (host) => findEcrApi(host) !== undefined,
   // Only the public cloud is matched, so that credentials are never sent to another cloud.
   azure: (host) => /^[a-z0-9][a-z0-9-]{0,61}[a-z0-9]\.azurecr\.io$/.test(host),
   google: (host) =>
@@ -43,7 +43,7 @@ const HOSTS: Readonly<Record<LoginProvider, (host: string) => boolean>> = {
 }
 
 /** True for a registry that this provider runs, by its whole name in lower case and without a port. */
-export function isHostOf(provider: LoginProvider, host: string): boolean {
+export function isHostOf(provider: CloudProvider, host: string): boolean {
   return HOSTS[provider](host)
 }
 
@@ -67,6 +67,6 @@ const PARTITIONS: Readonly<Record<string, AwsPartition>> = {
 }
 
 /** An unknown region counts as commercial, as it does in the SDKs. */
-function awsPartition(region: string): AwsPartition {
+function getAwsPartition(region: string): AwsPartition {
   return Object.entries(PARTITIONS).find(([start]) => region.startsWith(start))?.[1] ?? COMMERCIAL
 }

@@ -1,10 +1,10 @@
-import { fetchFrom } from '#functions/adapters/ports.ts'
+import { getFetch } from '#functions/adapters/ports.ts'
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { asBundleError, refused, unavailable } from '../errors.ts'
 import type { FetchContext, Fetched } from './response.ts'
-import { unexpectedStatus, usableEtag } from './response.ts'
+import { sanitizeEtag, unexpectedStatus } from './response.ts'
 
 /**
  * Fetches the policy bundle unless it still has this ETag. Throws `POLICY_BUNDLE_UNAVAILABLE`
@@ -26,7 +26,7 @@ export async function fetchBundle(
         return await readR2(source, etag, context)
     }
   } catch (thrown) {
-    throw asBundleError(thrown, nameOf(source))
+    throw asBundleError(thrown, describeSource(source))
   }
 }
 
@@ -35,7 +35,7 @@ async function readUrl(
   etag: string | undefined,
   { platform, signal }: FetchContext,
 ): Promise<Fetched> {
-  const response = await fetchFrom(platform)(url, {
+  const response = await getFetch(platform)(url, {
     headers: {
       'user-agent': 'countersign',
       ...(etag !== undefined && { 'if-none-match': etag }),
@@ -53,11 +53,11 @@ async function readUrl(
   }
   const reader = { signal, onBytes() {} }
   const file = await readResponseBody(response, MAX_POLICY_BUNDLE_BYTES, reader, 'policy bundle')
-  return { status: 'found', file, etag: usableEtag(response.headers.get('etag')) }
+  return { status: 'found', file, etag: sanitizeEtag(response.headers.get('etag')) }
 }
 
 /** Names a source for messages, without query or credentials. */
-export function nameOf(source: BundleSource): string {
+export function describeSource(source: BundleSource): string {
   switch (source.kind) {
     case 'url': {
       const { host, pathname } = new URL(source.url)

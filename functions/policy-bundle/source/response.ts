@@ -33,7 +33,7 @@ export function unexpectedStatus(status: number): AdmissionError {
 }
 
 /** Accepts only a well-formed ETag, because it is sent back in `If-None-Match`. */
-export function usableEtag(text: string | null): string | undefined {
+export function sanitizeEtag(text: string | null): string | undefined {
   const isEtag =
     text !== null && text.length <= MAX_ETAG_CHARS && /^(W\/)?"[\x21\x23-\x7e]*"$/.test(text)
   return isEtag ? text : undefined

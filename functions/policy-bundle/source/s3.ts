@@ -1,12 +1,12 @@
 import { GetObjectCommand, S3Client } from '@aws-sdk/client-s3'
-import { type AwsService, awsClient, regionIn } from '#functions/adapters/aws/client.ts'
-import { describeAwsError, loadCredentials, statusOf } from '#functions/adapters/aws/errors.ts'
+import { type AwsService, getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
+import { describeAwsError, getStatus, loadCredentials } from '#functions/adapters/aws/errors.ts'
 import type { BundleSource } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { unavailable } from '../errors.ts'
 import type { FetchContext, Fetched } from './response.ts'
-import { unexpectedStatus, usableEtag } from './response.ts'
+import { sanitizeEtag, unexpectedStatus } from './response.ts'
 
 const S3: AwsService<S3Client> = {
   id: 'S3',
@@ -30,9 +30,9 @@ export async function readS3(
   etag: string | undefined,
   { config, platform, signal }: FetchContext,
 ): Promise<Fetched> {
-  const region = named ?? config.kms.region ?? regionIn(platform.env)
+  const region = named ?? config.kms.region ?? getRegion(platform.env)
   if (region === undefined) throw unavailable('no region: set policyBundle.region')
-  const client = awsClient(platform, S3, { region, endpoint })
+  const client = getAwsClient(platform, S3, { region, endpoint })
   await loadCredentials(client)
   try {
     const command = new GetObjectCommand({ Bucket: bucket, Key: key, IfNoneMatch: etag })
@@ -40,10 +40,10 @@ export async function readS3(
     const status = $metadata.httpStatusCode ?? 0
     if (status !== 200 || Body === undefined) throw unexpectedStatus(status)
     const file = new Uint8Array(await Body.transformToByteArray())
-    return { status: 'found', file, etag: usableEtag(ETag ?? null) }
+    return { status: 'found', file, etag: sanitizeEtag(ETag ?? null) }
   } catch (thrown) {
     if (thrown instanceof AdmissionError) throw thrown
-    const status = statusOf(thrown) ?? 0
+    const status = getStatus(thrown) ?? 0
     if (status === 304 && etag !== undefined) return { status: 'unchanged' }
     if (status >= 300) throw unexpectedStatus(status)
     throw unavailable(describeAwsError(thrown).reason, thrown)

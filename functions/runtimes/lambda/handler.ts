@@ -48,17 +48,17 @@ export function toLambdaHandler(app: App): LambdaHandler {
     }
     const work: { done: Promise<void>; leftMs: number }[] = []
     try {
-      const headers = { get: (name: string) => headerOf(event, name) }
-      const request = { method, url: urlOf(event), headers }
+      const headers = { get: (name: string) => getHeader(event, name) }
+      const request = { method, url: getUrl(event), headers }
       const reply = await app.fetch(request, {
-        body: bodyOf(event),
+        body: getBody(event),
         address: event.requestContext?.http?.sourceIp,
         certificate: () => {
           const pem = event.requestContext?.authentication?.clientCert?.clientCertPem
           return typeof pem === 'string' ? readCertificate(pem) : undefined
         },
         remainingMs: () => context.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY,
-        afterAnswer: (done, leftMs) => work.push({ done, leftMs }),
+        waitUntil: (done, leftMs) => work.push({ done, leftMs }),
       })
       await Promise.all(work.map(({ done, leftMs }) => waitBriefly(done, leftMs)))
       return toResult(method === 'HEAD' ? { ...reply, body: '' } : reply)
@@ -79,13 +79,13 @@ async function waitBriefly(done: Promise<void>, leftMs: number): Promise<void> {
   stop?.()
 }
 
-function urlOf(event: HttpEvent): string {
+function getUrl(event: HttpEvent): string {
   const query = event.rawQueryString ? `?${event.rawQueryString}` : ''
-  return new URL(`https://lambda${pathOf(event)}${query}`).href
+  return new URL(`https://lambda${getPath(event)}${query}`).href
 }
 
 /** AWS writes names in lower case, but an event that was made by hand may not. */
-function headerOf({ headers }: HttpEvent, name: string): string | undefined {
+function getHeader({ headers }: HttpEvent, name: string): string | undefined {
   const value =
     headers?.[name] ??
     Object.entries(headers ?? {}).find(([key]) => key.toLowerCase() === name)?.[1]
@@ -93,7 +93,7 @@ function headerOf({ headers }: HttpEvent, name: string): string | undefined {
 }
 
 /** The path without the name of the stage, which HTTP APIs put in front unless it is `$default`. */
-function pathOf({ rawPath = '/', requestContext }: HttpEvent): string {
+function getPath({ rawPath = '/', requestContext }: HttpEvent): string {
   const stage = requestContext?.stage
   const path = rawPath.startsWith('/') ? rawPath : `/${rawPath}`
   return stage && stage !== '$default' && path.startsWith(`/${stage}/`)
@@ -101,7 +101,7 @@ function pathOf({ rawPath = '/', requestContext }: HttpEvent): string {
     : path
 }
 
-function bodyOf({ body, isBase64Encoded }: HttpEvent): string | Bytes {
+function getBody({ body, isBase64Encoded }: HttpEvent): string | Bytes {
   if (!isBase64Encoded) return body ?? ''
   // Map invalid base64 to invalid UTF-8, so that the app reports a malformed body.
   return fromBase64(body ?? '') ?? new Uint8Array([0xff])

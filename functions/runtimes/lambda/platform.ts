@@ -1,10 +1,10 @@
 import { text } from 'countersign:deployment'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { jsonLog } from '#functions/adapters/log.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
 import { nodeNetwork } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
-import { STAGE_VARIABLE, stagedLog } from '#functions/middleware/metrics.ts'
+import { STAGE_VARIABLE, withStage } from '#functions/middleware/metrics.ts'
 
 /** Review body on Lambda, bytes: a 6 MB event divided by the 1.21 that JSON escaping adds, rounded down. */
 export const LAMBDA_MAX_BODY_BYTES = 5_000_000
@@ -15,8 +15,8 @@ export const deployment = parseDeployment(text)
 /** Lambda: secrets in the environment, one log line per decision on standard output. */
 export const platform: Platform = {
   env: process.env,
-  log: stagedLog(
-    jsonLog((line) => process.stdout.write(`${line}\n`)),
+  log: withStage(
+    createJsonLog((line) => process.stdout.write(`${line}\n`)),
     process.env[STAGE_VARIABLE],
   ),
   hash: nodeHash,

@@ -14,9 +14,9 @@ import { labelsIn, matchesNamespace, matchesObject } from '../../policy/selector
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bootstrapCondition } from '../../webhook/bootstrap.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
-import { entriesFor, preparePolicies } from '../../webhook/entries.ts'
+import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
 import { SAFE_NAMESPACES } from '../../webhook/selectors.ts'
-import { policySources } from '../../webhook/sources.ts'
+import { groupPolicySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { findUndecidedSelector } from './examine.ts'
@@ -38,13 +38,13 @@ export async function getWebhooks(
 ): Promise<ImageWebhook[]> {
   const options: WebhookOptions = { ...cluster.webhooks, target: { kind: 'url', base: '' } }
   const environment = webhookEnvironment(undefined, await loadRegex())
-  const { sources } = policySources(policies)
+  const { sources } = groupPolicySources(policies)
   // A policy that can never match is reported by the scan like any other that matched nothing.
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const condition = bootstrapCondition(options)
   const bootstrap =
     condition && compileConditions([{ ...condition }], { minor: TYPES_MINOR, path: '' })
-  return (await entriesFor(prepared)).map(({ identity, sources, rules, matchPolicy }) => {
+  return (await groupIntoEntries(prepared)).map(({ identity, sources, rules, matchPolicy }) => {
     const keys = sources.map(({ key }) => key)
     return {
       route: { scope: identity.route, granted: new Set(keys) },

@@ -13,7 +13,7 @@ interface UncoveredUpdates {
 }
 
 /** Resources that reach the mutate phase on CREATE but never on UPDATE, by namespace selector. */
-export function uncoveredUpdates(webhooks: readonly Webhook[]): UncoveredUpdates[] {
+export function findUncoveredUpdates(webhooks: readonly Webhook[]): UncoveredUpdates[] {
   const updated = webhooks.flatMap(({ rules }) => rules.filter(hasUpdate))
   const found = new Map<string, UncoveredUpdates>()
   for (const { namespaceSelector, rules } of webhooks) {

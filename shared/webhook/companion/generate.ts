@@ -13,7 +13,7 @@ import type {
   WebhookOptions,
   WebhookRule,
 } from '../types.ts'
-import { annotationGuard, uncoveredUpdates } from './annotations.ts'
+import { annotationGuard, findUncoveredUpdates } from './annotations.ts'
 import { type CompanionBinding, type CompanionPolicy, withBinding } from './objects.ts'
 
 /**
@@ -44,12 +44,12 @@ export interface Companion {
  * Validating webhooks run after these policies. When one fails open, the API server records that in
  * its own `failed-open.` audit annotation.
  */
-export async function companionPolicies(
+export async function generateCompanionPolicies(
   mutating: WebhookConfiguration,
   options: WebhookOptions,
 ): Promise<Companion> {
   const webhooks = mutating.webhooks.filter((each) => !keepsDigestsOnly(each))
-  const updates = uncoveredUpdates(webhooks)
+  const updates = findUncoveredUpdates(webhooks)
   const guards = await Promise.all(updates.map((each) => annotationGuard(each, options)))
   const ignoring = webhooks.filter(({ failurePolicy }) => failurePolicy === 'Ignore')
   const warnings = await Promise.all(ignoring.map((webhook) => failedOpenWarning(webhook, options)))

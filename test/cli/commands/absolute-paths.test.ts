@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { renderPolicy } from '#cli/commands/init/policy.ts'
-import { publicGoodSeed } from '#cli/config/trust/seed.ts'
+import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'
 import { scratch } from './simulate/scratch.ts'
 
 const publicKey = pemOf(keyPair('P-256', 'release').publicKey)
 const { ca } = await createDevCertificates({ hosts: ['localhost'] })
-const { root, trustedRoot } = publicGoodSeed()
+const { root, trustedRoot } = loadPublicGoodSeed()
 
 /** A config in `project/` whose every path is absolute and leads to `elsewhere/`. */
 function project(policies = 'elsewhere/policies') {

@@ -1,8 +1,8 @@
-import {writeFile} from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import {describe, expect, test} from 'vitest'
-import {countersign} from '../harness.ts'
-import { TOKEN, POLICY, folder, deploy, doctor, useDoctorProject } from './doctor-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { countersign } from '../harness.ts'
+import { deploy, doctor, folder, POLICY, TOKEN, useDoctorProject } from './doctor-setup.ts'
 
 useDoctorProject()
 
@@ -305,5 +305,3 @@ describe('doctor, while policies change', () => {
     expect([code, err]).toEqual([2, expect.stringContaining('--applied ')])
   })
 })
-
-

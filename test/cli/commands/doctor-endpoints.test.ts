@@ -1,9 +1,17 @@
-import {writeFile} from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import {beforeEach, describe, expect, test} from 'vitest'
-import {createDevCertificates} from '#cli/emulators/tls.ts'
-import {countersign} from '../harness.ts'
-import { TOKEN, CONFIG, POLICY, folder, type Diagnostics, deploy, doctor, useDoctorProject } from './doctor-setup.ts'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import {
+  CONFIG,
+  type Diagnostics,
+  deploy,
+  doctor,
+  folder,
+  POLICY,
+  TOKEN,
+  useDoctorProject,
+} from './doctor-setup.ts'
 
 useDoctorProject()
 
@@ -107,7 +115,6 @@ describe('doctor', () => {
       }
     })
   })
-
 
   describe('ImageReviews', () => {
     beforeEach(async () => {
@@ -236,7 +243,6 @@ describe('doctor', () => {
     })
   })
 
-
   test('keeps what it found where the connection breaks', async () => {
     const endpoint = await deploy({ hangUp: (where) => where.includes('/ivpol/mutate') })
     const { code, checks, of } = await doctor(endpoint)
@@ -250,7 +256,6 @@ describe('doctor', () => {
       fix: expect.stringMatching(/^check the log, timeouts and body size limit/),
     })
   })
-
 
   test('says what it cannot see: whether the control plane may call out, and what that means for managed ones', async () => {
     await writeFile(
@@ -275,7 +280,6 @@ describe('doctor', () => {
     const none = await doctor('http://localhost')
     expect(none.of('egress')).toBeUndefined()
   })
-
 
   test.each([
     {
@@ -311,12 +315,10 @@ describe('doctor', () => {
     expect(err).toMatch(says)
   })
 
-
   test('a port that there cannot be is reported as a URL that nobody can call', async () => {
     const { code, of } = await doctor('https://localhost:99999')
     expect(code).toBe(1)
     expect(of('url')).toMatchObject({ status: 'fail', fix: expect.stringMatching(/^set endpoint/) })
     expect(of('dns')).toMatchObject({ status: 'skip' })
   })
-
 })

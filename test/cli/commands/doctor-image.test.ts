@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { projectImage } from '#cli/commands/doctor/image.ts'
+import { pickTestImage } from '#cli/commands/doctor/image.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
 test.each<[string[], string | undefined]>([
@@ -11,5 +11,5 @@ test.each<[string[], string | undefined]>([
   [['*', '*.registry.test/*', 'registry.test*', 'shop/api*'], undefined],
 ])('with the globs %j, doctor asks about %s', (globs, image) => {
   const policy = { matchImageReferences: globs.map((glob) => ({ glob })) }
-  expect(projectImage([policy as unknown as CompiledPolicy])).toBe(image)
+  expect(pickTestImage([policy as unknown as CompiledPolicy])).toBe(image)
 })

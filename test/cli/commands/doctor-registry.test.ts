@@ -1,9 +1,16 @@
-import {writeFile} from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import {afterAll, beforeAll, beforeEach, describe, expect, test} from 'vitest'
-import type {InjectedFailure} from '#cli/emulators/registry/failures.ts'
-import {createWorld, policyText, type World} from '#test/fakes/world.ts'
-import { CONFIG, folder, type Diagnostics, deploy, doctor, useDoctorProject } from './doctor-setup.ts'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
+import { createWorld, policyText, type World } from '#test/fakes/world.ts'
+import {
+  CONFIG,
+  type Diagnostics,
+  deploy,
+  doctor,
+  folder,
+  useDoctorProject,
+} from './doctor-setup.ts'
 
 useDoctorProject()
 
@@ -89,4 +96,3 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
     expect(review).toBe(status)
   })
 })
-

@@ -1,13 +1,13 @@
-import {mkdir, mkdtemp, rm, writeFile} from 'node:fs/promises'
-import {createServer, type Server} from 'node:https'
-import {type AddressInfo, createServer as createTcpServer} from 'node:net'
-import {tmpdir} from 'node:os'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { createServer, type Server } from 'node:https'
+import type { AddressInfo, createServer as createTcpServer } from 'node:net'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
-import {afterEach, beforeEach, expect} from 'vitest'
-import {createDevCertificates, type DevCertificates} from '#cli/emulators/tls.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {hashOf} from '#test/fakes/review.ts'
-import {appOf, countersign} from '../harness.ts'
+import { afterEach, beforeEach, expect } from 'vitest'
+import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { appOf, countersign } from '../harness.ts'
 
 export const TOKEN = 'tokentokentokentokentokentoken22'
 
@@ -92,7 +92,9 @@ export async function deploy(errors: Diagnostics = {}): Promise<string> {
   return listening(server)
 }
 
-export async function listening(server: Server | ReturnType<typeof createTcpServer>): Promise<string> {
+export async function listening(
+  server: Server | ReturnType<typeof createTcpServer>,
+): Promise<string> {
   servers.push(server)
   await new Promise<void>((resolve) => server.listen(0, resolve))
   return `https://localhost:${(server.address() as AddressInfo).port}`
@@ -123,22 +125,20 @@ export async function doctor(endpoint: string | undefined, ...args: string[]) {
   return { ...ran, checks, of: (name: string) => checks.find(({ check }) => check === name) }
 }
 
-
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useDoctorProject(): void {
-beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
-  await mkdir(path.join(folder, 'policies'))
-  await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
-  await writeFile(path.join(folder, 'policies/names.yaml'), POLICY)
-  await writeFile(path.join(folder, 'token'), `${TOKEN}\n`)
-  own = await createDevCertificates({ hosts: ['localhost'] })
-  await writeFile(path.join(folder, 'ca.pem'), own.ca)
-})
+  beforeEach(async () => {
+    folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+    await mkdir(path.join(folder, 'policies'))
+    await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
+    await writeFile(path.join(folder, 'policies/names.yaml'), POLICY)
+    await writeFile(path.join(folder, 'token'), `${TOKEN}\n`)
+    own = await createDevCertificates({ hosts: ['localhost'] })
+    await writeFile(path.join(folder, 'ca.pem'), own.ca)
+  })
 
-afterEach(async () => {
-  for (const server of servers.splice(0)) server.close()
-  await rm(folder, { recursive: true })
-})
-
+  afterEach(async () => {
+    for (const server of servers.splice(0)) server.close()
+    await rm(folder, { recursive: true })
+  })
 }

@@ -1,10 +1,19 @@
-import {writeFile} from 'node:fs/promises'
-import {createServer as createTcpServer} from 'node:net'
+import { writeFile } from 'node:fs/promises'
+import { createServer as createTcpServer } from 'node:net'
 import path from 'node:path'
-import {describe, expect, test} from 'vitest'
+import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
-import {type CertificateOptions, extension, mint, mintRoot, pemOf} from '../../fakes/pki.ts'
-import { CONFIG, POLICY, folder, type Diagnostics, deploy, listening, doctor, useDoctorProject } from './doctor-setup.ts'
+import { type CertificateOptions, extension, mint, mintRoot, pemOf } from '../../fakes/pki.ts'
+import {
+  CONFIG,
+  type Diagnostics,
+  deploy,
+  doctor,
+  folder,
+  listening,
+  POLICY,
+  useDoctorProject,
+} from './doctor-setup.ts'
 
 useDoctorProject()
 
@@ -35,7 +44,6 @@ describe('doctor', () => {
     ])
   })
 
-
   test('asks policies that select namespaces by labels apart, as their webhooks do', async () => {
     for (const env of ['lab', 'prod']) {
       const policy = POLICY.replace('name: names', `name: ${env}`)
@@ -52,7 +60,6 @@ describe('doctor', () => {
     expect([code, of('policies')?.status]).toEqual([0, 'ok'])
   })
 
-
   test('tells what a policy that only audits has found', async () => {
     const policy = POLICY.replace('"taken"', '"countersign-doctor"')
     await writeFile(
@@ -62,7 +69,6 @@ describe('doctor', () => {
     const { of } = await doctor(await deploy())
     expect(of('validate')?.found).toBe('allowed; admitted under Audit: Policy names failed: taken')
   })
-
 
   test('tells that a policy with a selector on labels is not deployed', async () => {
     const endpoint = await deploy()
@@ -76,7 +82,6 @@ describe('doctor', () => {
     expect([code, of('policies')?.found]).toEqual([1, expect.stringContaining('is deployed')])
     expect(of('names')?.found).toContain('not deployed: "prod"')
   })
-
 
   test.each([
     ['no image where nobody named one', '', [], 'sees []'],
@@ -92,7 +97,6 @@ describe('doctor', () => {
     expect(of('validate')?.found).toContain(seen)
     expect(of('image')?.status).toBe(glob === '' ? 'skip' : undefined)
   })
-
 
   test.each([
     ['a policy checks it', "matchImageReferences: [{ glob: 'shop.test/*' }]", undefined],
@@ -115,7 +119,6 @@ describe('doctor', () => {
     )
   })
 
-
   test('reads well as text', async () => {
     const endpoint = await deploy({ skewMs: 20_000 })
     const { out, code } = await doctor(endpoint, '--output', 'text')
@@ -126,7 +129,6 @@ describe('doctor', () => {
     )
     expect(out).toMatch(/^prod: no checks failed, 2 warnings$/m)
   })
-
 
   test.each<{
     name: string
@@ -216,7 +218,6 @@ describe('doctor', () => {
     expect(code).toBe(status === 'fail' ? 1 : 0)
   })
 
-
   test.each<{ name: string; options: CertificateOptions; host: string; ca?: true; found: RegExp }>([
     {
       name: 'has ended',
@@ -243,31 +244,33 @@ describe('doctor', () => {
       ca: true,
       found: /^the chain is not trusted \(\w+\)$/,
     },
-  ])('does not send the token to a host whose certificate $name', async ({ options, host, ca, found }) => {
-    const issuer = mintRoot({ validity: [days(-100), days(100)] })
-    const name = der.sequence(der.contextPrimitive(2, Buffer.from(host)))
-    const server = mint({
-      issuer,
-      keyName: 'server',
-      subject: [['2.5.4.3', host]],
-      purposes: ['1.3.6.1.5.5.7.3.1'],
-      extra: [extension('2.5.29.17', name)],
-      ...options,
-    })
-    if (!ca) await writeFile(path.join(folder, 'ca.pem'), pemOf(issuer))
-    const key = server.keys.privateKey.export({ type: 'pkcs8', format: 'pem' }) as string
-    let isAsked = false
-    const answer = () => {
-      isAsked = true
-      return undefined
-    }
-    const certificates = { ca: '', key, cert: pemOf(server) }
-    const { code, of } = await doctor(await deploy({ certificates, answer }))
-    expect([code, of('tls')?.status, of('auth')?.status]).toEqual([1, 'fail', 'skip'])
-    expect(of('tls')?.found).toMatch(found)
-    expect(isAsked).toBe(false)
-  })
-
+  ])(
+    'does not send the token to a host whose certificate $name',
+    async ({ options, host, ca, found }) => {
+      const issuer = mintRoot({ validity: [days(-100), days(100)] })
+      const name = der.sequence(der.contextPrimitive(2, Buffer.from(host)))
+      const server = mint({
+        issuer,
+        keyName: 'server',
+        subject: [['2.5.4.3', host]],
+        purposes: ['1.3.6.1.5.5.7.3.1'],
+        extra: [extension('2.5.29.17', name)],
+        ...options,
+      })
+      if (!ca) await writeFile(path.join(folder, 'ca.pem'), pemOf(issuer))
+      const key = server.keys.privateKey.export({ type: 'pkcs8', format: 'pem' }) as string
+      let isAsked = false
+      const answer = () => {
+        isAsked = true
+        return undefined
+      }
+      const certificates = { ca: '', key, cert: pemOf(server) }
+      const { code, of } = await doctor(await deploy({ certificates, answer }))
+      expect([code, of('tls')?.status, of('auth')?.status]).toEqual([1, 'fail', 'skip'])
+      expect(of('tls')?.found).toMatch(found)
+      expect(isAsked).toBe(false)
+    },
+  )
 
   test('sees that a certificate ends soon', async () => {
     const issuer = mintRoot({ validity: [days(-100), days(100)] })
@@ -287,7 +290,6 @@ describe('doctor', () => {
     expect(of('tls')?.found).toMatch(/\([45] days\)$/)
   })
 
-
   test('sees that other policies are deployed than are here', async () => {
     const endpoint = await deploy()
     await writeFile(path.join(folder, 'policies/names.yaml'), POLICY.replace('"taken"', '"free"'))
@@ -300,7 +302,6 @@ describe('doctor', () => {
       ),
     })
   })
-
 
   test('sees a token that is not deployed, and says what else it may be', async () => {
     const endpoint = await deploy()
@@ -319,7 +320,6 @@ describe('doctor', () => {
     expect(of('mutate')?.status).toBe('skip')
   })
 
-
   test.each([
     { name: 'nothing is listening', how: 'nothing', found: /^connection failed \(ECONNREFUSED\)$/ },
     { name: 'the server does not use TLS', how: 'plain', found: /^connection failed \(/ },
@@ -332,12 +332,10 @@ describe('doctor', () => {
     expect(of('tls')).toMatchObject({ status: 'fail', found: expect.stringMatching(found) })
   })
 
-
   test('sees that the endpoint is no name', async () => {
     const { code, of } = await doctor('https://nowhere.invalid')
     expect([code, of('dns')?.status, of('tls')?.status]).toEqual([1, 'fail', 'skip'])
   })
-
 
   test.each(['http://localhost', 'https://user@localhost', 'https://localhost/?a=b', 'nothing'])(
     'sees that API servers take no %s',
@@ -347,7 +345,6 @@ describe('doctor', () => {
     },
   )
 
-
   test('says that a cluster is in audit mode', async () => {
     await writeFile(
       path.join(folder, 'countersign.yaml'),
@@ -356,6 +353,4 @@ describe('doctor', () => {
     const { code, of } = await doctor(await deploy())
     expect([code, of('mode')?.status]).toEqual([0, 'warn'])
   })
-
-
 })

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { createDevLog } from '#cli/commands/dev/log.ts'
 import { print, printError } from '#cli/common/output.ts'
-import { jsonLog } from '#functions/adapters/log.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { eventWith } from '#test/fakes/sink.ts'
@@ -112,7 +112,7 @@ describe('text from outside stays text', () => {
 
   test('in a line of the JSON log, with its value', () => {
     const lines: string[] = []
-    jsonLog((line) => lines.push(line))({ level: 'info', event: 'decision', message: TEXT })
+    createJsonLog((line) => lines.push(line))({ level: 'info', event: 'decision', message: TEXT })
     expect(lines).toEqual([expect.not.stringMatching(/##(vso)?\[|[\n\r]/)])
     expect(JSON.parse(lines.join('')).message).toBe(TEXT)
   })

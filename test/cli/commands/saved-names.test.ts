@@ -61,7 +61,7 @@ describe('a file in the policy folder that is not read', () => {
     token: 'a',
     't/kyverno-test.yaml': TEST.replace('/a.yaml', '').replace('pod.yaml', '../pod.yaml'),
   }
-  const NAMED = /policies\/b\.YAML.{1,12}is\s+left\s+out/gs
+  const NAMED = /policies\/b\.YAML.{1,12}is\s+skipped/gs
 
   test.each(READERS)('is named once by %s', async (line) => {
     const { out, err } = await (await saved(FILES)).run(line)

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { publicGoodSeed } from '#cli/config/trust/seed.ts'
+import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { newTufKey, startTufMirror, type TufMirror, TufRepository } from '#test/fakes/tuf.ts'
@@ -311,7 +311,7 @@ describe('trust refuses and leaves everything as it is when', () => {
 })
 
 test('the public-good root is one that TUF can begin with', async () => {
-  await writeFile(at('root.json'), publicGoodSeed().root)
+  await writeFile(at('root.json'), loadPublicGoodSeed().root)
   repository.files.delete('timestamp.json')
   expect(await reportOf()).toMatchObject({ status: 'refused', reason: '/timestamp.json: HTTP 404' })
 })
@@ -401,7 +401,7 @@ describe('trust --offline', () => {
     })
     expect(report.changes.map(({ kind }: { kind: string }) => kind)).toContain('log')
     expect(report.notes).toEqual([expect.stringMatching(/^its TUF metadata expired on 2026-/)])
-    expect(new Uint8Array(await readFile(at(TARGET)))).toEqual(publicGoodSeed().trustedRoot)
+    expect(new Uint8Array(await readFile(at(TARGET)))).toEqual(loadPublicGoodSeed().trustedRoot)
     const check = ['trust', '--offline', '--check', '--out', at(TARGET)]
     expect(await countersign(check)).toMatchObject({
       code: 1,

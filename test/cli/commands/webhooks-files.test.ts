@@ -1,13 +1,22 @@
-import {mkdir, readdir, readFile, rm, stat, writeFile} from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import {beforeAll, describe, expect, test} from 'vitest'
-import {parse} from 'yaml'
-import {readCaBundle} from '#cli/commands/webhooks/ca.ts'
-import {createDevCertificates} from '#cli/emulators/tls.ts'
-import {validateWebhookConfiguration} from '#shared/webhook/validate.ts'
-import {policyDocument} from '#test/shared/webhook/policies.ts'
-import {countersign} from '../harness.ts'
-import { CONFIG, folder, config, out, policy, webhooks, withToken, documents, useWebhooksProject } from './webhooks-setup.ts'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { readCaBundle } from '#cli/commands/webhooks/ca.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
+import { policyDocument } from '#test/shared/webhook/policies.ts'
+import {
+  CONFIG,
+  config,
+  documents,
+  folder,
+  out,
+  policy,
+  useWebhooksProject,
+  webhooks,
+  withToken,
+} from './webhooks-setup.ts'
 
 useWebhooksProject()
 
@@ -166,7 +175,6 @@ describe('countersign webhooks', () => {
     })
   })
 
-
   describe('the caBundle', () => {
     let ca: string
     beforeAll(async () => {
@@ -224,7 +232,6 @@ describe('countersign webhooks', () => {
       )
     })
   })
-
 
   describe('what is refused, and nothing is written', () => {
     test.each([
@@ -374,5 +381,4 @@ describe('countersign webhooks', () => {
       })
     })
   })
-
 })

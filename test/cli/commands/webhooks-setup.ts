@@ -1,12 +1,12 @@
-import {createHash} from 'node:crypto'
-import {mkdir, mkdtemp, rm, writeFile} from 'node:fs/promises'
-import {tmpdir} from 'node:os'
+import { createHash } from 'node:crypto'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
-import {afterEach, beforeEach} from 'vitest'
-import {parseAllDocuments} from 'yaml'
-import type {Io} from '#cli/common/io.ts'
-import {policyDocument} from '#test/shared/webhook/policies.ts'
-import {countersign} from '../harness.ts'
+import { afterEach, beforeEach } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import type { Io } from '#cli/common/io.ts'
+import { policyDocument } from '#test/shared/webhook/policies.ts'
+import { countersign } from '../harness.ts'
 
 export const TOKEN = 'abcdefghijklmnopqrstuvwxyz234567'
 export const NEWER = '765432zyxwvutsrqponmlkjihgfedcba'
@@ -41,21 +41,21 @@ export const policy = (name: string, document: object) =>
 export const webhooks = (args: readonly string[], changes: Partial<Io> = {}) =>
   countersign(['webhooks', '--config', config, ...args], changes)
 export const withToken = { env: { COUNTERSIGN_TOKEN: `${TOKEN}\n` } }
-export const documents = (text: string) => parseAllDocuments(text).map((document) => document.toJS())
+export const documents = (text: string) =>
+  parseAllDocuments(text).map((document) => document.toJS())
 
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useWebhooksProject(): void {
-beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
-  config = path.join(folder, 'countersign.yaml')
-  out = path.join(folder, 'out')
-  await mkdir(path.join(folder, 'policies'))
-  await writeFile(config, CONFIG)
-  await policy('signed.json', policyDocument({ name: 'signed' }))
-  await policy('team.json', policyDocument({ name: 'signed', namespace: 'team-a' }))
-  await policy('other.json', policyDocument({ name: 'other', spec: { failurePolicy: 'Ignore' } }))
-})
+  beforeEach(async () => {
+    folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+    config = path.join(folder, 'countersign.yaml')
+    out = path.join(folder, 'out')
+    await mkdir(path.join(folder, 'policies'))
+    await writeFile(config, CONFIG)
+    await policy('signed.json', policyDocument({ name: 'signed' }))
+    await policy('team.json', policyDocument({ name: 'signed', namespace: 'team-a' }))
+    await policy('other.json', policyDocument({ name: 'other', spec: { failurePolicy: 'Ignore' } }))
+  })
 
-afterEach(() => rm(folder, { recursive: true }))
-
+  afterEach(() => rm(folder, { recursive: true }))
 }

@@ -1,21 +1,32 @@
-import {writeFile} from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import {describe, expect, test} from 'vitest'
-import {TOKEN_VARIABLE} from '#cli/commands/webhooks/token.ts'
-import {readDeployment} from '#cli/common/deployment.ts'
-import type {Io} from '#cli/common/io.ts'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import {admitted} from '#shared/admission/response.ts'
-import type {Engine} from '#shared/engine/types.ts'
-import type {WebhookConfiguration} from '#shared/webhook/types.ts'
-import {validateWebhookConfiguration} from '#shared/webhook/validate.ts'
-import {parseYaml} from '#shared/yaml.ts'
-import {appWithEngine} from '#test/fakes/app.ts'
-import {ask} from '#test/fakes/ask.ts'
-import {review} from '#test/fakes/review.ts'
-import {policyDocument} from '#test/shared/webhook/policies.ts'
-import {countersign} from '../harness.ts'
-import { TOKEN, NEWER, hashOf, CONFIG, folder, config, out, policy, webhooks, withToken, documents, useWebhooksProject } from './webhooks-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { TOKEN_VARIABLE } from '#cli/commands/webhooks/token.ts'
+import { readDeployment } from '#cli/common/deployment.ts'
+import type { Io } from '#cli/common/io.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { admitted } from '#shared/admission/response.ts'
+import type { Engine } from '#shared/engine/types.ts'
+import type { WebhookConfiguration } from '#shared/webhook/types.ts'
+import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
+import { parseYaml } from '#shared/yaml.ts'
+import { appWithEngine } from '#test/fakes/app.ts'
+import { ask } from '#test/fakes/ask.ts'
+import { review } from '#test/fakes/review.ts'
+import { policyDocument } from '#test/shared/webhook/policies.ts'
+import {
+  CONFIG,
+  config,
+  documents,
+  folder,
+  hashOf,
+  NEWER,
+  policy,
+  TOKEN,
+  useWebhooksProject,
+  webhooks,
+  withToken,
+} from './webhooks-setup.ts'
 
 useWebhooksProject()
 
@@ -66,7 +77,6 @@ describe('countersign webhooks', () => {
     expect(err).not.toContain(TOKEN)
   })
 
-
   test('what is printed passes the rules of the API server and is the same on a second run', async () => {
     for (const more of [
       [],
@@ -81,7 +91,6 @@ describe('countersign webhooks', () => {
     }
   })
 
-
   test('kubectl reads the objects of the JSON List from the YAML, whatever YAML 1.1 takes for numbers and booleans', async () => {
     for (const cluster of ['prod-eu', 'edge']) {
       const yaml = await webhooks(['--cluster', cluster, '--companion'], withToken)
@@ -91,7 +100,6 @@ describe('countersign webhooks', () => {
       expect(JSON.parse(JSON.stringify(parseYaml(yaml.out), integers))).toEqual(items)
     }
   })
-
 
   test('text says what is asked about and what is not, without the token', async () => {
     const { out: text } = await webhooks(['--cluster', 'edge', '-o', 'text'], withToken)
@@ -107,7 +115,6 @@ describe('countersign webhooks', () => {
       expect(text).toContain(said)
     }
   })
-
 
   test('where validate takes nothing but seals, mutate is called for policies that pin nothing, too', async () => {
     await policy(
@@ -129,7 +136,6 @@ describe('countersign webhooks', () => {
     expect(await called()).toContain('/ivpol/mutate/signed')
   })
 
-
   test('webhooks of a cluster in audit mode still fail closed, and say so unless they do not', async () => {
     await writeFile(config, CONFIG.replace('name: prod-eu', 'name: prod-eu\n    mode: audit'))
     const args = ['--cluster', 'prod-eu', '-o', 'text']
@@ -137,7 +143,6 @@ describe('countersign webhooks', () => {
     expect((await webhooks(args, withToken)).out).toContain(said)
     expect((await webhooks([...args, '--force-ignore'], withToken)).out).not.toContain(said)
   })
-
 
   test('upstream’s names are there for who asks for them', async () => {
     const { out: text } = await webhooks(
@@ -154,7 +159,6 @@ describe('countersign webhooks', () => {
       'nivpol.validate.kyverno.svc-fail',
     ])
   })
-
 
   test('every URL that is printed is one that the functions answer, about those policies', async () => {
     const { deployment } = await readDeployment(config)
@@ -196,7 +200,6 @@ describe('countersign webhooks', () => {
       'prod-eu nivpol signed',
     ])
   })
-
 
   describe('the token', () => {
     const input = (text: string): Partial<Io> => ({
@@ -283,6 +286,4 @@ describe('countersign webhooks', () => {
       expect(other.out).toContain('/v1/prod-eu/{{token}}/ivpol/mutate/signed')
     })
   })
-
-
 })

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { readConfig } from '#cli/config/files.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { missingVariables } from '#functions/adapters/ports.ts'
+import { findMissingVariables } from '#functions/adapters/ports.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { load, policyDocument } from '#test/shared/policy/documents.ts'
@@ -44,7 +44,7 @@ describe('clusters[].api and http', () => {
     const config = parseConfig(configOf({ http }, { api: API }))
     expect(config.clusters[0]!.api).toEqual(API)
     expect(config.http).toEqual({ ...http, plainHttp: [], namespacedPolicies: false })
-    expect(missingVariables(config, { SEAL: 'x' })).toEqual(['PROD_TOKEN'])
+    expect(findMissingVariables(config, { SEAL: 'x' })).toEqual(['PROD_TOKEN'])
   })
 
   test.each<[string, object, string]>([

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
-import { missingVariables } from '#functions/adapters/ports.ts'
+import { findMissingVariables } from '#functions/adapters/ports.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { keyAttestor, load, policyDocument, said } from '#test/shared/policy/documents.ts'
@@ -110,8 +110,8 @@ describe('kms of the config', () => {
 
   test('says that the variable with the token is missing', () => {
     const config = parseConfig(configWith({ vault }))
-    expect(missingVariables(config, { SEAL: 'a' })).toEqual(['VAULT_TOKEN'])
-    expect(missingVariables(config, { SEAL: 'a', VAULT_TOKEN: 'b' })).toEqual([])
+    expect(findMissingVariables(config, { SEAL: 'a' })).toEqual(['VAULT_TOKEN'])
+    expect(findMissingVariables(config, { SEAL: 'a', VAULT_TOKEN: 'b' })).toEqual([])
   })
 })
 

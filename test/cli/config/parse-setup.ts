@@ -1,4 +1,3 @@
-
 export const hash = (digit: string) => digit.repeat(64)
 
 export const minimal = {
@@ -21,4 +20,3 @@ export function having(path: string, value: unknown): unknown {
   else at[keys.at(-1)!] = value
   return copy
 }
-

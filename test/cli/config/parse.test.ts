@@ -1,9 +1,9 @@
 import fc from 'fast-check'
-import {describe, expect, test} from 'vitest'
-import {parseConfig} from '#cli/config/parse.ts'
-import {endpointOf, endpointsOf} from '#functions/deployment/endpoints.ts'
-import {AdmissionError} from '#shared/errors.ts'
-import { hash, minimal, having } from './parse-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { parseConfig } from '#cli/config/parse.ts'
+import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { hash, having, minimal } from './parse-setup.ts'
 
 function errorsOf(input: unknown) {
   try {
@@ -313,17 +313,17 @@ describe('parseConfig', () => {
     const each = { mutate: 'https://a.example/', validate: 'https://b.example' }
     expect(parseConfig(having('endpoint', whole)).endpoint).toBe(whole)
     expect(parseConfig(having('endpoint', each)).endpoint).toEqual(each)
-    expect(endpointsOf(`${whole}//`)).toEqual({
+    expect(expandEndpoint(`${whole}//`)).toEqual({
       mutate: whole,
       validate: whole,
       imageReview: whole,
     })
-    expect(endpointsOf(each)).toEqual({
+    expect(expandEndpoint(each)).toEqual({
       mutate: 'https://a.example',
       validate: 'https://b.example',
     })
     const all = { ...each, imageReview: 'https://c.example/' }
-    expect(endpointsOf(all).imageReview).toBe('https://c.example')
+    expect(expandEndpoint(all).imageReview).toBe('https://c.example')
   })
 
   test('wants the URL for image reviews where a cluster asks for them and functions have one each', () => {
@@ -354,8 +354,8 @@ describe('parseConfig', () => {
       ...more,
     })
     const config = parseConfig({ ...minimal, clusters: [own({})] })
-    expect(endpointOf(config, config.clusters[0])).toEqual(each)
-    expect(endpointOf(config, undefined)).toBe('https://admission.example.com')
+    expect(getClusterEndpoint(config, config.clusters[0])).toEqual(each)
+    expect(getClusterEndpoint(config, undefined)).toBe('https://admission.example.com')
     const errors = errorsOf({
       ...minimal,
       clusters: [
@@ -432,5 +432,3 @@ describe('parseConfig', () => {
     )
   })
 })
-
-

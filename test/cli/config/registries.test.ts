@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
-import { knownRegistries } from '#cli/config/registry-credentials.ts'
-import { missingVariables } from '#functions/adapters/ports.ts'
+import { getKnownRegistries } from '#cli/config/registry-credentials.ts'
+import { findMissingVariables } from '#functions/adapters/ports.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import {
   AMAZON,
@@ -161,7 +161,7 @@ describe('registries in the config', () => {
       credentials: [AMAZON, GOOGLE_ENTRY, AZURE_ENTRY, GITHUB, { dockerConfigEnv: 'DOCKER' }],
       secrets: SECRETS,
     })
-    expect(missingVariables(config, { SEAL: 's', AZURE_TENANT: 't', GHCR: '{}' })).toEqual([
+    expect(findMissingVariables(config, { SEAL: 's', AZURE_TENANT: 't', GHCR: '{}' })).toEqual([
       'GOOGLE_KEY',
       'AZURE_CLIENT',
       'AZURE_SECRET',
@@ -181,7 +181,7 @@ describe('registries in the config', () => {
     },
   ])('let policies name what is there: $name', ({ credentials, providers }) => {
     const { registries } = configOf({ credentials, secrets: SECRETS, plainHttp: ['localhost'] })
-    expect(knownRegistries(registries)).toEqual({
+    expect(getKnownRegistries(registries)).toEqual({
       secrets: ['regcred', 'kyverno/ghcr'],
       providers,
       plainHttp: ['localhost'],

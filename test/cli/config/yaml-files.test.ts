@@ -1,8 +1,8 @@
-import {readFile} from 'node:fs/promises'
-import {describe, expect, test} from 'vitest'
-import {parse} from 'yaml'
-import {parseConfig} from '#cli/config/parse.ts'
-import {CONFIG_SCHEMA} from '#cli/config/schema/root.ts'
+import { readFile } from 'node:fs/promises'
+import { describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { parseConfig } from '#cli/config/parse.ts'
+import { CONFIG_SCHEMA } from '#cli/config/schema/root.ts'
 import { having } from './parse-setup.ts'
 
 describe('infra/', () => {
@@ -23,7 +23,6 @@ describe('infra/', () => {
     expect(config.clusters.map(({ name }) => name)).toEqual(['example'])
   })
 })
-
 
 test('what YAML takes for something else is reported with its fix, and never shown where a secret may stand', () => {
   const fault = (path: string, message: string) => ({ path, message })
@@ -51,4 +50,3 @@ test('what YAML takes for something else is reported with its fix, and never sho
     }),
   )
 })
-

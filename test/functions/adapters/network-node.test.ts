@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally, readRequestBody, streamForever } from '#cli/http/loopback.ts'
 import { createNodeFetch, IDLE_CONNECTION_FOR_WRITES_MS } from '#functions/adapters/http/fetch.ts'
-import { lendFetch, nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
+import { nodeFetch, overrideFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
@@ -221,9 +221,9 @@ describe('the fetch of Node', () => {
 
   test('gives way to a fetch that is lent, until that is taken back', async () => {
     const { url } = await serve(hello)
-    lendFetch(async () => new Response('lent'))
+    overrideFetch(async () => new Response('lent'))
     const lent = nodeFetch(url, {})
-    lendFetch(undefined)
+    overrideFetch(undefined)
     expect([await textOf(lent), await textOf(nodeFetch(url, {}))]).toEqual(['lent', 'hello'])
   })
 })

@@ -1,4 +1,4 @@
-import {describe, expect, test} from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { configWith, useSinks } from './sinks-setup.ts'
 
 useSinks()
@@ -66,4 +66,3 @@ describe('the config of events', () => {
     ])
   })
 })
-

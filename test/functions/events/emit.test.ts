@@ -141,7 +141,7 @@ describe('events for sinks', () => {
     const { post } = setUp({ log: false, sinks: [{ kind: 'http', url: sink.url }] })
     const work: { done: Promise<void>; leftMs: number }[] = []
     const response = await post('validate', {
-      afterAnswer: (done, leftMs) => work.push({ done, leftMs }),
+      waitUntil: (done, leftMs) => work.push({ done, leftMs }),
     })
     expect(response.status).toBe(200)
     expect(work.map(({ leftMs }) => leftMs > 0)).toEqual([true])
@@ -167,7 +167,7 @@ describe('events for sinks', () => {
     const config = { sinks: [{ kind: 'http', url: sink.url }] }
     const { post, names } = setUp(config, decided({}))
     const work: Promise<void>[] = []
-    const transport: Partial<Bindings> = { afterAnswer: (done) => work.push(done) }
+    const transport: Partial<Bindings> = { waitUntil: (done) => work.push(done) }
     await post('validate', transport)
     await post('validate', transport)
     await Promise.all(work)

@@ -1,10 +1,10 @@
-import {describe, expect, test} from 'vitest'
-import {type Platform} from '#functions/adapters/ports.ts'
-import {SINK_PAUSE_MS} from '#functions/events/queue.ts'
-import {createSinks} from '#functions/events/sinks.ts'
-import {hideAwsCredentials} from '#test/fakes/aws-machine.ts'
-import {eventWith, type Received} from '#test/fakes/sink.ts'
-import { sinkServer, configWith, platformWith, useSinks } from './sinks-setup.ts'
+import { describe, expect, test } from 'vitest'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { SINK_PAUSE_MS } from '#functions/events/queue.ts'
+import { createSinks } from '#functions/events/sinks.ts'
+import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
+import { eventWith, type Received } from '#test/fakes/sink.ts'
+import { configWith, platformWith, sinkServer, useSinks } from './sinks-setup.ts'
 
 useSinks()
 
@@ -180,5 +180,3 @@ describe('an EventBridge sink', () => {
     expect(lines).toMatchObject([{ reason: expect.stringContaining('more than'), waiting: 1 }])
   })
 })
-
-

@@ -1,14 +1,16 @@
 import type http from 'node:http'
-import {afterEach} from 'vitest'
-import {parseConfig} from '#cli/config/parse.ts'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import {type Platform} from '#functions/adapters/ports.ts'
-import type {Config} from '#functions/deployment/config.ts'
-import {type Received, startSink} from '#test/fakes/sink.ts'
+import { afterEach } from 'vitest'
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import { type Received, startSink } from '#test/fakes/sink.ts'
 
 const NOW = Date.parse('2026-11-30T12:00:00Z')
 const closing: (() => Promise<void>)[] = []
-export async function sinkServer(answer?: (response: http.ServerResponse, received: Received) => void) {
+export async function sinkServer(
+  answer?: (response: http.ServerResponse, received: Received) => void,
+) {
   const sink = await startSink(answer)
   closing.push(sink.close)
   return sink
@@ -38,11 +40,9 @@ export function platformWith(more: Partial<Platform> = {}) {
   return { platform, lines, clock }
 }
 
-
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useSinks(): void {
-afterEach(async () => {
-  for (const close of closing.splice(0)) await close()
-})
-
+  afterEach(async () => {
+    for (const close of closing.splice(0)) await close()
+  })
 }

@@ -1,12 +1,11 @@
-import type http from 'node:http'
-import {describe, expect, test} from 'vitest'
-import {missingVariables} from '#functions/adapters/ports.ts'
-import {DeliveryError, type Sink} from '#functions/events/delivery.ts'
-import {SINK_PAUSE_MS, SinkQueue} from '#functions/events/queue.ts'
-import {createSinks} from '#functions/events/sinks.ts'
-import {MAX_QUEUED_EVENTS} from '#shared/limits/events.ts'
-import {eventWith, startSink} from '#test/fakes/sink.ts'
-import { sinkServer, configWith, platformWith, useSinks } from './sinks-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { findMissingVariables } from '#functions/adapters/ports.ts'
+import { DeliveryError, type Sink } from '#functions/events/delivery.ts'
+import { SINK_PAUSE_MS, SinkQueue } from '#functions/events/queue.ts'
+import { createSinks } from '#functions/events/sinks.ts'
+import { MAX_QUEUED_EVENTS } from '#shared/limits/events.ts'
+import { eventWith, startSink } from '#test/fakes/sink.ts'
+import { configWith, platformWith, sinkServer, useSinks } from './sinks-setup.ts'
 
 useSinks()
 
@@ -137,7 +136,7 @@ describe('an HTTP sink', () => {
     await createSinks(config, platform).deliver([eventWith()])
     expect(sink.received).toEqual([])
     expect(lines).toMatchObject([{ reason: expect.stringContaining('NOT_THERE'), dropped: 1 }])
-    expect(missingVariables(config, { SEAL: 'x' })).toEqual(['NOT_THERE'])
+    expect(findMissingVariables(config, { SEAL: 'x' })).toEqual(['NOT_THERE'])
   })
 
   test('whose header cannot be sent fails without its value in the log', async () => {
@@ -152,7 +151,6 @@ describe('an HTTP sink', () => {
     expect(JSON.stringify(lines)).not.toContain('s3cr3t')
   })
 })
-
 
 describe('a queue', () => {
   function queueOf(send: Sink['send'], timeoutMs?: number) {
@@ -260,5 +258,3 @@ describe('a queue', () => {
     expect(calls).toBe(2)
   })
 })
-
-

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { inRange, parseAddress, parseRange } from '#functions/middleware/address.ts'
+import { isInRange, parseAddress, parseRange } from '#functions/middleware/address.ts'
 
-describe('inRange', () => {
+describe('isInRange', () => {
   test.each([
     ['203.0.113.9', '203.0.113.0/24', true],
     ['203.0.114.9', '203.0.113.0/24', false],
@@ -21,7 +21,7 @@ describe('inRange', () => {
     ['::ffff:cb00:7109', '203.0.113.0/24', true],
     ['203.0.113.9', '::ffff:203.0.113.0/120', true],
   ])('%s in %s: %s', (address, range, expected) => {
-    expect(inRange(parseAddress(address)!, parseRange(range)!)).toBe(expected)
+    expect(isInRange(parseAddress(address)!, parseRange(range)!)).toBe(expected)
   })
 })
 

@@ -1,8 +1,8 @@
-import {describe, expect, test} from 'vitest'
-import {admitted} from '#shared/admission/response.ts'
-import {AdmissionError} from '#shared/errors.ts'
-import {review} from '#test/fakes/review.ts'
-import { NOW, BASE, setUp } from './tenants-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { admitted } from '#shared/admission/response.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { review } from '#test/fakes/review.ts'
+import { BASE, NOW, setUp } from './tenants-setup.ts'
 
 describe('limits', () => {
   test('of a body are those of the cluster where they are smaller than the platform\u2019s', async () => {
@@ -56,7 +56,6 @@ describe('limits', () => {
   })
 })
 
-
 describe('reviews under way', () => {
   const few = [{ ...BASE, name: 'few', limits: { concurrentReviews: 1 } }]
 
@@ -108,5 +107,3 @@ describe('reviews under way', () => {
     }
   })
 })
-
-

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { decisionRecord } from '#functions/middleware/log.ts'
+import { toDecisionRecord } from '#functions/middleware/log.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -37,6 +37,6 @@ test.each<{ name: string; decision?: EngineDecision; error?: AdmissionError; cau
   { name: 'a review that nobody could read has none', error: new AdmissionError('INTERNAL', 'x') },
 ])('the cause of a denial: $name', ({ decision, error, cause }) => {
   const outcome = { policySet: '', error, ...(decision && { decision }) }
-  const record = decisionRecord({ name: 'prod' }, 'validate', outcome, nodeHash)
+  const record = toDecisionRecord({ name: 'prod' }, 'validate', outcome, nodeHash)
   expect(record.cause).toBe(cause)
 })

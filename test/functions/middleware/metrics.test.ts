@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { embeddedMetrics, METRICS_NAMESPACE, stagedLog } from '#functions/middleware/metrics.ts'
+import { embeddedMetrics, METRICS_NAMESPACE, withStage } from '#functions/middleware/metrics.ts'
 
 const NOW = Date.parse('2026-11-30T12:00:00Z')
 
 /** What a log of this stage makes of a record, and the record itself afterwards. */
 function logged(record: Record<string, unknown>, stage: unknown) {
   const records: Record<string, unknown>[] = []
-  stagedLog((each) => records.push(each), stage)(record)
+  withStage((each) => records.push(each), stage)(record)
   return records
 }
 

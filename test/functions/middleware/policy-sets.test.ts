@@ -1,13 +1,12 @@
-import path from 'node:path'
-import {describe, expect, test} from 'vitest'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import {createDeployment} from '#functions/deployment/create.ts'
-import {policiesOf} from '#functions/deployment/deployment.ts'
-import {METRICS_NAMESPACE} from '#functions/middleware/metrics.ts'
-import {admitted} from '#shared/admission/response.ts'
-import {AdmissionError} from '#shared/errors.ts'
-import type {CompiledPolicy} from '#shared/policy/types.ts'
-import { NOW, BASE, configOf, setUp } from './tenants-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import { getClusterPolicies } from '#functions/deployment/deployment.ts'
+import { METRICS_NAMESPACE } from '#functions/middleware/metrics.ts'
+import { admitted } from '#shared/admission/response.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { BASE, configOf, NOW, setUp } from './tenants-setup.ts'
 
 describe('policy sets', () => {
   const policy = (name: string, hash: string, exceptions: string[] = []) =>
@@ -18,7 +17,7 @@ describe('policy sets', () => {
     }) as unknown as CompiledPolicy
   const policies = [policy('a', '1', ['shop/let']), policy('b', '2')]
   const setOf = (cluster: object, all = policies) =>
-    policiesOf({ policies: all }, cluster, nodeHash).policySet
+    getClusterPolicies({ policies: all }, cluster, nodeHash).policySet
 
   test('are the same for the same policies in any order, and others for anything that is different', () => {
     expect(setOf({})).toMatch(/^[0-9a-f]{12}$/)
@@ -71,7 +70,6 @@ describe('policy sets', () => {
   })
 })
 
-
 describe('metrics', () => {
   const clusters = [{ ...BASE, name: 'prod' }]
   const decision = () =>
@@ -122,4 +120,3 @@ describe('metrics', () => {
     expect(lines[0]).not.toHaveProperty('_aws')
   })
 })
-

@@ -1,15 +1,14 @@
-import https from 'node:https'
-import {parseConfig} from '#cli/config/parse.ts'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import type {Config} from '#functions/deployment/config.ts'
-import type {Bindings} from '#functions/middleware/http.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {admitted} from '#shared/admission/response.ts'
-import type {Decision} from '#shared/admission/types.ts'
-import type {EngineCall} from '#shared/engine/types.ts'
-import type {Reviewed} from '#shared/reports/event.ts'
-import {type AppOptions, appWithEngine} from '#test/fakes/app.ts'
-import {hashOf, review} from '#test/fakes/review.ts'
+import { parseConfig } from '#cli/config/parse.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import type { Bindings } from '#functions/middleware/http.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { admitted } from '#shared/admission/response.ts'
+import type { Decision } from '#shared/admission/types.ts'
+import type { EngineCall } from '#shared/engine/types.ts'
+import type { Reviewed } from '#shared/reports/event.ts'
+import { type AppOptions, appWithEngine } from '#test/fakes/app.ts'
+import { hashOf, review } from '#test/fakes/review.ts'
 
 export const TOKEN = 'tokentokentokentokentokentoken22'
 export const NOW = Date.parse('2026-06-01T00:00:00Z')
@@ -73,4 +72,3 @@ export function setUp(
   }
   return { app, post, calls, lines, told }
 }
-

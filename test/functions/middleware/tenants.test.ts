@@ -1,25 +1,25 @@
-import {createHash} from 'node:crypto'
-import {mkdtemp, rm, writeFile} from 'node:fs/promises'
+import { createHash } from 'node:crypto'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import https from 'node:https'
-import {tmpdir} from 'node:os'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
-import {describe, expect, test} from 'vitest'
-import {readConfig} from '#cli/config/files.ts'
-import {createDevCertificates} from '#cli/emulators/tls.ts'
-import {readCertificate} from '#functions/adapters/certificate-node.ts'
-import {verifiedCertificate} from '#functions/adapters/certificate-worker.ts'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import type {ClientCertificate} from '#functions/adapters/ports.ts'
-import {createApp} from '#functions/app.ts'
-import type {Bindings} from '#functions/middleware/http.ts'
-import {toLambdaHandler} from '#functions/runtimes/lambda/handler.ts'
-import {startNodeServer} from '#functions/runtimes/node.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {admitted, denied} from '#shared/admission/response.ts'
-import {AdmissionError} from '#shared/errors.ts'
-import {mint, mintRoot, pemOf} from '#test/fakes/pki.ts'
-import {review} from '#test/fakes/review.ts'
-import { TOKEN, TRACE, BASE, document, configOf, setUp } from './tenants-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { readConfig } from '#cli/config/files.ts'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { readCertificate } from '#functions/adapters/certificate-node.ts'
+import { getVerifiedCertificate } from '#functions/adapters/certificate-worker.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { ClientCertificate } from '#functions/adapters/ports.ts'
+import { createApp } from '#functions/app.ts'
+import type { Bindings } from '#functions/middleware/http.ts'
+import { toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
+import { startNodeServer } from '#functions/runtimes/node.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { admitted, denied } from '#shared/admission/response.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { mint, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { review } from '#test/fakes/review.ts'
+import { BASE, configOf, document, setUp, TOKEN, TRACE } from './tenants-setup.ts'
 
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2'
 const authority = mintRoot({ subject: [['2.5.4.3', 'clients']] })
@@ -129,8 +129,8 @@ describe('client certificates', () => {
       certSubjectDNRFC2253: subject,
       ...changes,
     }
-    expect(verifiedCertificate(auth)).toEqual(counts ? shown : undefined)
-    expect(verifiedCertificate(undefined)).toBeUndefined()
+    expect(getVerifiedCertificate(auth)).toEqual(counts ? shown : undefined)
+    expect(getVerifiedCertificate(undefined)).toBeUndefined()
   })
 
   test.each([
@@ -200,7 +200,6 @@ describe('client certificates', () => {
   })
 })
 
-
 describe('audit mode', () => {
   const clusters = [
     { ...BASE, name: 'prod', mode: 'enforce' },
@@ -267,5 +266,3 @@ describe('audit mode', () => {
     expect(answer.warnings[0]).toMatch(/^would be denied, but this cluster is in audit mode: \S/)
   })
 })
-
-

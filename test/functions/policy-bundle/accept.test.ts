@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest'
-import { payloadOf } from '#cli/commands/bundle/write.ts'
+import { createPayload } from '#cli/commands/bundle/write.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { acceptPayload } from '#functions/policy-bundle/accept.ts'
@@ -21,7 +21,7 @@ const asking = (expression: string) => forbids('', { validations: [{ expression 
 
 /** A policy bundle payload, compiled under a config that provides all the documents need. */
 async function payload(documents: readonly object[], config: Config): Promise<Bytes> {
-  return payloadOf(await deploymentOf(documents, config), { sequence: 1, issuedAt: ISSUED })
+  return createPayload(await deploymentOf(documents, config), { sequence: 1, issuedAt: ISSUED })
 }
 
 async function refusal(work: Promise<unknown>): Promise<string> {
@@ -108,7 +108,7 @@ describe('a bundle is refused when a policy needs', () => {
     )
     expect(errors).toEqual([])
     const deployment: Deployment = { config: theirs as Config, policies, hash: '' }
-    const bytes = payloadOf(deployment, { sequence: 1, issuedAt: ISSUED })
+    const bytes = createPayload(deployment, { sequence: 1, issuedAt: ISSUED })
     expect(await refusal(acceptPayload(bytes, ours as Config, undefined, NOW))).toMatch(message)
     expect(await acceptPayload(bytes, theirs as Config, undefined, NOW)).toBeTruthy()
   })
@@ -137,7 +137,7 @@ describe('a bundle is refused whose policies say otherwise than by this version'
       // Not what a compiler makes.
       matchConstraints: { ...policy.matchConstraints, ...constraints } as MatchConstraints,
     }))
-    const bytes = payloadOf({ ...deployment, policies }, { sequence: 1, issuedAt: ISSUED })
+    const bytes = createPayload({ ...deployment, policies }, { sequence: 1, issuedAt: ISSUED })
     expect(await refusal(acceptPayload(bytes, plain, undefined, NOW))).toBe(
       'policy bundle refused: policies[0]: its matchConstraints is invalid or not supported by this version',
     )

@@ -1,8 +1,8 @@
-import {describe, expect, test} from 'vitest'
-import {MAX_POLICY_BUNDLE_BYTES} from '#shared/limits/policy-bundle.ts'
-import {type ObjectStore} from '#test/fakes/object-store.ts'
-import {bundleOf, deploymentOf, forbids, NOW, type SigningOptions, signPayload} from './setup.ts'
-import { PLACE, KEY, OTHER_KEY, store, instance, denied, useStore } from './refresher-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
+import type { ObjectStore } from '#test/fakes/object-store.ts'
+import { denied, instance, KEY, OTHER_KEY, PLACE, store, useStore } from './refresher-setup.ts'
+import { bundleOf, deploymentOf, forbids, NOW, type SigningOptions, signPayload } from './setup.ts'
 
 useStore()
 
@@ -208,7 +208,6 @@ describe('the last good bundle stays when what is stored', () => {
   })
 })
 
-
 describe('a place that does not give a bundle', () => {
   test.each<[string, Parameters<ObjectStore['errors']['add']>[0], RegExp]>([
     ['is not there', { kind: 'down' }, /connection failed/],
@@ -246,5 +245,3 @@ describe('a place that does not give a bundle', () => {
     expect(told()).toEqual([['failed', `${place}: no answer in 5000 ms`]])
   }, 20_000)
 })
-
-

@@ -1,8 +1,8 @@
-import {describe, expect, test} from 'vitest'
-import {NewestBundle, PrimaryBundles} from '#cli/commands/serve/bundles.ts'
-import type {Platform} from '#functions/adapters/ports.ts'
-import {bundleOf, NOW} from './setup.ts'
-import { KEY, OTHER_KEY, store, instance, withResolve, denied, useStore } from './refresher-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { NewestBundle, PrimaryBundles } from '#cli/commands/serve/bundles.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { denied, instance, KEY, OTHER_KEY, useStore, withResolve } from './refresher-setup.ts'
+import { bundleOf, NOW } from './setup.ts'
 
 useStore()
 
@@ -34,7 +34,6 @@ describe('two instances', () => {
     ])
   })
 })
-
 
 describe('the workers of one server', () => {
   const UNAVAILABLE = expect.stringContaining('the policies are not available')
@@ -154,4 +153,3 @@ describe('the workers of one server', () => {
     expect((await ask('any', 'validate?timeout=1s')).said).toEqual(UNAVAILABLE)
   })
 })
-

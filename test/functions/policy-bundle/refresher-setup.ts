@@ -1,13 +1,23 @@
-import {afterEach, beforeEach, expect} from 'vitest'
-import {nodeHash} from '#functions/adapters/hash-node.ts'
-import type {Platform} from '#functions/adapters/ports.ts'
-import {createApp} from '#functions/app.ts'
-import type {Bindings} from '#functions/middleware/http.ts'
-import {ALL_PHASES} from '#functions/runtimes/all-phases.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {type ObjectStore, startObjects} from '#test/fakes/object-store.ts'
-import {pod, review} from '#test/fakes/review.ts'
-import {bundleOf, configWith, deploymentOf, forbids, NOW, newKey, SEAL, type SigningOptions, TOKEN} from './setup.ts'
+import { afterEach, beforeEach, expect } from 'vitest'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { createApp } from '#functions/app.ts'
+import type { Bindings } from '#functions/middleware/http.ts'
+import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
+import { pod, review } from '#test/fakes/review.ts'
+import {
+  bundleOf,
+  configWith,
+  deploymentOf,
+  forbids,
+  NOW,
+  newKey,
+  SEAL,
+  type SigningOptions,
+  TOKEN,
+} from './setup.ts'
 
 export const PLACE = '/policies/prod.json'
 export const KEY = newKey()
@@ -37,7 +47,7 @@ export async function instance(
     ALL_PHASES,
   )
   const work: Promise<void>[] = []
-  const transport: Partial<Bindings> = { afterAnswer: (done) => work.push(done) }
+  const transport: Partial<Bindings> = { waitUntil: (done) => work.push(done) }
   const ask = async (tag: string, path = 'validate?timeout=9s') => {
     const body = JSON.stringify(review({ object: pod(`registry.example/web:${tag}`) }))
     const headers = { 'content-type': 'application/json' }
@@ -86,12 +96,10 @@ export function withResolve() {
 
 export const denied = (tag: string) => expect.stringContaining(`no ${tag}`)
 
-
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useStore(): void {
-beforeEach(async () => {
-  store = await startObjects()
-})
-afterEach(() => store.close())
-
+  beforeEach(async () => {
+    store = await startObjects()
+  })
+  afterEach(() => store.close())
 }

@@ -1,11 +1,11 @@
-import {describe, expect, test} from 'vitest'
-import type {Platform} from '#functions/adapters/ports.ts'
-import {handleRequest} from '#functions/runtimes/web.ts'
-import {MAX_POLICY_BUNDLE_REFRESHES} from '#shared/limits/policy-bundle.ts'
-import type {FetchPort} from '#shared/ports.ts'
-import {hashOf, review} from '#test/fakes/review.ts'
-import {bundleOf, deploymentOf, forbids, ISSUED, NOW, TOKEN} from './setup.ts'
-import { PLACE, KEY, store, instance, withResolve, denied, useStore } from './refresher-setup.ts'
+import { describe, expect, test } from 'vitest'
+import type { Platform } from '#functions/adapters/ports.ts'
+import { handleRequest } from '#functions/runtimes/web.ts'
+import { MAX_POLICY_BUNDLE_REFRESHES } from '#shared/limits/policy-bundle.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { denied, instance, KEY, PLACE, store, useStore, withResolve } from './refresher-setup.ts'
+import { bundleOf, deploymentOf, forbids, ISSUED, NOW, TOKEN } from './setup.ts'
 
 useStore()
 
@@ -114,7 +114,6 @@ describe('a function that has just started', () => {
   })
 })
 
-
 describe('requests that come at once to a function that has just started', () => {
   const many = Array.from({ length: 12 }, () => 'stored')
 
@@ -150,7 +149,6 @@ describe('requests that come at once to a function that has just started', () =>
     expect(await said('stored')).toEqual(denied('stored'))
   })
 })
-
 
 describe('a function that has a bundle', () => {
   test('looks again after refreshSeconds, with the ETag, and never in the way of the review that does', async () => {
@@ -376,5 +374,3 @@ describe('a function that has a bundle', () => {
     }
   })
 })
-
-

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { type BundleTimes, payloadOf, signedBundle } from '#cli/commands/bundle/write.ts'
+import { type BundleTimes, createPayload, signBundle } from '#cli/commands/bundle/write.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import type { Config } from '#functions/deployment/config.ts'
@@ -87,7 +87,7 @@ export async function bundleOf(
   key: TestKey,
   { change, payloadType, sequence = 1, issuedAt = ISSUED, ...times }: SigningOptions = {},
 ): Promise<string> {
-  const payload = payloadOf(deployment, { sequence, issuedAt, ...times })
+  const payload = createPayload(deployment, { sequence, issuedAt, ...times })
   return signPayload(change === undefined ? payload : changed(payload, change), key, payloadType)
 }
 
@@ -105,7 +105,7 @@ export async function signPayload(
 ): Promise<string> {
   const signer = localSigner(privateKey)
   if (payloadType === undefined) {
-    return signedBundle(payload, { keyId: '', sign: (message) => signer.sign(message) })
+    return signBundle(payload, { keyId: '', sign: (message) => signer.sign(message) })
   }
   const sig = toBase64(await signer.sign(preAuthenticationEncoding(payloadType, payload)))
   return JSON.stringify({ payloadType, payload: toBase64(payload), signatures: [{ sig }] })

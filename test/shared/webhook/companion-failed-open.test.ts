@@ -1,7 +1,7 @@
-import {describe, expect, test} from 'vitest'
-import {OUTCOMES_ANNOTATION, SEAL_ANNOTATION} from '#shared/seal/annotation.ts'
-import {POD_RULE} from './policies.ts'
-import { IGNORE, companion, policyNamed, allows, pod, SEAL, BOTH } from './companion-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { allows, BOTH, companion, IGNORE, pod, policyNamed, SEAL } from './companion-setup.ts'
+import { POD_RULE } from './policies.ts'
 
 describe('a policy that shows when the mutate webhook failed open', () => {
   const documents = [{ spec: IGNORE }]
@@ -90,4 +90,3 @@ describe('a policy that shows when the mutate webhook failed open', () => {
     expect(objects).toHaveLength(2)
   })
 })
-

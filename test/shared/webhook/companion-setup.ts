@@ -1,11 +1,11 @@
-import {expect} from 'vitest'
-import {OUTCOMES_ANNOTATION, SEAL_ANNOTATION} from '#shared/seal/annotation.ts'
-import {companionPolicies} from '#shared/webhook/companion/generate.ts'
-import type {CompanionPolicy} from '#shared/webhook/companion/objects.ts'
-import {generateWebhooks} from '#shared/webhook/generate.ts'
-import type {WebhookOptions} from '#shared/webhook/types.ts'
-import {type Asked, policyStep} from './api-server.ts'
-import {compiled, type PolicyText} from './policies.ts'
+import { expect } from 'vitest'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
+import type { CompanionPolicy } from '#shared/webhook/companion/objects.ts'
+import { generateWebhooks } from '#shared/webhook/generate.ts'
+import type { WebhookOptions } from '#shared/webhook/types.ts'
+import { type Asked, policyStep } from './api-server.ts'
+import { compiled, type PolicyText } from './policies.ts'
 
 export const OPTIONS: WebhookOptions = {
   target: { kind: 'url', base: 'https://admission.example.com/v1/prod/token' },
@@ -16,10 +16,13 @@ export const OPTIONS: WebhookOptions = {
   },
 }
 export const IGNORE = { failurePolicy: 'Ignore' }
-export async function companion(documents: readonly PolicyText[], options: Partial<WebhookOptions> = {}) {
+export async function companion(
+  documents: readonly PolicyText[],
+  options: Partial<WebhookOptions> = {},
+) {
   const all = { ...OPTIONS, ...options }
   const { mutating } = await generateWebhooks(await compiled(...documents), all)
-  return { mutating, ...(await companionPolicies(mutating, all)) }
+  return { mutating, ...(await generateCompanionPolicies(mutating, all)) }
 }
 
 export async function policyNamed(

@@ -1,8 +1,19 @@
-import {describe, expect, test} from 'vitest'
-import {OUTCOMES_ANNOTATION, SEAL_ANNOTATION} from '#shared/seal/annotation.ts'
-import {type Asked, formFor} from './api-server.ts'
-import {POD_RULE} from './policies.ts'
-import { OPTIONS, IGNORE, companion, policyNamed, type Request, allows, pod, SEAL, BOTH, POD } from './companion-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { type Asked, formFor } from './api-server.ts'
+import {
+  allows,
+  BOTH,
+  companion,
+  IGNORE,
+  OPTIONS,
+  POD,
+  pod,
+  policyNamed,
+  type Request,
+  SEAL,
+} from './companion-setup.ts'
+import { POD_RULE } from './policies.ts'
 
 const NO_CONTROLLERS = { podControllers: { controllers: [] } }
 const about = (operations: string[], more: object = {}) => ({
@@ -358,5 +369,3 @@ describe('a policy that keeps users from writing our annotations', () => {
     },
   )
 })
-
-

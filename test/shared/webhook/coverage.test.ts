@@ -7,9 +7,9 @@ import { matchesConstraints } from '#shared/policy/match.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
 import { viewOf } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import { companionPolicies } from '#shared/webhook/companion/generate.ts'
-import { shortfallsOf } from '#shared/webhook/gaps.ts'
-import { generateWebhooks, neededWebhooks } from '#shared/webhook/generate.ts'
+import { generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
+import { findGaps } from '#shared/webhook/gaps.ts'
+import { generateWebhooks, listNeededWebhooks } from '#shared/webhook/generate.ts'
 import { readReach } from '#shared/webhook/reach.ts'
 import type { Webhook, WebhookOptions, WebhookPhase } from '#shared/webhook/types.ts'
 import { type Asked, callOf, type Form, formFor, namespaceLabels, reviewOf } from './api-server.ts'
@@ -355,7 +355,7 @@ describe('the webhooks of any set of policies', () => {
         fc.array(asked, { minLength: 20, maxLength: 20 }),
         async (texts, how, requests) => {
           const { mutating } = await generateWebhooks(await loaded(texts as PolicyText[]), how)
-          const { objects, errors } = await companionPolicies(mutating, how)
+          const { objects, errors } = await generateCompanionPolicies(mutating, how)
           expect(errors).toEqual([])
           const refusing = objects.flatMap((object) =>
             object.kind === 'ValidatingAdmissionPolicy' && object.spec.failurePolicy === 'Fail'
@@ -411,13 +411,13 @@ describe('the webhooks of any set of policies', () => {
 describe('applied webhooks, compared with what policies need', () => {
   async function compared(before: readonly object[], now: readonly object[], how: WebhookOptions) {
     const { mutating, validating } = await generateWebhooks(await loaded(before), how)
-    const needs = await neededWebhooks(await loaded(now), { ...how, minor: NEWEST_MINOR })
+    const needs = await listNeededWebhooks(await loaded(now), { ...how, minor: NEWEST_MINOR })
     return needs.map(({ source, phase, webhook }) => {
       const applied = [...mutating.webhooks, ...validating.webhooks].filter((each) =>
         names(each, phase, source.base),
       )
       const reaches = applied.map((each) => readReach(JSON.parse(JSON.stringify(each))))
-      return { webhook, applied, ...shortfallsOf(webhook, reaches) }
+      return { webhook, applied, ...findGaps(webhook, reaches) }
     })
   }
 

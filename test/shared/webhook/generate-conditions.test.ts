@@ -1,6 +1,6 @@
-import {describe, expect, test} from 'vitest'
-import {POD_RULE} from './policies.ts'
-import { CONDITION, generated, constraint, widgets } from './generate-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { CONDITION, constraint, generated, widgets } from './generate-setup.ts'
+import { POD_RULE } from './policies.ts'
 
 describe('generateWebhooks', () => {
   describe('match conditions', () => {
@@ -267,6 +267,4 @@ describe('generateWebhooks', () => {
       },
     )
   })
-
-
 })

@@ -1,7 +1,7 @@
-import {describe, expect, test} from 'vitest'
-import {generateWebhooks} from '#shared/webhook/generate.ts'
-import {compiled, POD_RULE} from './policies.ts'
-import { OPTIONS, generate } from './generate-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { generateWebhooks } from '#shared/webhook/generate.ts'
+import { generate, OPTIONS } from './generate-setup.ts'
+import { compiled, POD_RULE } from './policies.ts'
 
 describe('generateWebhooks', () => {
   describe('what is refused', () => {
@@ -88,5 +88,4 @@ describe('generateWebhooks', () => {
       ])
     })
   })
-
 })

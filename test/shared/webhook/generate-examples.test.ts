@@ -1,9 +1,9 @@
-import {describe, expect, test} from 'vitest'
-import {generateWebhooks, ivpolsNeedingMutation} from '#shared/webhook/generate.ts'
-import {policySources} from '#shared/webhook/sources.ts'
-import type {Webhook} from '#shared/webhook/types.ts'
-import {compiled, POD_RULE} from './policies.ts'
-import { OPTIONS, generated, constraint, widgets } from './generate-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { generateWebhooks, ivpolsNeedingMutation } from '#shared/webhook/generate.ts'
+import { groupPolicySources } from '#shared/webhook/sources.ts'
+import type { Webhook } from '#shared/webhook/types.ts'
+import { constraint, generated, OPTIONS, widgets } from './generate-setup.ts'
+import { compiled, POD_RULE } from './policies.ts'
 
 describe('generateWebhooks', () => {
   describe('the worked examples', () => {
@@ -45,7 +45,6 @@ describe('generateWebhooks', () => {
       expect(validating[0]?.rules).toEqual([{ ...rule, scope: '*' }])
     })
   })
-
 
   test.each([
     {
@@ -99,7 +98,6 @@ describe('generateWebhooks', () => {
     },
   )
 
-
   test.each([
     {
       name: 'a namespace selector',
@@ -137,7 +135,6 @@ describe('generateWebhooks', () => {
     const { validating } = await generated([{ spec: { matchConstraints: constraints } }])
     expect(validating[0]?.rules.some(({ apiGroups }) => apiGroups.includes('apps'))).toBe(autogen)
   })
-
 
   test.each([
     {
@@ -192,7 +189,6 @@ describe('generateWebhooks', () => {
     },
   )
 
-
   test('those that want the same version share a webhook, whoever else there is', async () => {
     const named = (names: string[], spec: Record<string, unknown>) =>
       names.map((name) => ({ name, spec }))
@@ -209,7 +205,6 @@ describe('generateWebhooks', () => {
     const more = await generated([...documents, { name: 'z', spec: widgets() }])
     expect(names(more)).toEqual(names(all))
   })
-
 
   test('a group with both failure policies has two webhooks that each call their own policies', async () => {
     const { validating, mutating } = await generated(
@@ -237,7 +232,6 @@ describe('generateWebhooks', () => {
     expect(mutating).toHaveLength(2)
   })
 
-
   test.each([
     { onMissing: 'verify' as const, paths: ['a'] },
     // Whatever mutate is not called for has no seal, and validate would deny all of it.
@@ -254,20 +248,18 @@ describe('generateWebhooks', () => {
     },
   )
 
-
   test('only policies that have digests pinned are called in the mutate phase', async () => {
     const policies = await compiled(
       { name: 'a' },
       { name: 'b', spec: { validationConfigurations: { mutateDigest: false } } },
     )
-    expect(ivpolsNeedingMutation(policySources(policies).sources).map(({ key }) => key)).toEqual([
-      'a',
-    ])
+    expect(
+      ivpolsNeedingMutation(groupPolicySources(policies).sources).map(({ key }) => key),
+    ).toEqual(['a'])
     const { mutating, validating } = await generateWebhooks(policies, OPTIONS)
     expect(mutating.webhooks[0]?.clientConfig.url).toMatch(/\/ivpol\/mutate\/a$/)
     expect(validating.webhooks[0]?.clientConfig.url).toMatch(/\/ivpol\/validate\/a\/b$/)
   })
-
 
   test('a forced Ignore wins over policies, and the bootstrap condition is on what fails closed only', async () => {
     const documents = [{ name: 'a' }, { name: 'b', spec: { failurePolicy: 'Ignore' } }]
@@ -280,7 +272,6 @@ describe('generateWebhooks', () => {
       started.validating.map(({ matchConditions }) => matchConditions?.map(({ name }) => name)),
     ).toEqual([['exclude-bootstrap-resources'], undefined])
   })
-
 
   test.each([
     { timeouts: {}, mutate: 10, validate: 10 },
@@ -297,7 +288,6 @@ describe('generateWebhooks', () => {
     },
   )
 
-
   test('a Service is called at its path, and a Service of Kyverno at the path alone', async () => {
     const target = { kind: 'service' as const, namespace: 'kyverno', name: 'kyverno-svc' }
     const { validating } = await generated([{ name: 'a' }], {
@@ -309,6 +299,4 @@ describe('generateWebhooks', () => {
       caBundle: btoa('-----BEGIN CERTIFICATE-----'),
     })
   })
-
-
 })

@@ -1,7 +1,7 @@
-import {expect} from 'vitest'
-import {generateWebhooks} from '#shared/webhook/generate.ts'
-import type {GeneratedWebhooks, Webhook, WebhookOptions} from '#shared/webhook/types.ts'
-import {compiled, POD_RULE, type PolicyText, withoutOurs} from './policies.ts'
+import { expect } from 'vitest'
+import { generateWebhooks } from '#shared/webhook/generate.ts'
+import type { GeneratedWebhooks, Webhook, WebhookOptions } from '#shared/webhook/types.ts'
+import { compiled, POD_RULE, type PolicyText, withoutOurs } from './policies.ts'
 
 export const OPTIONS: WebhookOptions = {
   target: { kind: 'url', base: 'https://admission.example.com/v1/prod/token' },
@@ -29,13 +29,13 @@ export async function generated(
 }
 
 export const constraint = (changes: object, rule: object = {}) => ({
-    resourceRules: [{ ...POD_RULE, ...rule }],
-    ...changes,
-  })
+  resourceRules: [{ ...POD_RULE, ...rule }],
+  ...changes,
+})
 export const widgets = (changes: object = {}) => ({
-    matchConstraints: {
-      resourceRules: [
-        { ...POD_RULE, apiGroups: ['example.com'], resources: ['widgets'], ...changes },
-      ],
-    },
-  })
+  matchConstraints: {
+    resourceRules: [
+      { ...POD_RULE, apiGroups: ['example.com'], resources: ['widgets'], ...changes },
+    ],
+  },
+})

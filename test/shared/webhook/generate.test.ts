@@ -1,10 +1,10 @@
 import fc from 'fast-check'
-import {beforeAll, describe, expect, test} from 'vitest'
-import type {CompiledPolicy} from '#shared/policy/types.ts'
-import {generateWebhooks} from '#shared/webhook/generate.ts'
-import type {Webhook, WebhookOptions} from '#shared/webhook/types.ts'
-import {compiled, POD_RULE, type PolicyText} from './policies.ts'
-import { OPTIONS, CONDITION, generated } from './generate-setup.ts'
+import { beforeAll, describe, expect, test } from 'vitest'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { generateWebhooks } from '#shared/webhook/generate.ts'
+import type { Webhook, WebhookOptions } from '#shared/webhook/types.ts'
+import { CONDITION, generated, OPTIONS } from './generate-setup.ts'
+import { compiled, POD_RULE, type PolicyText } from './policies.ts'
 
 const UPSTREAM: WebhookOptions = { ...OPTIONS, baseName: 'kyverno.svc' }
 const rulesOf = ({ rules }: Webhook) =>
@@ -37,7 +37,6 @@ describe('generateWebhooks', () => {
     ])
   })
 
-
   test('names that are the same end in hashes, and so does a policy that is called what such a name is', async () => {
     const spec = { webhookConfiguration: { timeoutSeconds: 7 } }
     const twins = [
@@ -56,7 +55,6 @@ describe('generateWebhooks', () => {
     expect(all).toEqual(expect.arrayContaining(names))
     expect(await namesOf([third, ...twins].toReversed())).toEqual(all)
   })
-
 
   test.each([
     { name: 'basic', spec: {} },
@@ -85,7 +83,6 @@ describe('generateWebhooks', () => {
     },
   )
 
-
   test('with controllers listed only those are added', async () => {
     const spec = {
       matchConditions: [CONDITION],
@@ -94,7 +91,6 @@ describe('generateWebhooks', () => {
     const { validating } = await generated([{ name: 'n', namespace: 'team-a', spec }])
     expect(validating.map(rulesOf)).toEqual([[': pods', 'apps: deployments']])
   })
-
 
   test.each(['countersign.dev', 'kyverno.svc'])(
     'no two webhooks of a configuration have one name, below %s',
@@ -120,7 +116,6 @@ describe('generateWebhooks', () => {
       }
     },
   )
-
 
   test('a namespaced policy is pinned to its namespace and a cluster policy keeps its selector, both before the global one', async () => {
     const NOT_SYSTEM = {
@@ -151,7 +146,6 @@ describe('generateWebhooks', () => {
       },
     ])
   })
-
 
   describe('order', () => {
     let policies: CompiledPolicy[]
@@ -208,7 +202,6 @@ describe('generateWebhooks', () => {
     })
   })
 
-
   test('namespaceObject stays with the function, by the syntax tree and not by the text', async () => {
     const { validating, notes } = await generated([
       {
@@ -237,7 +230,6 @@ describe('generateWebhooks', () => {
       },
     ])
   })
-
 
   test('conditions about controllers are rewritten on the syntax tree', async () => {
     const { validating } = await generated([
@@ -268,7 +260,6 @@ describe('generateWebhooks', () => {
     ])
   })
 
-
   test.each(['countersign.dev', 'kyverno.svc'])(
     'the mutating webhook repeats its twin and says that it is called again, below %s',
     async (baseName) => {
@@ -294,6 +285,4 @@ describe('generateWebhooks', () => {
       expect(validate).not.toHaveProperty('reinvocationPolicy')
     },
   )
-
-
 })

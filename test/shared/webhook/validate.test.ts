@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { WebhookConfiguration } from '#shared/webhook/types.ts'
-import { urlErrors, validateWebhookConfiguration } from '#shared/webhook/validate.ts'
+import { findUrlErrors, validateWebhookConfiguration } from '#shared/webhook/validate.ts'
 
 const WEBHOOK = {
   name: 'a.example.com',
@@ -265,7 +265,7 @@ describe('urlFaults', () => {
     'https://[2001:db8::1]:8443/',
     'HTTPS://a/%20?',
   ])('%s is accepted', (url) => {
-    expect(urlErrors(url)).toEqual([])
+    expect(findUrlErrors(url)).toEqual([])
   })
 
   test.each<[string, RegExp[]]>([
@@ -282,7 +282,7 @@ describe('urlFaults', () => {
     ['https://a/\n', [/must be a valid URL/]],
     ['', [/URL scheme/, /host must be/]],
   ])('%s is refused', (url, expected) => {
-    expect(urlErrors(url)).toEqual(expected.map((each) => expect.stringMatching(each)))
+    expect(findUrlErrors(url)).toEqual(expected.map((each) => expect.stringMatching(each)))
   })
 })
 
@@ -312,7 +312,7 @@ describe('the path of a Service', () => {
     '/v1/prod/SecretToken_',
     'https://u:secrettoken@a/secrettoken?secrettoken#secrettoken',
   ])('what is said of %s does not hold it: the path has the token of a cluster', (text) => {
-    const said = [...servicePathErrors(text), ...urlErrors(text)]
+    const said = [...servicePathErrors(text), ...findUrlErrors(text)]
     expect(said.length).toBeGreaterThan(1)
     expect(said.join()).not.toMatch(/secrettoken/i)
   })

@@ -2,7 +2,7 @@ import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { checkMirror, isMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { fetchTargets } from '#cli/config/trust/refresh.ts'
-import { publicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
+import { loadPublicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
 import { readText } from '#cli/files/read.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
@@ -84,7 +84,7 @@ async function findInstance(io: Io, options: SigningOptions): Promise<SigstoreIn
 
 async function readTufRoot(mirror: string, file: string | undefined): Promise<Uint8Array> {
   if (file !== undefined) return utf8((await readText(file, 'CONFIG_INVALID')).text)
-  if (mirror === PUBLIC_GOOD) return publicGoodSeed().root
+  if (mirror === PUBLIC_GOOD) return loadPublicGoodSeed().root
   throw badInput(`the TUF repository ${mirror} needs its root: give --root or set TUF_ROOT_JSON`)
 }
 

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { runInNewContext } from 'node:vm'
 import { badInput } from '#cli/common/errors.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
-import { lendFetch } from '#functions/adapters/network-node.ts'
+import { overrideFetch } from '#functions/adapters/network-node.ts'
 import {
   type Deployment,
   formatDeployment,
@@ -66,10 +66,10 @@ export async function startBundles(
   const { fetch } = globalThis
   // Bundles of earlier releases call the global `fetch`, and use only what a FetchPort has.
   globalThis.fetch = ports.fetch as typeof fetch
-  lendFetch(ports.fetch)
+  overrideFetch(ports.fetch)
   const close = () => {
     globalThis.fetch = fetch
-    lendFetch(undefined)
+    overrideFetch(undefined)
     patched.restore()
     rmSync(copies, { recursive: true, force: true })
   }

@@ -1,6 +1,6 @@
 import { hashToken } from '#cli/common/token.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { hashed } from '#functions/deployment/create.ts'
+import { hashDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { toBase64 } from '#shared/bytes.ts'
 
@@ -34,5 +34,5 @@ export async function toLocalDeployment(
     },
     clusters: [{ ...caller, api, tokens: [await hashToken(LOCAL_TOKEN)] }],
   }
-  return hashed(local, policies)
+  return hashDeployment(local, policies)
 }

@@ -4,13 +4,13 @@ import type { Io } from '#cli/common/io.ts'
 import { hashToken, isGeneratedToken } from '#cli/common/token.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { parseConfig } from '#cli/config/parse.ts'
-import { readPolicyFiles, type TellNote } from '#cli/config/policy-files.ts'
-import { policyOptionsOf, STAND_IN } from '#cli/config/policy-settings.ts'
+import { readPolicyFiles, type ReportNote } from '#cli/config/policy-files.ts'
+import { getPolicyOptions, STAND_IN } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
-import { hashed } from '#functions/deployment/create.ts'
+import { hashDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { endpointOf, endpointsOf } from '#functions/deployment/endpoints.ts'
+import { getClusterEndpoint, expandEndpoint } from '#functions/deployment/endpoints.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
 import { imagePolicyKey, isException } from '#shared/apiserver/input/image-policies.ts'
 import { isImagePolicy } from '#shared/apiserver/input/objects.ts'
@@ -18,8 +18,8 @@ import type { InputObject } from '#shared/apiserver/source.ts'
 import { parseJson } from '#shared/json.ts'
 import { readKmsSettings } from '../../test/live.ts'
 import { defaultWebhooks } from '../../webhooks/setup.ts'
-import { targetOf } from '../../webhooks/target.ts'
-import { minorOf } from '../../webhooks/version.ts'
+import { resolveTarget } from '../../webhooks/target.ts'
+import { parseMinor } from '../../webhooks/version.ts'
 import { findHooks } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { loadBuiltDeployment } from './bundles.ts'
@@ -96,12 +96,12 @@ async function deploymentAt(
       throw badInput('--bundles have their image policies built in: leave out the given ones')
     return loadBuiltDeployment(source)
   }
-  const tell: TellNote = ({ file, message }) => notes.add(`${file} ${message}`)
+  const tell: ReportNote = ({ file, message }) => notes.add(`${file} ${message}`)
   const { deployment, policies: folder } = await loadDeployment(source, tell)
   if (given.length === 0) return deployment
   const { config, policyOptions } = await readConfig(source)
   const defaultNamespace = options.namespace ?? 'default'
-  return hashed(
+  return hashDeployment(
     config,
     await compileTogether(await readPolicyFiles(folder, tell), given, {
       ...policyOptions,
@@ -116,7 +116,7 @@ async function bareDeployment(
 ): Promise<Deployment> {
   const { config, policyOptions } = await createBareConfig(io.env)
   const defaultNamespace = options.namespace ?? 'default'
-  return hashed(config, await compileTogether([], given, { ...policyOptions, defaultNamespace }))
+  return hashDeployment(config, await compileTogether([], given, { ...policyOptions, defaultNamespace }))
 }
 
 /** False for a placeholder. */
@@ -129,9 +129,9 @@ async function generated(
   cluster: ClusterConfig,
   { options }: SimulateSession,
 ): Promise<InputObject[]> {
-  const endpoints = endpointsOf(endpointOf(deployment.config, cluster))
-  const target = targetOf({}, endpoints, `/v1/${cluster.name}/${LOCAL_TOKEN}`)
-  const minor = minorOf(options.kubernetes ?? cluster.kubernetes)
+  const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))
+  const target = resolveTarget({}, endpoints, `/v1/${cluster.name}/${LOCAL_TOKEN}`)
+  const minor = parseMinor(options.kubernetes ?? cluster.kubernetes)
   const { mutating, validating, errors } = await defaultWebhooks(deployment, cluster, {
     target,
     ...(minor && { minor }),
@@ -151,7 +151,7 @@ export async function createBareConfig(
   const { region } = readKmsSettings(env)
   const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
   const trust = await loadTrust([], '.', Date.now())
-  const { registries: _, ...policyOptions } = policyOptionsOf(config, trust, Date.now())
+  const { registries: _, ...policyOptions } = getPolicyOptions(config, trust, Date.now())
   return { config, policyOptions }
 }
 

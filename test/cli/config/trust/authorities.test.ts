@@ -1,26 +1,26 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
-  authoritiesOf,
-  changesOf,
   dayOf,
+  diffAuthorities,
+  listAuthorities,
   type TrustedAuthority,
 } from '#cli/config/trust/authorities.ts'
-import { stateOf } from '#cli/config/trust/metadata.ts'
-import { isMirror, mirrorOf } from '#cli/config/trust/mirror.ts'
-import { publicGoodSeed } from '#cli/config/trust/seed.ts'
+import { parseRoleState } from '#cli/config/trust/metadata.ts'
+import { isMirror, normalizeMirror } from '#cli/config/trust/mirror.ts'
+import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 
 const bytesOf = (value: unknown) => utf8(JSON.stringify(value))
 
-describe('authoritiesOf', () => {
+describe('listAuthorities', () => {
   test('names everything of a trusted root, and ends a chain with the first of its certificates', () => {
     const world = new SigstoreWorld()
     const id = expect.stringMatching(/^[0-9a-f]{16}$/)
     const from = '2025-05-25T19:06:40.000Z'
-    expect(authoritiesOf(bytesOf(world.trustedRoot()))).toEqual([
+    expect(listAuthorities(bytesOf(world.trustedRoot()))).toEqual([
       {
         kind: 'certificate authority',
         name: 'CN=Example CA',
@@ -42,7 +42,7 @@ describe('authoritiesOf', () => {
   })
 
   test('knows the public-good instance', () => {
-    const named = authoritiesOf(publicGoodSeed().trustedRoot).map(
+    const named = listAuthorities(loadPublicGoodSeed().trustedRoot).map(
       ({ kind, name }) => `${kind} ${name}`,
     )
     expect(named).toContain('certificate authority https://fulcio.sigstore.dev')
@@ -54,7 +54,7 @@ describe('authoritiesOf', () => {
   test('prefers the end the root gives when it is the earlier one', () => {
     const root = new SigstoreWorld().trustedRoot()
     root.certificateAuthorities[0].validFor.end = '2025-06-01T00:00:00Z'
-    const [authority] = authoritiesOf(bytesOf(root))
+    const [authority] = listAuthorities(bytesOf(root))
     expect(authority?.until).toBe('2025-06-01T00:00:00.000Z')
   })
 
@@ -64,7 +64,7 @@ describe('authoritiesOf', () => {
     fc.assert(
       fc.property(fc.oneof(document.map(bytesOf), fc.uint8Array()), (bytes) => {
         try {
-          for (const { kind, until } of authoritiesOf(bytes)) {
+          for (const { kind, until } of listAuthorities(bytes)) {
             expect(kind).toBeTypeOf('string')
             expect(dayOf(Date.parse(until ?? ''))).toBeTypeOf('string')
           }
@@ -77,7 +77,7 @@ describe('authoritiesOf', () => {
   })
 })
 
-describe('changesOf', () => {
+describe('diffAuthorities', () => {
   const log = (id: string, until?: string): TrustedAuthority => ({
     kind: 'log',
     name: 'https://log.example.com',
@@ -131,16 +131,19 @@ describe('changesOf', () => {
       ],
     },
   ])('gives $name', ({ before, after, changes }) => {
-    expect(changesOf(before, after)).toEqual(changes)
+    expect(diffAuthorities(before, after)).toEqual(changes)
   })
 })
 
-describe('stateOf', () => {
+describe('parseRoleState', () => {
   const signed = (fields: object) =>
     bytesOf({ signed: { _type: 'root', version: 3, expires: '2026-01-01T00:00:00Z', ...fields } })
 
   test('reads version and end', () => {
-    expect(stateOf(signed({}), 'root')).toEqual({ version: 3, expires: '2026-01-01T00:00:00Z' })
+    expect(parseRoleState(signed({}), 'root')).toEqual({
+      version: 3,
+      expires: '2026-01-01T00:00:00Z',
+    })
   })
 
   test.each([
@@ -150,7 +153,7 @@ describe('stateOf', () => {
     { name: 'no signed part', bytes: bytesOf({}) },
     { name: 'no JSON', bytes: utf8('<html>') },
   ])('gives nothing for $name', ({ bytes }) => {
-    expect(stateOf(bytes, 'root')).toBeUndefined()
+    expect(parseRoleState(bytes, 'root')).toBeUndefined()
   })
 })
 
@@ -163,14 +166,14 @@ describe('mirrors', () => {
     ['https://tuf.example.com/A', 'https://tuf.example.com/A'],
     ['no address', 'no address'],
   ])('%s is spelled %s', (mirror, spelling) => {
-    expect(mirrorOf(mirror)).toBe(spelling)
+    expect(normalizeMirror(mirror)).toBe(spelling)
   })
 
   test('one spelling is enough, and whatever is a mirror stays one', () => {
     fc.assert(
       fc.property(fc.oneof(fc.webUrl(), fc.string()), (text) => {
-        expect(mirrorOf(mirrorOf(text))).toBe(mirrorOf(text))
-        if (isMirror(text)) expect(isMirror(mirrorOf(text))).toBe(true)
+        expect(normalizeMirror(normalizeMirror(text))).toBe(normalizeMirror(text))
+        if (isMirror(text)) expect(isMirror(normalizeMirror(text))).toBe(true)
       }),
     )
   })

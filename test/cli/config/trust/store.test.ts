@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { publicGoodSeed } from '#cli/config/trust/seed.ts'
+import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { TrustEntry } from '#functions/deployment/config.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
@@ -55,14 +55,14 @@ describe('loadTrust', () => {
     'knows the public-good instance as %s without any entry',
     async (mirror) => {
       const { options } = await load([])
-      const seed = publicGoodSeed()
+      const seed = loadPublicGoodSeed()
       expect(options.trustedRoot(mirror)).toBe(new TextDecoder().decode(seed.trustedRoot))
       expect(options.tufRootHash(mirror)).toBe(hashOf(seed.root))
     },
   )
 
   test('has a public-good root that the functions can read', async () => {
-    const { trustedRoot } = publicGoodSeed()
+    const { trustedRoot } = loadPublicGoodSeed()
     await expect(loadTrustedRoot(trustedRoot)).resolves.toMatchObject({ logs: expect.any(Array) })
   })
 

@@ -4,8 +4,8 @@ import path from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
 import { AWS_CREDENTIALS_TIMEOUT_MS } from '#functions/adapters/aws/transport.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { type EnvVars, kmsFrom, type Platform } from '#functions/adapters/ports.ts'
-import { amazonLogin } from '#functions/adapters/registry-credentials/amazon.ts'
+import { createKms, type EnvVars, type Platform } from '#functions/adapters/ports.ts'
+import { getAmazonCredentials } from '#functions/adapters/registry-credentials/amazon.ts'
 import { putEvents } from '#functions/events/eventbridge-client.ts'
 import { fetchBundle } from '#functions/policy-bundle/source/fetch.ts'
 import { utf8 } from '#shared/bytes.ts'
@@ -32,7 +32,7 @@ const SERVICES = [
   {
     id: 'KMS',
     call: (platform: Platform, region: string) =>
-      kmsFrom(platform).generateMac({ keyId: 'alias/a', region }, utf8('a'), never()),
+      createKms(platform).generateMac({ keyId: 'alias/a', region }, utf8('a'), never()),
     usual: 'kms.us-east-2.amazonaws.com',
     fips: 'kms-fips.us-east-2.amazonaws.com',
     dualStack: 'kms.us-east-2.api.aws',
@@ -40,7 +40,11 @@ const SERVICES = [
   {
     id: 'ECR',
     call: (platform: Platform, region: string) =>
-      amazonLogin({ service: 'ecr', region, fips: false, dualStack: false }, platform, never()),
+      getAmazonCredentials(
+        { service: 'ecr', region, fips: false, dualStack: false },
+        platform,
+        never(),
+      ),
     usual: 'api.ecr.us-east-2.amazonaws.com',
     fips: 'api.ecr-fips.us-east-2.amazonaws.com',
     dualStack: 'ecr.us-east-2.api.aws',
@@ -262,7 +266,7 @@ test('an endpoint that the config names wins over the settings', async () => {
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value)
   const { platform, hosts } = platformWith(process.env)
   const at = { region: 'us-east-2', endpoint: 'https://own.example' }
-  await kmsFrom(platform).generateMac({ keyId: 'alias/a', ...at }, utf8('a'), never())
+  await createKms(platform).generateMac({ keyId: 'alias/a', ...at }, utf8('a'), never())
   const source = { kind: 's3', bucket: 'bucket', key: 'k', ...at } as const
   await fetchBundle({ source }, undefined, { config, platform, signal: never() })
   expect(hosts).toEqual(['own.example', 'own.example'])

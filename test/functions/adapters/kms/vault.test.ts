@@ -6,7 +6,7 @@ import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.
 import { createVault, type VaultOptions } from '#functions/adapters/kms/vault.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_VAULT_ANSWER_BYTES } from '#shared/limits/kms.ts'
+import { MAX_VAULT_RESPONSE_BYTES } from '#shared/limits/kms.ts'
 import type { FetchPort, VaultKey } from '#shared/ports.ts'
 import { startVault, type VaultEmulator, type VaultFailure } from '#test/fakes/vault/server.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
@@ -193,7 +193,7 @@ describe('createVault', () => {
     },
     {
       name: 'an answer that is too large',
-      error: { kind: 'body', body: ' '.repeat(MAX_VAULT_ANSWER_BYTES + 1) },
+      error: { kind: 'body', body: ' '.repeat(MAX_VAULT_RESPONSE_BYTES + 1) },
       reason: 'invalid response, it is too large',
       tries: 1,
     },

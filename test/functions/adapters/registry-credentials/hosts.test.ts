@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { amazonLogin } from '#functions/adapters/registry-credentials/amazon.ts'
+import { getAmazonCredentials } from '#functions/adapters/registry-credentials/amazon.ts'
 import {
-  ecrApi,
+  type CloudProvider,
+  findEcrApi,
   isHostOf,
-  type LoginProvider,
 } from '#functions/adapters/registry-credentials/hosts.ts'
 
-const PROVIDERS: LoginProvider[] = ['amazon', 'azure', 'google', 'github']
+const PROVIDERS: CloudProvider[] = ['amazon', 'azure', 'google', 'github']
 const HOSTS = [
   '111122223333.dkr.ecr.eu-central-1.amazonaws.com',
   '111122223333.dkr.ecr-fips.us-east-1.amazonaws.com',
@@ -86,14 +86,16 @@ describe('the host of a registry', () => {
     ['dkr.ecr.eu-isoe-west-1.cloud.adc-e.uk', 'api.ecr.eu-isoe-west-1.cloud.adc-e.uk'],
     ['dkr-ecr.eu-isoe-west-1.on.cloud-aws.adc-e.uk', 'ecr.eu-isoe-west-1.api.cloud-aws.adc-e.uk'],
   ])('of ECR, %s, has its credentials from %s', async (name, host) => {
-    const api = ecrApi(`111122223333.${name}`) ?? expect.unreachable()
+    const api = findEcrApi(`111122223333.${name}`) ?? expect.unreachable()
     const asked: string[] = []
     const fetch = async (url: string) => {
       asked.push(url)
       return new Response(null, { status: 403 })
     }
     const platform = { credentials: { accessKeyId: 'test', secretAccessKey: 'test' }, fetch }
-    await expect(amazonLogin(api, platform, new AbortController().signal)).rejects.toThrow('403')
+    await expect(getAmazonCredentials(api, platform, new AbortController().signal)).rejects.toThrow(
+      '403',
+    )
     expect(asked).toEqual([`https://${host}/`])
   })
 
@@ -109,6 +111,6 @@ describe('the host of a registry', () => {
     // Anyone can have a bucket of this name.
     'dkr.ecr.s3-us-west-2.amazonaws.com',
   ])('is not of ECR where region and domain do not fit: %s', (name) => {
-    expect(ecrApi(`111122223333.${name}`)).toBeUndefined()
+    expect(findEcrApi(`111122223333.${name}`)).toBeUndefined()
   })
 })

@@ -1,4 +1,13 @@
-import {AMAZON, AWS, AZURE, AZURE_ENTRY, GITHUB, GITHUB_TOKEN, GOOGLE_ENTRY, type Internet} from './setup.ts'
+import {
+  AMAZON,
+  AWS,
+  AZURE,
+  AZURE_ENTRY,
+  GITHUB,
+  GITHUB_TOKEN,
+  GOOGLE_ENTRY,
+  type Internet,
+} from './setup.ts'
 
 export const ECR = '111122223333.dkr.ecr.eu-central-1.amazonaws.com'
 

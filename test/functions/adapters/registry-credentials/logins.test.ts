@@ -1,10 +1,24 @@
-import {describe, expect, test} from 'vitest'
-import {LOGIN_REFUSAL_TTL_MS, LOGIN_SLACK_MS} from '#functions/adapters/registry-credentials/cache.ts'
-import {MAX_REGISTRY_TOKEN_TTL_MS} from '#shared/limits/registry.ts'
-import type {FetchInit} from '#shared/ports.ts'
-import {hideAwsCredentials} from '#test/fakes/aws-machine.ts'
-import {AMAZON, AZURE_ENTRY, ENV, GITHUB, GOOGLE_ENTRY, googleKey, type Internet, pull, START, startInternet} from './setup.ts'
+import { describe, expect, test } from 'vitest'
+import {
+  REFUSAL_TTL_MS,
+  RENEW_BEFORE_EXPIRY_MS,
+} from '#functions/adapters/registry-credentials/cache.ts'
+import { MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
+import type { FetchInit } from '#shared/ports.ts'
+import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
 import { ECR, REGISTRIES, secretsOf } from './logins-setup.ts'
+import {
+  AMAZON,
+  AZURE_ENTRY,
+  ENV,
+  GITHUB,
+  GOOGLE_ENTRY,
+  googleKey,
+  type Internet,
+  pull,
+  START,
+  startInternet,
+} from './setup.ts'
 
 describe('a provider', () => {
   test.each(REGISTRIES)('logs in to $name', async ({ host, entry, asks, auth }) => {
@@ -79,7 +93,6 @@ describe('a provider', () => {
   })
 })
 
-
 describe('credentials of a provider', () => {
   /** An Azure-free world with one registry of Google's. */
   async function google(internet: Internet) {
@@ -106,8 +119,8 @@ describe('credentials of a provider', () => {
     const client = await google(internet)
     for (const [now, calls] of [
       [START, 1],
-      [START + 3_599_000 - LOGIN_SLACK_MS - 1, 1],
-      [START + 3_599_000 - LOGIN_SLACK_MS, 2],
+      [START + 3_599_000 - RENEW_BEFORE_EXPIRY_MS - 1, 1],
+      [START + 3_599_000 - RENEW_BEFORE_EXPIRY_MS, 2],
     ] as const) {
       internet.clock.now = now
       expect(await pull(client, 'gcr.io')).toBe('ok')
@@ -137,7 +150,7 @@ describe('credentials of a provider', () => {
     const stop = internet.clouds.errors.add({ kind: 'status', status: 403 })
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNAUTHORIZED/)
     stop()
-    internet.clock.now += LOGIN_REFUSAL_TTL_MS - 1
+    internet.clock.now += REFUSAL_TTL_MS - 1
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNAUTHORIZED/)
     internet.clock.now += 1
     expect(await pull(client, 'gcr.io')).toBe('ok')
@@ -165,7 +178,6 @@ describe('credentials of a provider', () => {
     expect(await pull(client, 'gcr.io')).toBe('ok')
   })
 })
-
 
 describe('a provider that gives no credentials', () => {
   test.each<{ name: string; error: object; code: string; tries?: number; only?: string[] }>([
@@ -331,5 +343,3 @@ describe('a provider that gives no credentials', () => {
     },
   )
 })
-
-

@@ -1,8 +1,20 @@
-import {describe, expect, test} from 'vitest'
-import {LOGIN_REFUSAL_TTL_MS} from '#functions/adapters/registry-credentials/cache.ts'
-import {hideAwsCredentials} from '#test/fakes/aws-machine.ts'
-import {ALL, AMAZON, AWS, AZURE, ENV, GITHUB, GITHUB_TOKEN, GOOGLE_ENTRY, type Internet, pull, startInternet} from './setup.ts'
-import { ECR, REGISTRIES, secretsOf, base64 } from './logins-setup.ts'
+import { describe, expect, test } from 'vitest'
+import { REFUSAL_TTL_MS } from '#functions/adapters/registry-credentials/cache.ts'
+import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
+import { base64, ECR, REGISTRIES, secretsOf } from './logins-setup.ts'
+import {
+  ALL,
+  AMAZON,
+  AWS,
+  AZURE,
+  ENV,
+  GITHUB,
+  GITHUB_TOKEN,
+  GOOGLE_ENTRY,
+  type Internet,
+  pull,
+  startInternet,
+} from './setup.ts'
 
 describe('credentials of a docker config', () => {
   const login = { username: 'deploy', password: 'glpat-s3cr3t' }
@@ -38,7 +50,6 @@ describe('credentials of a docker config', () => {
   )
 })
 
-
 describe('ECR Public', () => {
   const host = 'public.ecr.aws'
   const denied = { status: 400, body: '{"__type":"AccessDeniedException"}' }
@@ -69,11 +80,10 @@ describe('ECR Public', () => {
     internet.clouds.errors.add({ kind: 'status', ...denied }, { times: 1 })
     const client = internet.client({ credentials: [AMAZON] })
     expect(await pull(client, host)).toMatch(/^REGISTRY_UNAUTHORIZED: token service/)
-    internet.clock.now += LOGIN_REFUSAL_TTL_MS
+    internet.clock.now += REFUSAL_TTL_MS
     expect(await pull(client, host)).toBe('ok')
   })
 })
-
 
 describe('which credentials a registry gets', () => {
   const fixed = { host: 'gcr.io', usernameEnv: 'NAME', passwordEnv: 'PASSWORD' }
@@ -174,9 +184,12 @@ describe('which credentials a registry gets', () => {
       name: 'a provider the config does not have',
       names: { secrets: ['team'], providers: ['amazon' as const] },
     },
-  ])('the result is inconclusive with $name, also when another name would do', async ({ names }) => {
-    expect(await loginFor('gcr.io', names)).toBe('CONFIG_INVALID:')
-  })
+  ])(
+    'the result is inconclusive with $name, also when another name would do',
+    async ({ names }) => {
+      expect(await loginFor('gcr.io', names)).toBe('CONFIG_INVALID:')
+    },
+  )
 
   test('of two entries of one provider that which names the registry', async () => {
     const credentials = [
@@ -192,7 +205,6 @@ describe('which credentials a registry gets', () => {
     expect(await loginFor('gcr.io', undefined, { credentials })).toBe('none')
   })
 })
-
 
 describe('a secret', () => {
   /** Where each may go; a registry's own refresh token goes to its token service. */
@@ -370,5 +382,3 @@ describe('a secret', () => {
     expect(registry.requests.map(({ headers: sent }) => sent.authorization)).toEqual([undefined])
   })
 })
-
-
