@@ -111,7 +111,7 @@ describeCluster('changes to a running installation', () => {
     await deploy()
     await ns.kubectl('create --dry-run=server -f -', pod(images.unsigned.tag))
     expect(await coverage()).toMatch(
-      /^FAIL .*"signed".* namespaceSelector demands env in \(prod\)$/,
+      /^FAIL .*"signed".* namespaceSelector requires env in \(prod\)$/,
     )
     await apply()
     expect(await coverage()).toMatch(/^ok [^\n]*$/)
@@ -131,7 +131,7 @@ describeCluster('changes to a running installation', () => {
     )
     await apply()
     expect((await follow('Check')).stdout).toMatch(
-      /^FAIL +coverage .* objectSelector demands app in \(one\)\n.*`kubectl replace -f -`/m,
+      /^FAIL +coverage .* objectSelector requires app in \(one\)\n.*`kubectl replace -f -`/m,
     )
     succeeded(await stage.plane.kubectl('replace -f -', await stage.project.webhooks()))
     expect(await coverage()).toMatch(/^ok [^\n]*$/)

@@ -315,7 +315,7 @@ describe('doctor', () => {
     expect(of('auth')).toMatchObject({
       status: 'fail',
       found: 'the endpoint rejected the token (404)',
-      fix: expect.stringMatching(/tokens rotate.*in none of cidrs.*not in the deployed config/),
+      fix: expect.stringMatching(/tokens rotate.*is not in cidrs.*not in the deployed config/),
     })
     expect(of('mutate')?.status).toBe('skip')
   })

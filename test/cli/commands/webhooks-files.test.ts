@@ -32,7 +32,7 @@ describe('countersign webhooks', () => {
       const args = ['--cluster', 'prod-eu', '--flavour', 'kustomize', '--out', out]
       const { code, out: text } = await webhooks(args, withToken)
       expect(code).toBe(0)
-      expect(text).toContain('contain the cluster token')
+      expect(text).toContain('contains the cluster token')
       expect(await filesBelow()).toEqual([
         'kustomization.yaml',
         'mutating-webhooks.yaml',

@@ -72,7 +72,7 @@ describe('countersign webhooks', () => {
     })
     // Said aloud, above the objects and beside them.
     for (const said of [text, err])
-      expect(said).toContain('nothing in kube-node-lease and kube-system')
+      expect(said).toContain('images in kube-node-lease and kube-system')
     expect(text).toContain('# The URLs contain the cluster token: treat this file as a secret')
     expect(err).not.toContain(TOKEN)
   })

@@ -100,7 +100,7 @@ describe('inputs', () => {
     ['--patch-type apply --old @pod', POD, 0, 'UPDATE Pod'],
     ['', POD, 0, 'With --complete, objects that were not given are treated as absent.'],
     ['--kubernetes v1.31.2-eks-1', POD, 0, 'Admitted'],
-    ['--kubernetes 1.99', POD, 0, 'Kubernetes 1.99 is taken for 1.'],
+    ['--kubernetes 1.99', POD, 0, 'Kubernetes 1.99 is treated as 1.'],
     ['--validate=false', { ...POD, spek: {} }, 0, 'Admitted'],
     ['-n shop', POD, 0, 'Assumptions - namespace shop exists'],
     ['-n shop --complete', POD, 1, 'Error from server (NotFound): namespaces "shop" not found'],
