@@ -31,7 +31,7 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
   const folder = path.dirname(file)
   try {
     const read = async (name: string) => (await readText(name, 'CONFIG_INVALID')).text
-    const [{ clusters }, { policyBundle }, trust] = await allOf([
+    const [{ clusters }, { policyBundle }, trust] = await awaitAll([
       withAuthorities(checked, folder, read),
       withBundleKey(checked, folder, read),
       loadTrust(checked.trust ?? [], folder, now),
@@ -68,7 +68,7 @@ export async function readPolicySettings(
 }
 
 /** Like `Promise.all`, but merges the errors of all rejections into one error. */
-async function allOf<T extends readonly unknown[]>(
+async function awaitAll<T extends readonly unknown[]>(
   work: readonly [...{ [K in keyof T]: Promise<T[K]> }],
 ): Promise<T> {
   const settled = await Promise.allSettled(work)
@@ -112,7 +112,7 @@ async function withAuthorities(
       continue
     }
     try {
-      const ca = certificatesIn(await read(resolveFrom(folder, cluster.api.caFile)))
+      const ca = extractCertificates(await read(resolveFrom(folder, cluster.api.caFile)))
       clusters.push({ ...cluster, api: { ...cluster.api, ca } })
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'reading the certificates')
@@ -125,7 +125,7 @@ async function withAuthorities(
 }
 
 /** Extracts only the certificates from PEM. Some tools store private keys alongside them. */
-function certificatesIn(text: string): string {
+function extractCertificates(text: string): string {
   if (text.length > MAX_CLUSTER_CA_CHARS) {
     throw invalid(`has more than ${MAX_CLUSTER_CA_CHARS} characters`)
   }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { acceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#cli/http/admission-response.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { admitted } from '#shared/admission/response.ts'
 import { parseJson } from '#shared/json.ts'
@@ -339,7 +339,7 @@ describe('whatever comes', () => {
         }
         const value = parseJson(text)
         const { uid } = JSON.parse(text).response
-        expect(acceptedResponse(JSON.stringify(value), uid, 'validate').allowed).toBe(
+        expect(readAcceptedResponse(JSON.stringify(value), uid, 'validate').allowed).toBe(
           calls.length === 1,
         )
       }),

@@ -65,7 +65,7 @@ function checkClusterName(name: string): void {
 async function issue(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   const yaml = await readYaml(options.config)
   const existing = findCluster(yaml, options.cluster)
-  if (existing !== undefined && hashesOf(existing).length > 0) {
+  if (existing !== undefined && getHashes(existing).length > 0) {
     throw invalid(
       yaml,
       `cluster ${options.cluster} already has a token; \`tokens rotate\` adds a new one`,
@@ -85,7 +85,7 @@ async function issue(cli: Cli, options: TokenOptions): Promise<ExitCode> {
 async function rotate(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   const yaml = await readYaml(options.config)
   const cluster = requireCluster(yaml, options.cluster)
-  const hashes = hashesOf(cluster)
+  const hashes = getHashes(cluster)
   if (hashes.length >= MAX_TOKENS) {
     throw invalid(
       yaml,
@@ -102,7 +102,7 @@ async function rotate(cli: Cli, options: TokenOptions): Promise<ExitCode> {
 async function revoke(cli: Cli, options: TokenOptions): Promise<ExitCode> {
   const yaml = await readYaml(options.config)
   const cluster = requireCluster(yaml, options.cluster)
-  const hashes = hashesOf(cluster)
+  const hashes = getHashes(cluster)
   if (options.all) {
     // The config requires at least one hash, so store that of a token that is discarded.
     const config = await setHashes(yaml, cluster, [await hashToken(newToken())])
@@ -132,20 +132,20 @@ async function revoke(cli: Cli, options: TokenOptions): Promise<ExitCode> {
  * enough: real ones name policies, and namespaced policies have their own.
  */
 function webhooksInvocation(config: Config, { cluster: name, config: file }: TokenOptions): string {
-  const asks = imageReviewOf(config, name) ? ' --image-policy' : ''
+  const asks = getImageReview(config, name) ? ' --image-policy' : ''
   return `\`countersign webhooks --cluster ${name}${configFlag(file)} --token-file -${asks}\` with this token`
 }
 
 function configFlag(file: string): string {
-  return file === findConfigIn('.')?.file ? '' : ` --config ${shellWord(file)}`
+  return file === findConfigIn('.')?.file ? '' : ` --config ${quoteForShell(file)}`
 }
 
 /** Quotes a string for the shell if necessary. */
-function shellWord(text: string): string {
+function quoteForShell(text: string): string {
   return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 
-function imageReviewOf(config: Config, cluster: string): ClusterConfig['imageReview'] {
+function getImageReview(config: Config, cluster: string): ClusterConfig['imageReview'] {
   return clusterIn(config, cluster)?.imageReview
 }
 
@@ -166,7 +166,7 @@ function report(
   const urls = {
     mutate: `${mutate}/${base}/ivpol/mutate`,
     validate: `${validate}/${base}/ivpol/validate`,
-    ...(imageReviewOf(config, options.cluster) && {
+    ...(getImageReview(config, options.cluster) && {
       imageReview: `${imageReview}/${base}/image-review`,
     }),
   }
@@ -217,7 +217,7 @@ function requireCluster(yaml: YamlFile, name: string): YAMLMap {
   throw invalid(yaml, `no cluster ${name}; \`tokens new\` adds it`)
 }
 
-function hashesOf(cluster: YAMLMap): string[] {
+function getHashes(cluster: YAMLMap): string[] {
   const tokens = cluster.get('tokens')
   // toJSON of a sequence is an array; whether its items are hashes is checked before anything is written.
   return isSeq(tokens) ? (tokens.toJSON() as string[]) : []

@@ -75,8 +75,8 @@ export async function setUpCluster(
     options,
     cluster,
     endpoints: expandEndpoint(getClusterEndpoint(deployment.config, cluster)),
-    credentials: credentialsOf(cluster),
-    policies: policiesFor(deployment, cluster),
+    credentials: getCredentials(cluster),
+    policies: selectPolicies(deployment, cluster),
     onMissing: deployment.config.outcomes.onMissing,
     ...(checked?.minor !== undefined && { minor: checked.minor }),
     ...(ca && { caBundle: ca.base64 }),
@@ -97,7 +97,7 @@ export async function setUpCluster(
     ...(ca && { ca }),
     notes: [
       ...(target.kind === 'url' ? findPlaceholders(deployment.config, [cluster]) : []),
-      ...notesOn(inputs, parts, [...checked.notes, ...token.notes]),
+      ...collectNotes(inputs, parts, [...checked.notes, ...token.notes]),
     ],
   }
 }
@@ -159,18 +159,18 @@ async function checkedParts(
   token: UrlToken | undefined,
 ): Promise<Parts | undefined> {
   const isKnown = token !== undefined && !token.isPlaceholder
-  const checked = await refusals.from(() => partsOf(inputs, isKnown ? token.text : DUMMY_TOKEN))
+  const checked = await refusals.from(() => getParts(inputs, isKnown ? token.text : DUMMY_TOKEN))
   if (checked === undefined) return undefined
   const { webhooks, companion, imagePolicyWebhook } = checked
   refusals.add([webhooks, companion, imagePolicyWebhook].flatMap((part) => part?.errors ?? []))
-  return token === undefined || isKnown ? checked : partsOf(inputs, token.text)
+  return token === undefined || isKnown ? checked : getParts(inputs, token.text)
 }
 
-async function partsOf(inputs: SetupInputs, token: string): Promise<Parts> {
+async function getParts(inputs: SetupInputs, token: string): Promise<Parts> {
   const { options, cluster, endpoints, credentials, policies, onMissing, minor, caBundle } = inputs
   const ca = caBundle === undefined ? {} : { caBundle }
   const target = resolveTarget(options, endpoints, `/v1/${cluster.name}/${token}`)
-  const webhookOptions = optionsFor(options, cluster, {
+  const webhookOptions = toWebhookOptions(options, cluster, {
     target,
     onMissing,
     ...(minor !== undefined && { minor }),
@@ -190,7 +190,7 @@ async function partsOf(inputs: SetupInputs, token: string): Promise<Parts> {
 }
 
 /** Collects the notes, cluster-level ones first. Policy warnings are left to `lint` and `build`. */
-function notesOn(
+function collectNotes(
   { options, cluster }: SetupInputs,
   { webhooks, companion, imagePolicyWebhook }: Parts,
   first: readonly string[],
@@ -209,26 +209,26 @@ function notesOn(
 }
 
 /** The webhook configurations that the command writes without any option, for another target. */
-export function defaultWebhooks(
+export function generateDefaultWebhooks(
   deployment: Deployment,
   cluster: ClusterConfig,
   more: Pick<WebhookOptions, 'target' | 'minor'>,
 ): Promise<GeneratedWebhooks> {
-  return generateWebhooks(policiesFor(deployment, cluster), defaults(deployment, cluster, more))
+  return generateWebhooks(selectPolicies(deployment, cluster), defaults(deployment, cluster, more))
 }
 
 /**
  * Computes the webhooks that each policy needs. It targets the newest Kubernetes, which accepts the
  * most match conditions, so the result includes those generated for any `--kubernetes`.
  */
-export function defaultNeeds(
+export function getDefaultNeeds(
   deployment: Deployment,
   cluster: ClusterConfig,
   safeSelectors: boolean,
 ): Promise<NeededWebhook[]> {
   const more = { target: { kind: 'url', base: '' }, minor: NEWEST_MINOR } as const
   const options = defaults(deployment, cluster, more, safeSelectors)
-  return listNeededWebhooks(policiesFor(deployment, cluster), options)
+  return listNeededWebhooks(selectPolicies(deployment, cluster), options)
 }
 
 function defaults(
@@ -238,15 +238,15 @@ function defaults(
   safeSelectors = true,
 ): WebhookOptions {
   const { onMissing } = config.outcomes
-  return optionsFor({ flavour: 'url', safeSelectors }, cluster, { ...more, onMissing })
+  return toWebhookOptions({ flavour: 'url', safeSelectors }, cluster, { ...more, onMissing })
 }
 
-function policiesFor(deployment: Deployment, cluster: ClusterConfig): CompiledPolicy[] {
+function selectPolicies(deployment: Deployment, cluster: ClusterConfig): CompiledPolicy[] {
   const { granted } = getClusterPolicies(deployment, cluster, nodeHash)
   return deployment.policies.filter((policy) => granted.has(policyKey(policy)))
 }
 
-function optionsFor(
+function toWebhookOptions(
   {
     baseName,
     forceIgnore,
@@ -277,7 +277,7 @@ function optionsFor(
   }
 }
 
-function credentialsOf({ mtls, bearer }: ClusterConfig): CallerCredential[] {
+function getCredentials({ mtls, bearer }: ClusterConfig): CallerCredential[] {
   return [
     ...(mtls === undefined ? [] : ['certificate' as const]),
     ...(bearer === undefined ? [] : ['bearer' as const]),

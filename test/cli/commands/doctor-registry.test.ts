@@ -46,7 +46,7 @@ describe('doctor with a registry', () => {
 registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
 `,
     )
-    if (error !== undefined) world.registry.errors.add(error, { on })
+    if (error !== undefined) world.registry.failures.add(error, { on })
     const args = image === undefined ? [] : ['--image', `${host}/shop/${image}:1.0`]
     const { code, of } = await doctor(await deploy(errors), ...args)
     return [code, of('validate')?.status, of('image-review')?.status]

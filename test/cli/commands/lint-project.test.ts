@@ -127,8 +127,8 @@ describe('lint inside the policy folder', () => {
   }
 
   test.each([
-    ['lint .', NO_SUCH, '10:16: error: clusters[0].policies[0]: no policy'],
-    ['lint a.yaml', NO_SUCH, '10:16: error: clusters[0].policies[0]: no policy'],
+    ['lint .', NO_SUCH, '10:16: error: clusters[0].policies[0]: policy "theirs" not found'],
+    ['lint a.yaml', NO_SUCH, '10:16: error: clusters[0].policies[0]: policy "theirs" not found'],
     ['lint . --config ../countersign.yaml', NO_SUCH, '10:16: error: clusters[0].policies[0]'],
     ['lint .', `${CONFIG}registrys: {}\n`, '10:12: error: registrys: unknown key'],
     ['lint .', CONFIG.replace(': policies', ': polices'), '2:11: error: policies: cannot read'],

@@ -209,7 +209,7 @@ describe('the last good bundle stays when what is stored', () => {
 })
 
 describe('a place that does not give a bundle', () => {
-  test.each<[string, Parameters<ObjectStore['errors']['add']>[0], RegExp]>([
+  test.each<[string, Parameters<ObjectStore['failures']['add']>[0], RegExp]>([
     ['is not there', { kind: 'down' }, /connection failed/],
     ['answers 403', { kind: 'status', status: 403 }, /answered 403/],
     ['answers 404', { kind: 'status', status: 404 }, /answered 404/],
@@ -226,7 +226,7 @@ describe('a place that does not give a bundle', () => {
   ])('%s', async (_, error, message) => {
     const { put, said, told } = await instance()
     await put('stored')
-    store.errors.add(error)
+    store.failures.add(error)
     expect(await said('built')).toEqual(denied('built'))
     expect(told()).toEqual([
       [expect.stringMatching(/^(failed|refused)$/), expect.stringMatching(message)],
@@ -238,7 +238,7 @@ describe('a place that does not give a bundle', () => {
   test('and never answers is given up', async () => {
     const { put, said, settled, told } = await instance()
     await put('stored')
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     expect(await said('built')).toEqual(denied('built'))
     await settled()
     const place = `${new URL(store.url).host}${PLACE}`

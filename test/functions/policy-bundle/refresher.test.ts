@@ -94,7 +94,7 @@ describe('a function that has just started', () => {
   })
 
   test('leaves the review time for a verdict when the store does not answer', async () => {
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     const { ask } = await instance()
     expect((await ask('built', 'validate?timeout=1s')).said).toEqual(denied('built'))
   })
@@ -127,7 +127,7 @@ describe('requests that come at once to a function that has just started', () =>
 
   test('from nobody whom the config knows look a few times, too', async () => {
     const { app, transport } = await instance()
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     const stranger = () =>
       handleRequest(
         app,
@@ -141,9 +141,9 @@ describe('requests that come at once to a function that has just started', () =>
 
   test('look again when those before them have ended without a word', async () => {
     const { said, clock, put, ask } = await instance()
-    store.errors.add({ kind: 'stall' })
+    store.failures.add({ kind: 'stall' })
     await Promise.all(many.map(() => ask('built', 'validate?timeout=1s')))
-    store.errors.clear()
+    store.failures.clear()
     await put('stored')
     clock.now += 5000
     expect(await said('stored')).toEqual(denied('stored'))
@@ -250,7 +250,7 @@ describe('a function that has a bundle', () => {
     const { put, said, settled, clock, lines } = await instance({}, { metrics: true })
     await put('stored')
     await said('any')
-    store.errors.add({ kind: 'status', status: 503 })
+    store.failures.add({ kind: 'status', status: 503 })
     clock.now += 60_000
     await said('any')
     await settled()
@@ -325,7 +325,7 @@ describe('a function that has a bundle', () => {
     const { put, said, clock } = await instance({}, { fetch })
     await put('first')
     await said('any')
-    store.errors.add({ kind: 'stall' }, { times: 1 })
+    store.failures.add({ kind: 'stall' }, { times: 1 })
     await put('second', { sequence: 2 })
     clock.now += 60_000
     await said('any')

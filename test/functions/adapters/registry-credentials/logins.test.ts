@@ -147,7 +147,7 @@ describe('credentials of a provider', () => {
   test('that was refused is not asked for again at once, and then it is', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.errors.add({ kind: 'status', status: 403 })
+    const stop = internet.clouds.failures.add({ kind: 'status', status: 403 })
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNAUTHORIZED/)
     stop()
     internet.clock.now += REFUSAL_TTL_MS - 1
@@ -160,7 +160,7 @@ describe('credentials of a provider', () => {
   test('that could not be asked for is asked for again', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.errors.add({ kind: 'down' })
+    const stop = internet.clouds.failures.add({ kind: 'down' })
     expect(await pull(client, 'gcr.io')).toMatch(/^REGISTRY_UNREACHABLE/)
     stop()
     expect(await pull(client, 'gcr.io')).toBe('ok')
@@ -169,7 +169,7 @@ describe('credentials of a provider', () => {
   test('ends with its request, and that of another goes on', async () => {
     const internet = await startInternet()
     const client = await google(internet)
-    const stop = internet.clouds.errors.add({ kind: 'stall' })
+    const stop = internet.clouds.failures.add({ kind: 'stall' })
     const first = new AbortController()
     const waiting = pull(client, 'gcr.io', { signal: first.signal })
     first.abort()
@@ -238,7 +238,7 @@ describe('a provider that gives no credentials', () => {
       if (!only.includes(host)) continue
       const internet = await startInternet()
       const registry = await internet.registry(host, auth(internet.clouds.logins))
-      internet.clouds.errors.add({ kind: 'status', ...error } as never)
+      internet.clouds.failures.add({ kind: 'status', ...error } as never)
       const told = await pull(internet.client({ credentials: [entry] }), host)
       expect(`${host} ${told}`).toContain(` ${code}: `)
       expect(registry.requests).toEqual([])

@@ -62,7 +62,7 @@ describe('ECR Public', () => {
     const internet = await startInternet()
     hideAwsCredentials()
     await internet.registry(host, { kind: 'bearer', username: 'AWS', anonymousPull: true })
-    if (error) internet.clouds.errors.add({ kind: 'status', ...error })
+    if (error) internet.clouds.failures.add({ kind: 'status', ...error })
     const lines: object[] = []
     const platform = { log: (line: object) => lines.push(line) }
     const client = internet.client({ credentials: [AMAZON] }, { env: env ?? ENV, platform })
@@ -77,7 +77,7 @@ describe('ECR Public', () => {
     const internet = await startInternet()
     const password = internet.clouds.logins.ecr
     await internet.registry(host, { kind: 'bearer', username: 'AWS', password })
-    internet.clouds.errors.add({ kind: 'status', ...denied }, { times: 1 })
+    internet.clouds.failures.add({ kind: 'status', ...denied }, { times: 1 })
     const client = internet.client({ credentials: [AMAZON] })
     expect(await pull(client, host)).toMatch(/^REGISTRY_UNAUTHORIZED: token service/)
     internet.clock.now += REFUSAL_TTL_MS
@@ -322,9 +322,9 @@ describe('a secret', () => {
       `https://evil.example/?${host}`,
       'https://169.254.169.254/token',
     ]) {
-      registry.errors.clear()
+      registry.failures.clear()
       const headers = { 'www-authenticate': `Bearer realm="${realm}",service="s"` }
-      registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+      registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
       const told = await pull(internet.client({ credentials: ALL }), host)
       expect(`${realm} ${told}`).toMatch(/ REGISTRY_(UNAUTHORIZED|FORBIDDEN_ADDRESS): /)
     }
@@ -341,11 +341,11 @@ describe('a secret', () => {
     const to = 'https://evil.example/v2/app/manifests/v1'
     const client = internet.client({ credentials: ALL })
     expect(await pull(client, host)).toBe('ok')
-    registry.errors.add({ kind: 'redirect', to }, { on: /\/v2\// })
+    registry.failures.add({ kind: 'redirect', to }, { on: /\/v2\// })
     expect(await pull(client, host)).toBe('ok')
-    registry.errors.clear()
+    registry.failures.clear()
     registry.revokeTokens()
-    registry.errors.add({ kind: 'redirect', to }, { on: /\/token/ })
+    registry.failures.add({ kind: 'redirect', to }, { on: /\/token/ })
     await pull(client, host)
     const secrets = [...secretsOf(internet), 'Bearer', 'Basic']
     for (const { headers, url, body } of evil.requests) {
@@ -359,10 +359,10 @@ describe('a secret', () => {
     const internet = await startInternet()
     const registry = await internet.registry('shop.azurecr.io')
     for (const challenge of ['Basic realm="x"', 'Digest realm="x"', 'Negotiate', '']) {
-      registry.errors.clear()
+      registry.failures.clear()
       registry.requests.length = 0
       const headers = { 'www-authenticate': challenge }
-      registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+      registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
       const told = await pull(internet.client({ credentials: ALL }), 'shop.azurecr.io')
       expect(told).toMatch(/^REGISTRY_UNAUTHORIZED: /)
       expect(registry.requests.map(({ headers: sent }) => sent.authorization)).toEqual([undefined])
@@ -374,7 +374,7 @@ describe('a secret', () => {
     const registry = await internet.registry('gcr.io')
     const challenge = 'Basic realm="x", Bearer realm="https://evil.example/token"'
     const headers = { 'www-authenticate': challenge }
-    registry.errors.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
+    registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
     const told = await pull(internet.client({ credentials: ALL }), 'gcr.io')
     expect(told).toMatch(
       /its token service is at evil.example, where its credential does not belong;/,
