@@ -11,7 +11,7 @@ import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import { getConfigWarnings } from './notes.ts'
 import { parseConfig } from './parse.ts'
-import { type PolicySettings, getPolicyOptions, salvagePolicySettings } from './policy-settings.ts'
+import { getPolicyOptions, type PolicySettings, salvagePolicySettings } from './policy-settings.ts'
 import { loadTrust, type TrustStore } from './trust/store.ts'
 
 /** A config together with the contents of the files it refers to. */

@@ -216,7 +216,9 @@ async function selectClusters(
     throw new CommandError(message)
   }
   const clusters = config.clusters.filter(({ name }) => names.includes(name))
-  const granted = clusters.map((cluster) => getClusterPolicies({ policies }, cluster, nodeHash).granted)
+  const granted = clusters.map(
+    (cluster) => getClusterPolicies({ policies }, cluster, nodeHash).granted,
+  )
   const own = policies.filter((policy) => granted.some((keys) => keys.has(policyKey(policy))))
   return hashDeployment({ ...config, clusters }, own)
 }

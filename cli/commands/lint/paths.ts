@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
 import { readPolicySettings } from '#cli/config/files.ts'
-import { fileNote, warnAboutSkippedFiles, POLICY_NAME } from '#cli/config/left-out.ts'
+import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from '#cli/config/left-out.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { listFiles } from '#cli/files/walk.ts'
@@ -49,7 +49,10 @@ export async function lintPaths(
   for (const group of [...byTest(policies, tests), ...outside.map((file) => [file])]) {
     results.push(await lintFiles(group, config))
   }
-  const notes = [...outside.map((file) => fileNote(file, OUTSIDE)), ...(await warnAboutSkippedFiles(unread))]
+  const notes = [
+    ...outside.map((file) => fileNote(file, OUTSIDE)),
+    ...(await warnAboutSkippedFiles(unread)),
+  ]
   const files = new Map(
     results.flatMap((each) => each.files).map((each) => [path.resolve(each.file), each]),
   )

@@ -143,7 +143,9 @@ async function loadSignerCredentials(
   const amazon = oncePerHost(async (host) => {
     const api = findEcrApi(host)
     if (api === undefined) return undefined
-    const { getAmazonCredentials } = await import('#functions/adapters/registry-credentials/amazon.ts')
+    const { getAmazonCredentials } = await import(
+      '#functions/adapters/registry-credentials/amazon.ts'
+    )
     return (await getAmazonCredentials(api, { env: io.env }, io.signal)).credential
   })
   return async (host, repository, signal) =>

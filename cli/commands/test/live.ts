@@ -4,11 +4,11 @@ import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createLive } from '#functions/adapters/live.ts'
 import {
-  type EnvVars,
   createKms,
+  createLazyVault,
+  type EnvVars,
   findMissingVariables,
   type Platform,
-  createLazyVault,
 } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'

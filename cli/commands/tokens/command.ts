@@ -11,7 +11,7 @@ import { getRejection } from '#cli/config/schema/values.ts'
 import { replaceText } from '#cli/files/write.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { getClusterEndpoint, expandEndpoint } from '#functions/deployment/endpoints.ts'
+import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { replaceHashes } from './edit-config.ts'
 

@@ -2,7 +2,12 @@ import { loadDockerCredentials } from '#cli/common/credential-helpers.ts'
 import type { Io } from '#cli/common/io.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createKms, findMissingVariables, type Platform, createLazyVault } from '#functions/adapters/ports.ts'
+import {
+  createKms,
+  createLazyVault,
+  findMissingVariables,
+  type Platform,
+} from '#functions/adapters/ports.ts'
 import {
   type ConfiguredCredentials,
   createRegistryCredentials,
@@ -61,7 +66,10 @@ export async function openClients(
     settings.kms.vault?.address === config?.kms.vault?.address ? config?.kms.vault : undefined
   const kms = createKmsKeys({
     port: createKms({ env }),
-    vaultPort: createLazyVault({ env }, vault && env[vault.tokenEnv] ? vault.tokenEnv : 'VAULT_TOKEN'),
+    vaultPort: createLazyVault(
+      { env },
+      vault && env[vault.tokenEnv] ? vault.tokenEnv : 'VAULT_TOKEN',
+    ),
     now: Date.now,
     ...settings.kms,
   })

@@ -4,12 +4,20 @@ import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
-import { type Endpoints, getClusterEndpoint, expandEndpoint } from '#functions/deployment/endpoints.ts'
+import {
+  type Endpoints,
+  expandEndpoint,
+  getClusterEndpoint,
+} from '#functions/deployment/endpoints.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { type Companion, generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
-import { generateWebhooks, type NeededWebhook, listNeededWebhooks } from '#shared/webhook/generate.ts'
+import {
+  generateWebhooks,
+  listNeededWebhooks,
+  type NeededWebhook,
+} from '#shared/webhook/generate.ts'
 import { IMAGE_POLICY_WEBHOOK } from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
 import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
@@ -22,16 +30,16 @@ import type {
 } from '#shared/webhook/types.ts'
 import { type CaBundle, getCaFile, readCaBundle } from './ca.ts'
 import {
-  type ImagePolicyWebhookSetup,
   findImagePolicyWebhookConflicts,
+  type ImagePolicyWebhookSetup,
   setUpImagePolicyWebhook,
 } from './image-review.ts'
 import type { Flavour, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
-import { imagePolicyWebhookNotes, getSafetyNotes } from './safety.ts'
+import { getSafetyNotes, imagePolicyWebhookNotes } from './safety.ts'
 import { resolveTarget } from './target.ts'
-import { type UrlToken, resolveUrlToken } from './token.ts'
-import { parseMinor, getStaticNotes } from './version.ts'
+import { resolveUrlToken, type UrlToken } from './token.ts'
+import { getStaticNotes, parseMinor } from './version.ts'
 
 export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
 
@@ -181,7 +189,9 @@ async function getParts(inputs: SetupInputs, token: string): Promise<Parts> {
       ? undefined
       : await generateWebhooks(policies, webhookOptions)
   const companion =
-    options.companion && webhooks && (await generateCompanionPolicies(webhooks.mutating, webhookOptions))
+    options.companion &&
+    webhooks &&
+    (await generateCompanionPolicies(webhooks.mutating, webhookOptions))
   const folder = options.serverFolder
   const imagePolicyWebhook = wantsImagePolicyWebhook(options)
     ? setUpImagePolicyWebhook({ cluster, policies, endpoints, token, credentials, folder, ...ca })

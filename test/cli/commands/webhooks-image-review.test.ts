@@ -124,7 +124,9 @@ describe('countersign webhooks --flavour image-policy', () => {
     expect(await mode('admission-configuration.yaml')).toBe(0o644)
     expect(configuration.text + ran.out).not.toContain(TOKEN)
     expect(ran.out).toContain('allowTTL 300 s, denyTTL 30 s')
-    expect(ran.out).toContain('image-policy-kubeconfig.yaml  for the API server, contains the cluster token')
+    expect(ran.out).toContain(
+      'image-policy-kubeconfig.yaml  for the API server, contains the cluster token',
+    )
   })
 
   test('prints both for whoever names no folder, and says aloud what is not asked about', async () => {
