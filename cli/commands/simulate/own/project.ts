@@ -17,7 +17,7 @@ import { isImagePolicy } from '#shared/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/apiserver/source.ts'
 import { parseJson } from '#shared/json.ts'
 import { readKmsSettings } from '../../test/live.ts'
-import { defaultWebhooks } from '../../webhooks/setup.ts'
+import { generateDefaultWebhooks } from '../../webhooks/setup.ts'
 import { resolveTarget } from '../../webhooks/target.ts'
 import { parseMinor } from '../../webhooks/version.ts'
 import { findHooks } from '../hooks.ts'
@@ -132,7 +132,7 @@ async function generated(
   const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))
   const target = resolveTarget({}, endpoints, `/v1/${cluster.name}/${LOCAL_TOKEN}`)
   const minor = parseMinor(options.kubernetes ?? cluster.kubernetes)
-  const { mutating, validating, errors } = await defaultWebhooks(deployment, cluster, {
+  const { mutating, validating, errors } = await generateDefaultWebhooks(deployment, cluster, {
     target,
     ...(minor && { minor }),
   })
