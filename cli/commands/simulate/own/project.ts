@@ -4,13 +4,13 @@ import type { Io } from '#cli/common/io.ts'
 import { hashToken, isGeneratedToken } from '#cli/common/token.ts'
 import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
 import { parseConfig } from '#cli/config/parse.ts'
-import { readPolicyFiles, type ReportNote } from '#cli/config/policy-files.ts'
+import { type ReportNote, readPolicyFiles } from '#cli/config/policy-files.ts'
 import { getPolicyOptions, STAND_IN } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { hashDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { getClusterEndpoint, expandEndpoint } from '#functions/deployment/endpoints.ts'
+import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import { objectAt } from '#shared/apiserver/fields.ts'
 import { imagePolicyKey, isException } from '#shared/apiserver/input/image-policies.ts'
 import { isImagePolicy } from '#shared/apiserver/input/objects.ts'
@@ -116,7 +116,10 @@ async function bareDeployment(
 ): Promise<Deployment> {
   const { config, policyOptions } = await createBareConfig(io.env)
   const defaultNamespace = options.namespace ?? 'default'
-  return hashDeployment(config, await compileTogether([], given, { ...policyOptions, defaultNamespace }))
+  return hashDeployment(
+    config,
+    await compileTogether([], given, { ...policyOptions, defaultNamespace }),
+  )
 }
 
 /** False for a placeholder. */
