@@ -20,9 +20,10 @@ export function missing(before, now, path = '$') {
     // Items may be more than they were, and in another order: each old one wants a new one of its own.
     const left = [...now]
     return before.flatMap((item, index) => {
-      const found = left.findIndex((other) => missing(item, other).length === 0)
+      const found = left.findIndex((other) => missingOfItem(item, other).length === 0)
       if (found >= 0) return left.splice(found, 1) && []
-      const why = now[index] === undefined ? [] : missing(item, now[index], `${path}[${index}]`)
+      const why =
+        now[index] === undefined ? [] : missingOfItem(item, now[index], `${path}[${index}]`)
       return why[0] ?? `${path}[${index}]: is not there any more`
     })
   }
@@ -38,6 +39,16 @@ export function missing(before, now, path = '$') {
     })
   }
   if (typeof before === 'string' && !isWord(before)) return []
+  return changed(before, now, path)
+}
+
+/** A text in a list, such as the line `result: pass`, has to stay the same even if it has spaces. */
+function missingOfItem(before, now, path = '$') {
+  const hasSpaces = typeof before === 'string' && /\s/.test(before)
+  return hasSpaces ? changed(before, now, path) : missing(before, now, path)
+}
+
+function changed(before, now, path) {
   return fixed(before) === fixed(now)
     ? []
     : [`${path}: was ${JSON.stringify(before)}, is ${JSON.stringify(now).slice(0, 200)}`]
