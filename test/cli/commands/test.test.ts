@@ -1,106 +1,18 @@
-import { generateKeyPairSync } from 'node:crypto'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { localSigner } from '#cli/emulators/publish/evidence.ts'
-import { pushImage } from '#cli/emulators/publish/image.ts'
-import { attest, signImage } from '#cli/emulators/publish/sign.ts'
-import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
-import { countersign } from '../harness.ts'
+import { readFile } from 'node:fs/promises'
+import { describe, expect, test } from 'vitest'
+import {
+  image,
+  PEM,
+  pod,
+  policy,
+  result,
+  run,
+  testFile,
+  USUAL,
+  useRegistry,
+} from './test-project.ts'
 
-let folder: string
-let registry: LocalRegistry
-const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-const signer = localSigner(keys.privateKey)
-const at = (name: string) => path.join(folder, name)
-
-beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'countersign-test-'))
-  registry = await startRegistry()
-  for (const name of ['signed', 'unsigned']) {
-    const target = { url: registry.url, repository: name }
-    const descriptor = await pushImage(target, { text: name, tag: '1' })
-    const image = { descriptor, reference: name }
-    if (name === 'signed') {
-      await signImage(target, image, [signer], 'tag')
-      await signImage(target, image, [signer], 'dsse')
-      const attested = {
-        predicateType: 'https://slsa.dev/provenance/v1',
-        predicate: {},
-        layout: 'dsse' as const,
-      }
-      await attest(target, image, signer, attested)
-    }
-  }
-})
-afterAll(async () => {
-  await Promise.all([registry.close(), rm(folder, { recursive: true })])
-})
-
-const PEM = () => JSON.stringify(keys.publicKey.export({ type: 'spki', format: 'pem' }))
-const image = (name: string) => `${registry.host}/${name}:1`
-
-const policy = ({
-  name = 'signed',
-  kind = 'ImageValidatingPolicy',
-  spec = '',
-  metadata = '',
-  validations = '',
-} = {}) => `apiVersion: policies.kyverno.io/v1
-kind: ${kind}
-metadata: { name: ${name}${metadata} }
-spec:
-  matchConstraints:
-    resourceRules:
-      - { apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods] }
-  validationConfigurations: { verifyDigest: false }
-${spec}
-  attestors:
-    - name: release
-      cosign: { key: { data: ${PEM()} }, ctlog: { insecureIgnoreTlog: true } }
-  attestations:
-    - name: provenance
-      intoto: { type: https://slsa.dev/provenance/v1 }
-  validations:
-    - expression: images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)
-      message: not signed
-${validations}`
-
-const pod = (name: string, from: string, more = '') => `apiVersion: v1
-kind: Pod
-metadata: { name: ${name}${more} }
-spec: { containers: [{ name: a, image: "${image(from)}" }] }
-`
-
-const result = (resource: string, expected: string, more = '') =>
-  `  - { policy: signed, kind: Pod, isImageValidatingPolicy: true, resources: [${resource}], result: ${expected}${more} }\n`
-
-const testFile = (results: string, more = '') => `apiVersion: cli.kyverno.io/v1alpha1
-kind: Test
-metadata: { name: signatures }
-policies: [policy.yaml]
-resources: [resources.yaml]
-${more}results:
-${results}`
-
-const USUAL = () => ({
-  'policy.yaml': policy(),
-  'resources.yaml': `${pod('good', 'signed')}---\n${pod('bad', 'unsigned')}`,
-})
-
-let count = 0
-async function run(files: Record<string, string>, ...args: string[]) {
-  const name = `case${count++}`
-  for (const [file, text] of Object.entries(files)) {
-    await mkdir(path.dirname(at(`${name}/${file}`)), { recursive: true })
-    await writeFile(at(`${name}/${file}`), text)
-  }
-  const more = args.map((each) => each.replace('@', at(name)))
-  const ran = await countersign(['test', at(name), '--plain-http', registry.host, ...more])
-  const short = (text: string) => text.replaceAll(at(name), '@')
-  return { ...ran, out: short(ran.out), err: short(ran.err), folder: at(name) }
-}
+useRegistry()
 
 describe('countersign test', () => {
   test('passes when every result is as expected', async () => {
@@ -278,89 +190,6 @@ spec: { template: { spec: { containers: [{ name: a, image: "${image(from)}" }] }
       { ...files, 'kyverno-test.yaml': testFile(result('good', 'pass')) },
       '--pin',
     )
-    expect(out).toContain('1 passed')
-    expect(code).toBe(0)
-  })
-
-  test('what is recorded is enough without the registry', async () => {
-    const files = {
-      ...USUAL(),
-      'kyverno-test.yaml': testFile(result('good', 'pass') + result('bad', 'fail')),
-    }
-    const recorded = await run(files, '--record', '@/images')
-    expect(recorded.code).toBe(0)
-    const kept = `${recorded.folder}/images/${registry.host.replace(':', '_')}/signed`
-    const index = JSON.parse(await readFile(`${kept}/index.json`, 'utf8'))
-    expect(
-      index.manifests.map((each: { annotations?: object }) => each.annotations),
-    ).toContainEqual({
-      'org.opencontainers.image.ref.name': '1',
-    })
-    const before = registry.requests.length
-    const offline = await run(
-      files,
-      '--registry',
-      path.join(recorded.folder, 'images'),
-      '--offline',
-    )
-    expect(offline.out.replace('@', '')).toBe(recorded.out.replace('@', ''))
-    expect(registry.requests.length).toBe(before)
-  })
-
-  test.each([[['--offline']], [[]]])(
-    'a recording of a private registry needs no network settings with %j',
-    async (more) => {
-      const results = result('good', 'pass') + result('bad', 'fail')
-      const files = { ...USUAL(), 'kyverno-test.yaml': testFile(results) }
-      const { folder: kept } = await run(files, '--record', '@/images')
-      await writeFile(`${kept}/images/read me.txt`, '')
-      const before = registry.requests.length
-      const { code } = await countersign(['test', kept, '--registry', `${kept}/images`, ...more])
-      expect([code, registry.requests.length]).toEqual([0, before])
-    },
-  )
-
-  test('a recording does not open its private registry for other repositories', async () => {
-    const files = { ...USUAL(), 'kyverno-test.yaml': testFile(result('bad', 'fail')) }
-    const { folder: kept } = await run(files, '--record', '@/images')
-    await rm(`${kept}/images/${registry.host.replace(':', '_')}/unsigned`, { recursive: true })
-    const { code, out } = await countersign(['test', kept, '--registry', `${kept}/images`])
-    expect([code, out]).toEqual([1, expect.stringContaining('is not a public host name')])
-  })
-
-  test('what was not recorded cannot be told offline', async () => {
-    const files = { ...USUAL(), 'kyverno-test.yaml': testFile(result('good', 'error')) }
-    const { code } = await run(files, '--offline')
-    expect(code).toBe(0)
-  })
-
-  test('a layout that was touched is no evidence', async () => {
-    const files = { ...USUAL(), 'kyverno-test.yaml': testFile(result('good', 'pass')) }
-    const { folder: kept } = await run(files, '--record', '@/images')
-    const layout = `${kept}/images/${registry.host.replace(':', '_')}/signed`
-    const { manifests } = JSON.parse(await readFile(`${layout}/index.json`, 'utf8'))
-    await writeFile(`${layout}/blobs/sha256/${manifests[0].digest.slice(7)}`, '{}')
-    const { out } = await run(files, '--registry', `${kept}/images`, '--offline')
-    expect(out).toContain('✗ signed  Pod/good  error, expected pass')
-  })
-
-  test('the settings beside a test name layouts and its time', async () => {
-    const exception = `apiVersion: policies.kyverno.io/v1
-kind: PolicyException
-metadata: { name: legacy, namespace: shop }
-spec:
-  policyRefs: [{ name: signed, kind: ImageValidatingPolicy }]
-  expiresAt: "2020-01-01T00:00:00Z"
-`
-    const settings =
-      'apiVersion: countersign.dev/v1\nkind: TestSettings\nnow: "2019-01-01T00:00:00Z"\n'
-    const files = {
-      ...USUAL(),
-      'exception.yaml': exception,
-      'kyverno-test.yaml': testFile(result('bad', 'skip'), 'exceptions: [exception.yaml]\n'),
-    }
-    expect((await run(files)).code).toBe(1)
-    const { code, out } = await run({ ...files, 'countersign-test.yaml': settings })
     expect(out).toContain('1 passed')
     expect(code).toBe(0)
   })
