@@ -8,7 +8,7 @@ import { logError } from './adapters/log.ts'
 import { createKms, findMissingVariables, loadKeyRing, type Platform } from './adapters/ports.ts'
 import type { Config } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
-import { createEvents } from './events/emit.ts'
+import { createLazyEvents } from './events/lazy.ts'
 import type { AuthenticateOptions } from './middleware/authenticate.ts'
 import { type ConcurrencyOptions, InFlightReviews } from './middleware/concurrency.ts'
 import type { DeadlineOptions } from './middleware/deadline.ts'
@@ -89,7 +89,7 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
   const { now = Date.now, log, hash, maxBodyBytes } = platform
   const kms = createKms(platform)
   const keyRing = loadKeyRing(config, platform, kms)
-  const events = createEvents(config, platform)
+  const events = createLazyEvents(config, platform)
   const metrics = platform.metrics === true && config.metrics !== false
   const inFlight = new InFlightReviews(now, platform.maxReviewMemoryBytes)
   // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.

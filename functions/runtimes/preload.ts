@@ -28,6 +28,7 @@ export function preload(
     [seals, () => import('#shared/engine/existing/controlled.ts')],
     [config.clusters.some(pinScopeOf) && seals, () => import('#shared/engine/kept-tags.ts')],
     [sealsByKms || (policyBundle !== undefined && 'kms' in policyBundle.key), loadKms],
+    [hasSinks || events?.log === true, () => import('#functions/events/emit.ts')],
     [hasSinks, () => import('#functions/events/sinks.ts')],
     [policyBundle !== undefined, () => import('#functions/policy-bundle/refresher.ts')],
     [

@@ -3,6 +3,7 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createEvents } from '#functions/events/emit.ts'
+import { createLazyEvents } from '#functions/events/lazy.ts'
 import type { Bindings } from '#functions/middleware/http.ts'
 import { toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
@@ -47,7 +48,11 @@ const decided = (...applied: Partial<AppliedPolicy>[]): EngineDecision => ({
 })
 
 /** An app whose engine decides as told, with these `events` in its config. */
-function setUp(events: object | undefined, decision: EngineDecision = decided({})) {
+function setUp(
+  events: object | undefined,
+  decision: EngineDecision = decided({}),
+  create = createEvents,
+) {
   const lines: Record<string, unknown>[] = []
   const config = parseConfig({
     policies: 'policies',
@@ -75,7 +80,7 @@ function setUp(events: object | undefined, decision: EngineDecision = decided({}
     now: () => NOW,
     log: platform.log,
     hash: nodeHash,
-    events: createEvents(config, platform),
+    events: create(config, platform),
   })
   const post = (phase: string, transport: Partial<Bindings> = {}) =>
     handleRequest(
@@ -165,7 +170,7 @@ describe('events for sinks', () => {
   test('are delivered from the first review on, although sinks are loaded lazily', async () => {
     const sink = await sinkServer()
     const config = { sinks: [{ kind: 'http', url: sink.url }] }
-    const { post, names } = setUp(config, decided({}))
+    const { post, names } = setUp(config, decided({}), createLazyEvents)
     const work: Promise<void>[] = []
     const transport: Partial<Bindings> = { waitUntil: (done) => work.push(done) }
     await post('validate', transport)
@@ -177,7 +182,7 @@ describe('events for sinks', () => {
   })
 
   test('are disabled without a log and sinks', async () => {
-    const { post, names } = setUp({ log: false }, decided({}))
+    const { post, names } = setUp({ log: false }, decided({}), createLazyEvents)
     await post('validate')
     expect(names()).toEqual(['decision'])
     expect(
