@@ -114,7 +114,7 @@ class Session implements ClusterSession {
     const path = collectionPath(collection)
     const { body } = await this.#read(path, labelQuery(labels))
     if (body !== undefined && Array.isArray(getOwn(body, 'items'))) return body
-    throw body === undefined ? unknownResource(path) : unusable(path, 'it is no list')
+    throw body === undefined ? unknownResource(path) : unusable(path, 'it is not a list')
   }
 
   async resourceOf(apiVersion: string, kind: string): Promise<string> {
@@ -149,7 +149,7 @@ class Session implements ClusterSession {
       isJsonObject(metadata) &&
       getOwn(metadata, 'name') === name &&
       (collection.namespace === '' || getOwn(metadata, 'namespace') === collection.namespace)
-    if (!isRequested) throw unusable(path, 'it is another object')
+    if (!isRequested) throw unusable(path, 'it is not the requested object')
     return { found: body, bytes }
   }
 
@@ -202,7 +202,7 @@ function readObject({ headers, body, status }: GuardedResponse, path: string): J
     if (!(thrown instanceof AdmissionError)) throw thrown
     throw unusable(path, 'it is malformed JSON')
   }
-  throw unusable(path, 'it is no object')
+  throw unusable(path, 'it is not an object')
 }
 
 /** The resource name of a kind in an APIResourceList, ignoring subresources. */
@@ -222,10 +222,7 @@ function resourceNamed(list: JsonRecord, kind: string): string | undefined {
  */
 function validToken(token: string): string {
   if (/^[\x21-\x7e]+$/.test(token)) return token
-  throw new AdmissionError(
-    'CONFIG_INVALID',
-    'the token of the cluster has characters that no token has',
-  )
+  throw new AdmissionError('CONFIG_INVALID', 'the token of the cluster contains invalid characters')
 }
 
 function unknownResource(path: string): AdmissionError {

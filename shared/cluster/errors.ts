@@ -33,15 +33,15 @@ function recoded(thrown: unknown, codes: Partial<Record<ErrorCode, ErrorCode>>):
 /** The error for an unexpected HTTP status. It omits the body, which may name the token's user. */
 export function refusal(path: string, status: number): AdmissionError {
   const reasons: Readonly<Record<number, string>> = {
-    400: 'the API server does not take the request',
+    400: 'the API server rejected the request',
     401: 'the API server does not accept the token',
-    403: 'RBAC of the cluster does not let the token read this',
+    403: 'the token has no RBAC permission to read this',
   }
-  const reason = reasons[status] ?? 'no usable answer'
+  const reason = reasons[status] ?? 'unexpected response'
   return new AdmissionError('CLUSTER_REFUSED', `GET ${path}: ${reason} (${status})`)
 }
 
 /** The error for a response that no API server would send. */
 export function unusable(path: string, why: string): AdmissionError {
-  return new AdmissionError('CLUSTER_RESPONSE_INVALID', `GET ${path}: no usable answer: ${why}`)
+  return new AdmissionError('CLUSTER_RESPONSE_INVALID', `GET ${path}: unexpected response: ${why}`)
 }

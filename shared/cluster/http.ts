@@ -84,7 +84,8 @@ async function send(
 
 function checkedUrl(text: string, origins: ReadonlySet<string>): URL {
   const url = URL.canParse(text) ? new URL(text) : refuse('not a URL')
-  if (url.username !== '' || url.password !== '') refuse(`${url.host} has a login in its URL`)
+  if (url.username !== '' || url.password !== '')
+    refuse(`${url.host} has a user name or password in its URL`)
   if (!origins.has(url.origin)) {
     const shown = JSON.stringify(`${url.protocol}//${url.host}`.slice(0, 300))
     refuse(`${shown} is not among the hosts of http.allow (https) and http.plainHttp`)
@@ -95,7 +96,7 @@ function checkedUrl(text: string, origins: ReadonlySet<string>): URL {
 async function fetchFor({ ca }: HttpCall, { fetch, trusting }: HttpOptions): Promise<FetchPort> {
   if (ca === '') return fetch
   return trusting === undefined
-    ? refuse('this platform can trust no other authorities than its own')
+    ? refuse('this platform does not support custom CA bundles')
     : trusting(ca)
 }
 
@@ -123,7 +124,7 @@ function headersOf(given: JsonValue): Record<string, string> {
         typeof value === 'string' &&
         value.length <= MAX_HTTP_HEADER_CHARS &&
         /^[\t\x20-\x7e]*$/.test(value)
-      if (!isName || !isValue) refuse(`header ${JSON.stringify(key.slice(0, 100))} is not one`)
+      if (!isName || !isValue) refuse(`header ${JSON.stringify(key.slice(0, 100))} is invalid`)
       return [name, String(value)]
     }),
   )
@@ -154,7 +155,7 @@ function textOf(bytes: Uint8Array): string {
   try {
     return fromUtf8(bytes)
   } catch {
-    return refuse('the answer is no text')
+    return refuse('the response is not UTF-8 text')
   }
 }
 

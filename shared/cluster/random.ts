@@ -20,7 +20,7 @@ export function randomText(pattern: string, draw: Draw = secureDraw): string {
   const { node } = parse(pattern)
   const made = new StringGenerator(draw).make(node)
   if (!compileRegex(`^(?:${pattern})$`).test(made)) {
-    throw new RangeError('no text could be made for the pattern')
+    throw new RangeError('could not generate a string that matches the pattern')
   }
   return made
 }

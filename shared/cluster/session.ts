@@ -115,7 +115,7 @@ export class ContextSession {
     if (this.#client !== undefined) return this.#client
     throw new AdmissionError(
       'CLUSTER_REFUSED',
-      'nothing of the cluster can be read: the config has no clusters[].api for it',
+      'cannot read from the cluster: set clusters[].api in the config',
     )
   }
 
@@ -152,7 +152,7 @@ export class ContextSession {
         case 'gzip.decompress':
           return await (await LAZY_MODULES.gzip()).decompress(argument)
         default:
-          throw new TypeError('nobody answers here')
+          throw new TypeError('unsupported function')
       }
     } catch (thrown) {
       const reason = thrown instanceof Error ? thrown.message : String(thrown)
@@ -161,7 +161,7 @@ export class ContextSession {
   }
 }
 
-const NO_HTTP = 'policies make no requests: the config has no http.allow'
+const NO_HTTP = 'HTTP calls are disabled: set http.allow in the config'
 
 /** Kyverno's message, naming our own setting. */
 const HTTP_IN_NAMESPACE =

@@ -128,7 +128,7 @@ export async function evaluateAll(
   }
   return policies.map((prepared) => {
     const found = findings.get(prepared)
-    const endless = `failed to evaluate policy: image functions depend on each other more than ${MAX_SETTLE_ROUNDS} deep`
+    const endless = `failed to evaluate policy: image function calls are nested more than ${MAX_SETTLE_ROUNDS} levels deep`
     return found ?? finding(prepared, 'error', endless)
   })
 }

@@ -117,13 +117,13 @@ function whyUndecidable(
     isAnyAsked ||= isAsked
     const [need] = needs
     if (need !== undefined) {
-      return `policy ${key} needs ${need.what} in ${need.path}, which no ImageReview carries`
+      return `policy ${key} needs ${need.what} in ${need.path}, which an ImageReview does not include`
     }
     if (isAsked && namespace === undefined && needsNamespace(policy)) {
-      return `the ImageReview names no namespace, so that it cannot be told whether policy ${key} is about it`
+      return `the ImageReview has no namespace, which is needed to match policy ${key}`
     }
   }
-  return isAnyAsked ? undefined : 'no policy of this cluster is about the creation of Pods'
+  return isAnyAsked ? undefined : 'no policy of this cluster matches the creation of Pods'
 }
 
 /** True for a policy that matches only requests with a namespace, which a real Pod always has. */

@@ -64,5 +64,5 @@ function errorOf(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'the value is not a string'
   if (value === '') return 'the value is empty'
   if (value.length <= MAX_ATTESTOR_TEXT_CHARS) return undefined
-  return `${value.length} characters, at most ${MAX_ATTESTOR_TEXT_CHARS} are read`
+  return `${value.length} characters; the limit is ${MAX_ATTESTOR_TEXT_CHARS}`
 }

@@ -36,7 +36,7 @@ export interface PolicyResult {
 export function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
   const verb = result.status === 'error' ? 'error' : 'failed'
-  const since = result.preexisting ? ' (no better before this update)' : ''
+  const since = result.preexisting ? ' (already failing before this update)' : ''
   return `Policy ${result.policy} ${verb}: ${result.message}${since}`
 }
 

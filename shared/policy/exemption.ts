@@ -88,7 +88,7 @@ function about(all: readonly Prepared[], view: RequestView, now: number): Exempt
 }
 
 function notApplied(exception: string, reason: string): string {
-  return `exception ${exception} could not be judged and does not apply: ${reason}`
+  return `exception ${exception} could not be evaluated and does not apply: ${reason}`
 }
 
 /** An exception is still valid at the instant `expiresAt`, as in Kyverno. */

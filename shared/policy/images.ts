@@ -73,7 +73,7 @@ function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
   }
   const count = Object.values(found).reduce((sum, images) => sum + images.length, 0)
   return count > MAX_IMAGES
-    ? { status: 'error', message: `${count} images, at most ${MAX_IMAGES} may be` }
+    ? { status: 'error', message: `${count} images; the limit is ${MAX_IMAGES}` }
     : filter(prepared, view, found)
 }
 

@@ -44,11 +44,12 @@ export function createAddressPolicy(options: AddressOptions = {}): AddressPolicy
 
   function check(url: URL): void {
     const endpoint = endpointOf(url)
-    if (url.username !== '' || url.password !== '') refuse(url.host, 'has a login in its URL')
+    if (url.username !== '' || url.password !== '')
+      refuse(url.host, 'has a user name or password in its URL')
     if (url.protocol === 'http:' && plain.has(endpoint)) return
-    if (url.protocol !== 'https:') refuse(url.host, 'would not be spoken to over HTTPS')
+    if (url.protocol !== 'https:') refuse(url.host, 'does not use HTTPS')
     if (!allowed.has(endpoint) && !isPublicHostName(url.hostname)) {
-      refuse(url.host, 'is not a public host name, and not among the hosts allowed by name')
+      refuse(url.host, 'is not a public host name, and is not on the allow list')
     }
   }
 

@@ -79,7 +79,7 @@ export class RegistryApi {
     const request = { url, maxBytes: size + MAX_BLOB_EXCESS_BYTES }
     const response = await this.#get(repository, request).catch((cause: unknown) => {
       if (!(cause instanceof AdmissionError) || cause.code !== 'REGISTRY_TOO_LARGE') throw cause
-      const message = `${what}: answered far more than its ${size} bytes`
+      const message = `${what}: the response is much larger than the declared ${size} bytes`
       throw new AdmissionError('REGISTRY_DIGEST_MISMATCH', message, { cause })
     })
     if (response.status === 404) throw notFound(repository, `blob ${digest} does not exist`)

@@ -23,11 +23,11 @@ export class AttestationBudget {
    */
   reserve(size: number, context: CallContext): CallContext {
     if (!(size <= this.maxBytes)) {
-      const message = `the attestation has ${size} bytes, beyond the bound of ${this.maxBytes / MIB} MiB`
+      const message = `the attestation has ${size} bytes, over the limit of ${this.maxBytes / MIB} MiB`
       throw new AdmissionError('REGISTRY_TOO_LARGE', message)
     }
     if (this.#bytes + size > this.maxBytes) {
-      const message = `the attestations of this review are together beyond the bound of ${this.maxBytes / MIB} MiB`
+      const message = `the attestations of this request together exceed the limit of ${this.maxBytes / MIB} MiB`
       throw new AdmissionError('REGISTRY_BUDGET_SPENT', message)
     }
     this.#bytes += size

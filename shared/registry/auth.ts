@@ -109,7 +109,8 @@ class ReviewAuth implements SessionAuth {
     header: string,
   ): Promise<{ header: string; expiresAt: number }> {
     const challenges = parseChallenges(header)
-    if (challenges === undefined) throw unauthorized(where, 'its login challenge cannot be read')
+    if (challenges === undefined)
+      throw unauthorized(where, 'its WWW-Authenticate header is invalid')
     const bearer = challenges.find(({ scheme }) => scheme === 'bearer')
     const basic = challenges.some(({ scheme }) => scheme === 'basic')
     const lasting = this.#options.now() + MAX_REGISTRY_TOKEN_TTL_MS
@@ -123,7 +124,7 @@ class ReviewAuth implements SessionAuth {
     const why =
       credential === undefined
         ? 'there is no credential for it'
-        : 'it asks for another kind of login'
+        : 'it requires an unsupported authentication scheme'
     throw unauthorized(where, why)
   }
 
@@ -137,7 +138,7 @@ class ReviewAuth implements SessionAuth {
     if (!URL.canParse(text)) throw unauthorized(where, 'its token service has no URL')
     const realm = new URL(text)
     if (credential !== undefined && !mayLogInAt(realm, where.host, addresses, tokenHosts)) {
-      const elsewhere = `its token service is at ${realm.host}, where its credential does not belong; if it does, name that host as tokenHost in registries.credentials`
+      const elsewhere = `its token service is at ${realm.host}, which is not trusted with its credential; to trust it, set tokenHost in registries.credentials`
       throw unauthorized(where, elsewhere)
     }
     const request = {

@@ -141,7 +141,7 @@ class RequestCircuitBreaker implements CircuitBreaker {
       const waitedMs = this.#recall(this.#state.silent, name)
       if (waitedMs !== undefined) this.targets.set(name, waitedMs)
       if (this.targets.has(name)) {
-        throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: no answer a moment ago`)
+        throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: skipped after a recent timeout`)
       }
     }
   }

@@ -70,6 +70,6 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
 
 function unnamed(): CredentialsPort {
   return async () => {
-    throw new AdmissionError('CONFIG_INVALID', 'there are no registry credentials by name here')
+    throw new AdmissionError('CONFIG_INVALID', 'named registry credentials are not configured')
   }
 }

@@ -217,9 +217,10 @@ async function followRedirects(
     if (redirects === MAX_REDIRECTS)
       throw badRedirect(`${what}: more than ${MAX_REDIRECTS} redirects`)
     // The body may hold a token or a signed assertion, and token services do not redirect.
-    if (request.post !== undefined) throw badRedirect(`${what}: answers a login with a redirect`)
+    if (request.post !== undefined)
+      throw badRedirect(`${what}: the token request was redirected, which is not allowed`)
     if (location === '' || !URL.canParse(location, url.href)) {
-      throw badRedirect(`${what}: redirects to no URL`)
+      throw badRedirect(`${what}: redirects to an invalid URL`)
     }
     const next = new URL(location, url)
     if (next.origin !== url.origin && request.staysOnOrigin) {

@@ -41,6 +41,6 @@ export function brokenAnswer(
 ): AdmissionError {
   const isPage = essenceOf(headers.get('content-type')) === 'text/html'
   const found = isPage ? 'an HTML page' : `${body.length} bytes`
-  const message = `${what}: answered no ${expected} but ${found}, cut off or from a proxy`
+  const message = `${what}: expected a ${expected}, got ${found}; the response is truncated or comes from a proxy`
   return new AdmissionError('REGISTRY_UNREACHABLE', message)
 }

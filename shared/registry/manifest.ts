@@ -91,7 +91,7 @@ function mediaTypeOf(json: RegistryObject, contentType: string | null, what: str
     throw invalid(`${what}: not a manifest or index of OCI or Docker v2`)
   }
   if (isManifestType(sent) && sent !== stated)
-    throw invalid(`${what}: says ${stated}, sent as ${sent}`)
+    throw invalid(`${what}: has mediaType ${stated}, but Content-Type ${sent}`)
   return stated
 }
 

@@ -36,7 +36,7 @@ export async function listReferrers(
     for (const each of readPage(response, what)) found.set(each.digest, each)
     page = nextPage(response.headers.get('link'), page)
     if (page !== undefined && page.origin !== first.origin) {
-      throw unreadable(`${what}: continues at another origin`)
+      throw unreadable(`${what}: the next page is on another origin`)
     }
   }
   return atMost(found, false)

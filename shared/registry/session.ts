@@ -123,7 +123,8 @@ class Session implements RegistrySession {
   async #describe(repository: Repository, wanted: string): Promise<Descriptor> {
     const stated = isDigest(wanted) ? undefined : await this.#api.head(repository, wanted)
     const found = stated ?? (await this.manifest(repository, wanted))?.descriptor
-    if (found === undefined) throw notFound(repository, `no manifest ${wanted}`)
+    if (found === undefined)
+      throw notFound(repository, `${isDigest(wanted) ? 'digest' : 'tag'} ${wanted} not found`)
     return found
   }
 

@@ -75,7 +75,7 @@ export function encodeBody({ outcomes, issuedAt, expiresAt }: SealBody): Bytes {
   if (bytes.length > MAX_SEAL_BYTES) {
     throw new AdmissionError(
       'SEAL_TOO_LARGE',
-      `a seal of ${facts.length} facts and ${evaluated} policies takes ${bytes.length} bytes, at most ${MAX_SEAL_BYTES} may be`,
+      `a seal of ${facts.length} facts and ${evaluated} policies takes ${bytes.length} bytes; the limit is ${MAX_SEAL_BYTES}`,
     )
   }
   return bytes
@@ -98,8 +98,7 @@ export function decodeBody(bytes: Uint8Array): SealBody {
     const digest = pinnedDigest(image)
     if (digest === undefined) throw malformed('has a fact about an image that is not pinned')
     const name = at(functions, f)
-    if ((name === ATTESTATIONS) !== isAttested)
-      throw malformed('has a fact that does not say what of')
+    if ((name === ATTESTATIONS) !== isAttested) throw malformed('has a fact without a subject')
     return {
       policy: text(policy),
       policyHash: text(policyHash),
@@ -207,7 +206,7 @@ function at<T>(rows: readonly T[], index: JsonValue | undefined): T {
 }
 
 function text(value: JsonValue | undefined): string {
-  if (typeof value !== 'string') throw malformed('has something else where a string must be')
+  if (typeof value !== 'string') throw malformed('has a value that is not a string')
   return value
 }
 

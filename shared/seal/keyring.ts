@@ -70,7 +70,7 @@ async function generateMac(
     throw unavailable(`the key of the seal cannot be derived: ${cause.message}`, cause)
   }
   if (mac.length !== MAC_BYTES) {
-    throw unavailable(`KMS answered a MAC of ${mac.length} bytes, expected ${MAC_BYTES}`)
+    throw unavailable(`KMS returned a MAC of ${mac.length} bytes, expected ${MAC_BYTES}`)
   }
   return mac
 }
@@ -128,7 +128,7 @@ function ringErrors(secrets: readonly RingSecret[]): Diagnostic[] {
     }
     seen.add(kid)
     if (secret.length < MIN_SECRET_BYTES) {
-      const message = `has ${secret.length} bytes, at least ${MIN_SECRET_BYTES} must be`
+      const message = `has ${secret.length} bytes; at least ${MIN_SECRET_BYTES} are required`
       errors.push({ path: `${path}.secret`, message })
     }
   }

@@ -26,8 +26,8 @@ export function sealOutcomes(
   ttlMs: number,
 ): string {
   const { kid, key } = signing
-  if (!KID.test(kid)) throw new TypeError('a key id has 1 to 32 characters of a-z 0-9 -')
-  if (!(ttlMs > 0)) throw new TypeError('the lifetime of a seal is positive')
+  if (!KID.test(kid)) throw new TypeError('a key id must have 1 to 32 characters of a-z 0-9 -')
+  if (!(ttlMs > 0)) throw new TypeError('the lifetime of a seal must be positive')
   const issuedAt = Math.floor(now)
   const expiresAt = issuedAt + Math.floor(Math.min(ttlMs, MAX_SEAL_TTL_MS))
   const body = toBase64Url(encodeBody({ outcomes, issuedAt, expiresAt }))
@@ -51,10 +51,10 @@ export async function openSeal(
   try {
     const token = splitToken(annotation)
     const key = await ring.find(token.kid, now, signal)
-    if (key === undefined) throw refusal('its key is not one of ours, or no longer')
+    if (key === undefined) throw refusal('its key is unknown or has been retired')
     // The MAC is over the bytes as they came: nothing of the body is decoded before it is known to be ours.
     if (!equal(key.mac(macInput(token.kid, context, token.body)), token.mac)) {
-      throw refusal('it was not made by us for this object')
+      throw refusal('its MAC does not match this object')
     }
     const body = decodeToken(token.body)
     checkTimes(body, now)
@@ -74,7 +74,7 @@ interface Token {
 
 function splitToken(annotation: string): Token {
   if (annotation.length > MAX_SEAL_CHARS) {
-    throw refusal(`it has ${annotation.length} characters, at most ${MAX_SEAL_CHARS} may be`)
+    throw refusal(`it has ${annotation.length} characters; the limit is ${MAX_SEAL_CHARS}`)
   }
   const [version, kid, body, mac, ...more] = annotation.split('.')
   if (kid === undefined || body === undefined || mac === undefined || more.length > 0) {
@@ -96,7 +96,7 @@ function decodeToken(text: string): SealBody {
 
 function checkTimes({ issuedAt, expiresAt }: SealBody, now: number): void {
   if (expiresAt <= issuedAt || expiresAt - issuedAt > MAX_SEAL_TTL_MS) {
-    throw refusal('its lifetime is not one we give')
+    throw refusal('its lifetime is out of range')
   }
   if (issuedAt > now + SEAL_SKEW_MS) throw refusal('it was issued in the future')
   if (expiresAt <= now) throw refusal('it has expired')

@@ -77,7 +77,7 @@ async function checkByKey(
   if (!('kms' in source) || (await kms.confirm(source.kms, { ...content, algorithm }, signal))) {
     return { ...result, signer, identity: { signer } }
   }
-  return failed(result, 'kms', 'signature is not by this key, says KMS')
+  return failed(result, 'kms', 'KMS reports that the signature does not match this key')
 }
 
 /** The Sigstore verifier is loaded on first use. */
@@ -178,7 +178,7 @@ async function checkWith(
   const step = (passed: boolean, detail: string) => [{ check: 'signature', passed, detail }]
   if (algorithm === undefined) {
     const why = await whyNotVerified(key, { message, signature }, hashAlgorithm)
-    const detail = why ?? `signature is not by this ${key.name} key`
+    const detail = why ?? `signature does not match this ${key.name} key`
     return { kind: 'rejected', detail, steps: step(false, detail) }
   }
   const detail = `signature verifies (${describeAlgorithm(algorithm)})`

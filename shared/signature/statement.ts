@@ -46,7 +46,7 @@ export function readStatement(
   const subject = named.find((each) => dig(each, 'digest', 'sha256') === hex)
   if (subject === undefined) {
     const first = dig(named[0], 'digest', 'sha256')
-    throw malformed(`statement is about sha256 ${quote(first)}, expected ${hex}`)
+    throw malformed(`statement is for sha256 ${quote(first)}, expected ${hex}`)
   }
   return { predicateType, annotations: stringMembers(dig(subject, 'annotations')) }
 }

@@ -23,7 +23,7 @@ export function conclude(
   if (error !== undefined) return { status: 'inconclusive', error, candidates }
   const omitted = results.flatMap((result) => result.omitted)
   if (omitted.length > 0) {
-    const seen = `; none of the ${candidates.length} that were counts: ${describeCandidates(candidates)}`
+    const seen = `; no valid one among the ${candidates.length} checked: ${describeCandidates(candidates)}`
     const message = describeOmitted(omitted, subject) + (candidates.length > 0 ? seen : '')
     // Not a rejection: anyone with push access can push a valid signature past the limit.
     const beyond = new AdmissionError('REGISTRY_TOO_LARGE', message)
@@ -38,7 +38,7 @@ export function conclude(
   const reason =
     candidates.length === 0
       ? `no signature found for ${image}: ${absent}`
-      : `none of ${candidates.length} signatures of ${image} counts: ${describeCandidates(candidates)}`
+      : `no valid signature for ${image} (${candidates.length} checked): ${describeCandidates(candidates)}`
   return { status: 'rejected', reason, candidates }
 }
 
@@ -66,5 +66,5 @@ export function describeOmitted(omitted: readonly Omission[], subject: Subject):
   const { what, bound } = omitted[0] ?? {}
   const same = omitted.filter((each) => each.what === what && each.bound === bound)
   const count = same.reduce((sum, each) => sum + each.count, 0)
-  return `too many ${what} of ${nameOf(subject)}: at least ${count} beyond the bound of ${bound} were not looked at`
+  return `too many ${what} of ${nameOf(subject)}: at least ${count} over the limit of ${bound} were not checked`
 }

@@ -77,11 +77,11 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
         test('one counts', () => agree(writer, good, { good: true }))
 
         test.each([
-          { name: 'with one bit changed', change: ONE_BIT, says: /signature is not by this/ },
+          { name: 'with one bit changed', change: ONE_BIT, says: /signature does not match this/ },
           {
             name: 'with a changed statement',
             change: ONE_MORE_MEMBER,
-            says: /signature is not by this/,
+            says: /signature does not match this/,
           },
           {
             name: 'of another image',
@@ -99,7 +99,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           {
             name: 'by another key',
             flags: '--key=stranger.key --type=vuln',
-            says: /signature is not by this/,
+            says: /signature does not match this/,
           },
           {
             name: 'of another type',

@@ -58,8 +58,7 @@ const TRUSTS: Record<string, { cert?: File; certChain?: File }> = {
   'expired-alone': { cert: 'expired' },
 }
 const MISSING = /its issuer .*CN=\w+ is unknown: an intermediate certificate is missing/
-const EXPIRED =
-  /certificate expired at 2025-02-01.*, and nothing trusted says when the signature was made/
+const EXPIRED = /certificate expired at 2025-02-01.*, and the signature has no trusted signing time/
 
 interface Row extends Expected {
   name: string

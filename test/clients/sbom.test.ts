@@ -124,7 +124,7 @@ describe.skipIf(LACKS_SIGNERS)('a large SBOM', () => {
       expect(await admit(worker, large)).toEqual({
         allowed: false,
         said: expect.stringMatching(
-          /^Policy sbom error: .*the attestation has \d+ bytes, beyond the bound of 8 MiB/,
+          /^Policy sbom error: .*the attestation has \d+ bytes, over the limit of 8 MiB/,
         ),
       })
     })

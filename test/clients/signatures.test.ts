@@ -22,7 +22,7 @@ const HASH_FLAGS: Record<string, string> = {
   p384: '--signature-digest-algorithm=sha384',
   p521: '--signature-digest-algorithm=sha512',
 }
-const NOT_OURS = /signature is not by this .* key/
+const NOT_OURS = /signature does not match this .* key/
 const UNSIGNED = /no signature found/
 const DROPS_ANNOTATIONS: Expected = {
   good: false,

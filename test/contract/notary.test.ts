@@ -169,7 +169,7 @@ afterAll(() => world?.close())
 /** What each policy says of each image, wherever it is asked. */
 const YES = 'admitted'
 const NO = 'not signed'
-const UNKNOWN = 'whether a certificate is revoked is not known'
+const UNKNOWN = 'revocation status is unknown'
 const SAID: readonly (readonly [image: string, policy: string, said: string])[] = [
   ...['p-256', 'p-384', 'p-521', 'rsa-2048', 'rsa-3072', 'rsa-4096'].map(
     (image) => [image, 'skip', YES] as const,

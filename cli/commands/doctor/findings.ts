@@ -52,7 +52,7 @@ const MESSAGE_RULES: readonly MessageRule[] = [
     fix: 'the test Pod has only a name and an image, and the policy fails on Pods that lack this field: test for it with has()',
   },
   {
-    pattern: /not a public host name|would not be spoken to over HTTPS/,
+    pattern: /not a public host name|does not use HTTPS|would not be spoken to over HTTPS/,
     status: 'fail',
     fix: 'add the host to registries.allow, or to registries.plainHttp, and deploy',
   },

@@ -44,11 +44,11 @@ export function verifyCommand(cli: Cli): Command {
       configOption(
         // A policy or signer that is named means the same in every folder.
         (options) => (options.policy === undefined && !namesSigner(options) ? 'optional' : 'named'),
-        'the config with registries, logins, trusted roots and key services; not searched for with --policy or a signer',
+        'the config with registries, credentials, trusted roots and key services; not searched for with --policy or a signer',
       ),
     )
     .option('--attestor <name>', 'verify against this attestor only')
-    .option('--any', 'one attestor that verifies is enough, even if the policy wants more')
+    .option('--any', 'succeed if any attestor verifies, even if the policy requires more')
     .addOption(plainHttpOption())
     .option('--region <name>', 'KMS region of references without one (default: $AWS_REGION)')
     .option('--kms-endpoint <url...>', 'endpoints that awskms:// references may name')
@@ -129,17 +129,17 @@ function notesOn(attestor: Attestor): string[] {
 }
 
 const HELP = `
-Of a folder, only the policies whose matchImageReferences match the image are asked. Each attestor
-is asked for what its policy's expressions ask of it: a signature, attestations or both. Its
-validations decide which attestors have to verify, as at admission. Where a validation needs a
-request, every attestor that it asks for has to.
+In a folder, only the policies whose matchImageReferences match the image are used. Each attestor
+is checked for what the policy's expressions require of it: a signature, attestations or both. The
+validations decide which attestors must verify, as at admission. If a validation needs an admission
+request, every attestor that it uses must verify.
 
-Registry logins come from the config, then from $DOCKER_CONFIG/config.json or ~/.docker/config.json.
-Policies that name no trusted root use Sigstore's public-good instance, as it came with this program
-or as the config's trust list has it. A key or a certificate alone proves who signed; with
---trusted-root a log has to have seen it as well.
+Registry credentials come from the config, then from $DOCKER_CONFIG/config.json or ~/.docker/config.json.
+Policies that name no trusted root use Sigstore's public-good instance, from the config's trust list
+or else the built-in copy. A key or a certificate alone proves who signed; with --trusted-root the
+signature must also be in a transparency log.
 
-Exit codes: 0 verified, 1 rejected or could not tell, 2 bad input.
+Exit codes: 0 verified, 1 rejected or inconclusive, 2 bad input.
 
 Examples:
   $ countersign verify registry.example.com/shop/api:1.4.2 --config infra/countersign.yaml

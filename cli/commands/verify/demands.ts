@@ -88,7 +88,7 @@ async function aboutImage(
   const isSingle = policies.length === 1 && (await stat(where)).isFile()
   if (attestor === undefined && !isSingle)
     throw invalid(`${none}, so admission would verify nothing`)
-  warn(`${none}: admission would not ask what is asked here`)
+  warn(`${none}: admission would not run these checks`)
   return policies
 }
 

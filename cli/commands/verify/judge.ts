@@ -71,7 +71,7 @@ export async function judgeByAny(
     const result = toValidationReport(finding)
     if (readsContent(finding.prepared.policy)) validations.push(result)
     else if (result.status !== 'verified') {
-      warn(`policy ${result.policy} asks for more than --any does: ${result.detail}`)
+      warn(`policy ${result.policy} requires more than --any checks: ${result.detail}`)
     }
   }
   return { reports, validations }

@@ -116,7 +116,10 @@ function detailOf(verification: Verification | AttestationVerification): string 
   switch (verification.status) {
     case 'verified': {
       const unread = 'unread' in verification ? verification.unread : undefined
-      const doubt = unread === undefined ? '' : `; a newer one may be unread: ${unread.message}`
+      const doubt =
+        unread === undefined
+          ? ''
+          : `; a newer one may exist but could not be read: ${unread.message}`
       return `signed by ${verification.signer}${doubt}`
     }
     case 'rejected':

@@ -27,7 +27,7 @@ export function withSignerOptions(command: Command): Command {
   return command
     .option(
       '--key <file|reference>',
-      'one key instead: a PEM public key, or a key in AWS KMS (awskms://…) or Vault (hashivault://name)',
+      'verify with this key instead of a policy: a PEM public key, or a key in AWS KMS (awskms://…) or Vault (hashivault://name)',
     )
     .option(
       '--certificate-identity <name>',
@@ -35,12 +35,15 @@ export function withSignerOptions(command: Command): Command {
     )
     .option(
       '--certificate-identity-regexp <regexp>',
-      'the same, RE2; unanchored unless you write ^…$',
+      'keyless: an RE2 pattern for the subject alternative name; unanchored unless you write ^…$',
     )
     .option('--certificate-oidc-issuer <url>', 'keyless: the OIDC issuer, matched exactly')
-    .option('--certificate-oidc-issuer-regexp <regexp>', 'the same, RE2')
+    .option(
+      '--certificate-oidc-issuer-regexp <regexp>',
+      'keyless: an RE2 pattern for the OIDC issuer',
+    )
     .option('--certificate <file>', "PEM of the signer's certificate, from your own CA")
-    .option('--certificate-chain <file>', 'PEM of the certificates above it, up to the root')
+    .option('--certificate-chain <file>', 'PEM of the intermediate and root certificates')
     .option(
       '--trusted-root <file>',
       "the Sigstore trusted root (default for identities: $COUNTERSIGN_TRUSTED_ROOT, then Sigstore's public-good instance; for keys and certificates: none)",
@@ -69,7 +72,9 @@ export async function attestorOf(
   }
   if (name === undefined) {
     if (isExtra(options))
-      throw invalid('--annotation and --insecure-… say nothing without a signer')
+      throw invalid(
+        '--annotation and --insecure-… need a signer: --key, --certificate-identity or --certificate',
+      )
     return undefined
   }
   const isUnwitnessed = name !== 'identity' && trustedRoot === undefined
@@ -136,7 +141,7 @@ async function keyOf(key: string, kms: KmsSettings): Promise<NonNullable<CosignS
     const { text } = await readText(key, 'KEY_INVALID')
     // Unlike one in a policy, it has not leaked.
     if (!text.includes('PRIVATE KEY-----')) return { data: text }
-    throw invalid(`${key} holds a private key; verifying takes the public one`)
+    throw invalid(`${key} is a private key; pass the public key`)
   }
   // Fail early if the reference lacks a region or a Vault address.
   resolveKeyReference(key, kms)

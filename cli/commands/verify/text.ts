@@ -42,9 +42,9 @@ function attestorLines(io: Io, report: AttestorReport): string[] {
   const what =
     attestation === undefined ? '' : `  attestation ${bold(attestation)} ${dim(`(${type})`)}`
   // The reason for each signature is listed below, so the summary omits it.
-  const counted = `none of ${signatures.length} ${attestation === undefined ? 'signatures' : 'attestations'} counts`
+  const counted = `no valid ${attestation === undefined ? 'signature' : 'attestation'} (${signatures.length} checked)`
   const summary = status === 'rejected' && signatures.length > 0 ? counted : detail
-  const aside = report.decides === false ? dim('  (does not decide)') : ''
+  const aside = report.decides === false ? dim('  (does not affect the result)') : ''
   const lines = [`${word(io, status)}  ${bold(name)}  ${dim(key)}${what}${aside}`, `  ${summary}`]
   const mark = (isRight: boolean) => (isRight ? green('✓') : red('✗'))
   for (const { source, location, verified, detail: said, checks = [] } of signatures) {

@@ -18,7 +18,7 @@ export function failure(message: string): HostAnswer {
 }
 
 /** The answer to every call past the limit. */
-export const TOO_MANY = failure(`more than ${MAX_HOST_CALLS} checks of images for one request`)
+export const TOO_MANY = failure(`more than ${MAX_HOST_CALLS} image checks in one request`)
 
 /** The message for an image that the seal does not cover under `onMissing: deny`. */
 export function uncovered(image: string): string {

@@ -205,7 +205,7 @@ export class RareCalls {
     if (typeof known === 'boolean') return { kind: 'value', value: known }
     if (known !== undefined) {
       return failure(
-        `could not tell whether image ${image} is what its tag means: ${known.message}`,
+        `could not check whether the tag of image ${image} points to its digest: ${known.message}`,
       )
     }
     if (this.#core.isSealed(image)) return failure(uncovered(image))

@@ -124,7 +124,7 @@ async function whyUnpinned(
   if (isControllerOwned(request)) {
     return {
       ...finding,
-      message: `${message}: what a controller owns is not pinned, its owner has to name the digest`,
+      message: `${message}: objects owned by a controller are not pinned; set the digest in the owner`,
     }
   }
   const isUnsealed =

@@ -15,8 +15,8 @@ export function outage({ code, message }: AdmissionError, image: string): string
   // Cannot throw: the reference was parsed before the registry was called.
   const registry = () => apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `
-  if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} throttles: `
-  if (code === 'REGISTRY_DIGEST_MISMATCH') return `registry ${registry()} sent a broken answer: `
+  if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} is rate limiting requests: `
+  if (code === 'REGISTRY_DIGEST_MISMATCH') return `registry ${registry()} sent a corrupt response: `
   const isLate = code === 'DEADLINE_EXCEEDED' && message.includes(` ${registry()}/`)
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }

@@ -45,7 +45,7 @@ function exemptedText(
   const exempting = new Set(exempted?.values())
   const others = exceptions.filter((name) => !exempting.has(name))
   return [
-    ...(images.length > 0 ? [`exempt are ${images.join(', ')}`] : []),
+    ...(images.length > 0 ? [`exempted: ${images.join(', ')}`] : []),
     ...(others.length > 0 ? [`values are allowed by ${others.join(', ')}`] : []),
   ].join(', ')
 }

@@ -60,7 +60,7 @@ function addRequesterControlNotes(
     addNote(
       notes,
       where,
-      `this reads ${chosen.join(' and ')}: whoever makes the request has a say in whose signature counts, and may make it their own`,
+      `this reads ${chosen.join(' and ')}: the requester can influence which signer is trusted, and could choose their own key`,
     )
   }
 }
@@ -70,7 +70,7 @@ function* notesOf(cosign: CosignSpec): Generator<[Path, string]> {
   if (ctlog.url !== undefined && ctlog.insecureIgnoreTlog !== true) {
     yield [
       ['ctlog', 'url'],
-      'nothing is asked online: a signature has to bring its log entry along; Kyverno would search this log for one',
+      'the log is not queried: a signature must include its log entry; Kyverno would search this log for one',
     ]
   }
   for (const [index, identity] of (keyless?.identities ?? []).entries()) {
@@ -85,13 +85,13 @@ function* notesOf(cosign: CosignSpec): Generator<[Path, string]> {
   if (keyless?.roots !== undefined) {
     yield [
       ['keyless', 'roots'],
-      'these take the place of the certificate authorities of the trusted root; Kyverno ignores them beside one',
+      'these replace the certificate authorities of the trusted root; Kyverno ignores them when a trusted root is set',
     ]
   }
   if (isGiven(certificate?.cert) && !isGiven(certificate?.certChain)) {
     yield [
       ['certificate', 'cert'],
-      'without certChain only the key of the certificate counts: neither its end nor who issued it is looked at',
+      'without certChain only the key of the certificate is checked, not its expiry or issuer',
     ]
   }
   if (tuf !== undefined && isGiven(trustedRoot)) {

@@ -212,7 +212,7 @@ function missingOf({ key, keyless, certificate, ctlog = {} }: CosignSpec): strin
   const { rekorPubKey, ctLogPubKey, insecureIgnoreTlog, insecureIgnoreSCT } = ctlog
   const isChain = key === undefined && (keyless !== undefined || isGiven(certificate?.certChain))
   const needs = {
-    'the authority of certificates': keyless !== undefined && keyless.roots === undefined,
+    'the certificate authority': keyless !== undefined && keyless.roots === undefined,
     'the transparency log': insecureIgnoreTlog !== true && rekorPubKey === undefined,
     'the certificate log': isChain && insecureIgnoreSCT !== true && ctLogPubKey === undefined,
   }

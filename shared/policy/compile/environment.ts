@@ -175,7 +175,7 @@ function once(make: () => Environment): () => Environment {
 }
 
 const EARLY =
-  'is not available here: nothing outside is asked before it is known which images the policy is about; use it in variables or validations'
+  'is not available here: external calls cannot be made before the images of the policy are known; use it in variables or validations'
 
 /**
  * Kyverno names that are unsupported, or unavailable in some environments, with the reason to
@@ -186,7 +186,7 @@ export const UNSUPPORTED_NAMES: ReadonlyMap<string, string> = new Map([
   ['authorizer', 'is not available in image policies'],
   [
     'globalContext',
-    'is not supported: nothing watches the cluster between two requests; resource.list and resource.get read it',
+    'is not supported: the cluster is not watched between requests; use resource.list or resource.get',
   ],
   ['time', 'has only toCron and truncate here: time.now is for variables and validations'],
   ...['resource', 'http', 'random', 'yaml', 'gzip'].map((name): [string, string] => [name, EARLY]),
@@ -196,6 +196,6 @@ export const UNSUPPORTED_NAMES: ReadonlyMap<string, string> = new Map([
  * Overloads declared only so that a call is rejected with a reason, keyed by overload id prefix.
  */
 export const REFUSED_CALLS: ReadonlyMap<string, string> = new Map([
-  ['resource_post_', 'resource.post is not supported: the connection to the cluster only reads'],
-  ['http_put_', 'http.put is not supported: policies of Kyverno have get and post'],
+  ['resource_post_', 'resource.post is not supported: the connection to the cluster is read-only'],
+  ['http_put_', 'http.put is not supported: use http.get or http.post'],
 ])

@@ -72,10 +72,10 @@ function whyNothing(
   namespace: string,
   policies: readonly NamedPolicy[],
 ): string {
-  if (!isPolicyKind(kind)) return `${JSON.stringify(kind)} is no kind of image policy`
+  if (!isPolicyKind(kind)) return `${JSON.stringify(kind)} is not an image policy kind`
   const others = policies.filter((policy) => policy.kind === kind && policy.name === name)
   const what = `${kind} ${JSON.stringify(name)}`
   if (others.length === 0) return `there is no ${what}`
   const where = [...new Set(others.map((other) => other.namespace))].sort().join(', ')
-  return `${what} is in namespace ${where}, and an exception of ${namespace} reaches no other unless exceptions.crossNamespace of the config says so`
+  return `${what} is in namespace ${where}, and an exception of ${namespace} applies to other namespaces only if exceptions.crossNamespace is set in the config`
 }

@@ -88,8 +88,7 @@ export async function compileExpressions(
  * This rule also keeps attestors independent of verification results: a signature count cannot
  * influence whose signatures are counted.
  */
-const CIRCULAR =
-  'what an attestor is may not depend on attestors, neither here nor in a variable that this reads'
+const CIRCULAR = 'an attestor expression must not read attestors, directly or through a variable'
 
 /** Policy-wide settings that affect how expressions compile. */
 export interface ExpressionOptions {

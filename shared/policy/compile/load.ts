@@ -156,7 +156,7 @@ class Loader {
       this.#exceptions.push({ exception, file, object })
       return
     }
-    const message = `exceptions of namespace ${exception.namespace} do not count: it is not among exceptions.namespaces of the config`
+    const message = `exceptions of namespace ${exception.namespace} are ignored: it is not in exceptions.namespaces of the config`
     addNote(found.notes, [...object.path, 'metadata'], message)
   }
 
@@ -185,7 +185,7 @@ class Loader {
     const notes = new Diagnostics()
     if (exception === this.#exceptions[0]?.exception && options.namespaces === undefined) {
       const message =
-        'exceptions of every namespace count, as in Kyverno; exceptions.namespaces of the config says which do'
+        'exceptions from every namespace apply, as in Kyverno; set exceptions.namespaces in the config to restrict them'
       addNote(notes, [...path, 'metadata'], message)
     }
     addTargetNotes(exception, this.#named, options, path, notes)

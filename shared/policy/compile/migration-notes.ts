@@ -19,7 +19,7 @@ export function addMigrationNotes(policy: CompiledPolicy, path: Path, notes: Dia
     addNote(
       notes,
       [...path, 'validations', index],
-      `the migration is not finished, so this ${verb} every image that the policy matches: do what the "closed" comments at the top of the file say, then run countersign migrate again or make variables.${name} list only the images that fail`,
+      `the migration is not finished, so this ${verb} every image that the policy matches: do what the comments at the top of the file say, then run countersign migrate again or make variables.${name} list only the images that fail`,
     )
   }
 }

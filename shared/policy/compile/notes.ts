@@ -8,7 +8,7 @@ import { addNote } from '../document/shape.ts'
 import { POD_CONTROLLERS } from './autogen.ts'
 
 const OF_ITS_OWN =
-  '; a policy of its own can be about it: beside pods it would keep this one from standing for controllers'
+  '; match it in a separate policy, because adding it here turns off autogen for Pod controllers'
 
 /**
  * Warns of gaps in a valid policy that an operator should know of before relying on it.
@@ -25,7 +25,7 @@ export function addNotes(
     addNote(
       notes,
       [...path, 'credentials', 'allowInsecureRegistry'],
-      'only the registries in registries.plainHttp of the config are spoken to without TLS: Kyverno would do so with any',
+      'only the registries in registries.plainHttp of the config are contacted without TLS; Kyverno would allow it for any registry',
     )
   }
   if (isEnforced(spec) && covers(spec, 'pods') && !covers(spec, 'pods/ephemeralcontainers')) {
@@ -66,14 +66,14 @@ export function addAutogenNotes(
   const known = new Set(POD_CONTROLLERS)
   for (const [index, name] of listed.entries()) {
     if (known.has(name)) continue
-    const message = `${JSON.stringify(name)} is no Pod controller and means nothing: known are ${POD_CONTROLLERS.join(', ')}`
+    const message = `${JSON.stringify(name)} is not a Pod controller and is ignored; supported values: ${POD_CONTROLLERS.join(', ')}`
     addNote(notes, [...at, index], message)
   }
   if (isGenerated || !listed.some((name) => known.has(name))) return
   addNote(
     notes,
     at,
-    'nothing is generated for controllers: that takes a single resource rule, about pods of v1 alone, without names, excluded rules or an object selector',
+    'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods only, without names, excluded rules or an object selector',
   )
 }
 
@@ -88,7 +88,7 @@ export function addWholeObjectNotes(
   for (const [path, { ast }] of expressions) {
     const [first] = wholeObjects(ast)
     if (first === undefined) continue
-    const message = `${first} is used as a whole: for Pod controllers that is the controller and not its Pod, so what is taken from it is not what this says of Pods`
+    const message = `${first} is used as a whole: for Pod controllers it is the controller, not its Pod template, so the expression reads different fields than for Pods`
     addNote(notes, path, message)
   }
 }

@@ -161,7 +161,7 @@ const tuf = object({
   root: optional(
     object({
       path: optional(
-        refused('functions read no files; name the TUF root in the config, or set root.data'),
+        refused('functions cannot read files; name the TUF root in the config, or set root.data'),
       ),
       data: optional(emptyAsAbsent),
     }),

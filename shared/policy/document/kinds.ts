@@ -48,7 +48,7 @@ export function kindOf(
   }
   const what = `${kind} of ${apiVersion}`
   if (ignoreOthers && !isTypo(kind, group)) {
-    addNote(notes, [...path, 'kind'], `${what} is left out: it is no image policy${migrate}`)
+    addNote(notes, [...path, 'kind'], `${what} is ignored: it is not an image policy${migrate}`)
     return undefined
   }
   const advice = isTypo(kind, group) ? '' : '; ignoreOtherKinds: true in the config leaves it out'

@@ -29,7 +29,7 @@ export function addRevocationNotes(spec: PolicySpec, path: Path, notes: Diagnost
     addNote(
       notes,
       [...path, 'attestors', index, 'notary'],
-      `whether certificates are revoked is not looked up, as Kyverno does on every verification; annotation ${NOTARY_REVOCATION}: strict, or revocation.mode of the config, asks OCSP responders and CRLs`,
+      `certificate revocation is not checked, unlike in Kyverno; to check OCSP and CRLs, set annotation ${NOTARY_REVOCATION}: strict, or revocation.mode in the config`,
     )
   }
 }

@@ -98,7 +98,7 @@ export const evaluationMode: Shape<string> = (value, path, errors) => {
 
 /** Why evaluation mode JSON is refused in a deployment. */
 export const JSON_MODE =
-  'evaluation mode "JSON" is about files: no webhook is called for them, so that only `countersign test` runs it'
+  'evaluation mode "JSON" is for files, not admission requests: only `countersign test` runs this policy'
 
 const evaluation = object({
   admission: optional(object({ enabled: defaulted(flag, () => true) })),

@@ -88,7 +88,7 @@ export function byAge(a: Dates, b: Dates): number {
 /** The time by which an attestation is ordered, and where it is from, for people. */
 function describeAge(dates: Dates): string {
   const at = timeOf(dates)
-  if (at === undefined) return 'nothing says when it was made, so the order in the registry decides'
+  if (at === undefined) return 'it has no date, so the order in the registry is used'
   const time = new Date(at).toISOString()
   if (at === dates.stated?.at) return `${time}, by its ${dates.stated.field}`
   if (at === dates.witnessedAt) return `${time}, by its log entry or timestamp`
@@ -204,7 +204,7 @@ class Search<Content> {
     if (isCompared && source === 'tag' && this.#bytes + size > MAX_COMPARED_LAYER_BYTES)
       return false
     if (isCompared && this.#bytes + size > maxBytes) {
-      const message = `the newest is not known: those that may be it are together beyond the bound of ${maxBytes / MIB} MiB`
+      const message = `cannot find the newest attestation: the candidates together exceed the limit of ${maxBytes / MIB} MiB`
       this.#cut = new AdmissionError('REGISTRY_TOO_LARGE', message)
       return false
     }

@@ -104,7 +104,7 @@ async function readReferrer(
   registry: RegistrySession,
 ): Promise<Referrer> {
   const manifest = await registry.manifest(subject.repository, digest)
-  if (manifest === undefined) throw malformed('the referrer is listed but gone')
+  if (manifest === undefined) throw malformed('the referrer is listed but does not exist')
   const { json, descriptor } = manifest
   const stated = statedType(json)
   if (stated !== artifactType)

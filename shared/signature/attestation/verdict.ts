@@ -57,5 +57,5 @@ function explain(
     const found = describeTypes(results.flatMap(({ others }) => others))
     return `required ${type} not found, found [${found}] for ${nameOf(subject)}`
   }
-  return `none of ${candidates.length} attestations of ${type} of ${nameOf(subject)} counts: ${describeCandidates(candidates)}`
+  return `no valid attestation of ${type} for ${nameOf(subject)} (${candidates.length} checked): ${describeCandidates(candidates)}`
 }

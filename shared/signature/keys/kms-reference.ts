@@ -144,7 +144,7 @@ function resolveAwsKey(text: string, reference: KmsReference, settings: KmsSetti
     ?.map((allowed) => parseAllowed(allowed, 'KMS endpoint'))
     .find((allowed) => allowed.host === named)
   if (endpoint === undefined) {
-    throw invalid(text, `endpoint ${named} is not on the operator's list of endpoints`)
+    throw invalid(text, `endpoint ${named} is not on the list of allowed KMS endpoints`)
   }
   return { keyId, region, endpoint: endpoint.origin }
 }
@@ -177,7 +177,7 @@ function vaultPlace({ address, mount = 'transit', namespace }: VaultSettings) {
   const { origin } = parseAllowed(address, 'Vault address')
   for (const path of [mount, namespace]) {
     if (path === undefined || VAULT_PATH.test(path)) continue
-    const expected = 'names with / between them and not around them'
+    const expected = 'a path without a leading or trailing /'
     throw new AdmissionError('CONFIG_INVALID', `Vault path ${quote(path)} is not ${expected}`)
   }
   return { address: origin, mount, ...(namespace === undefined ? {} : { namespace }) }

@@ -4,11 +4,11 @@ const REFUSALS: Readonly<Record<string, string>> = {
   azurekms: 'keys in Azure Key Vault are not supported yet',
   k8s: 'keys in Kubernetes Secrets are not read, functions have no access to the cluster',
   gitlab: 'keys in variables of a GitLab project are not read',
-  pkcs11: 'no function can reach a hardware token',
-  http: 'keys are not downloaded, whoever serves them could change them',
-  https: 'keys are not downloaded, whoever serves them could change them',
-  file: 'functions read no files',
-  env: 'functions take no keys from their environment',
+  pkcs11: 'hardware tokens are not supported',
+  http: 'keys are not downloaded, because the server could replace them',
+  https: 'keys are not downloaded, because the server could replace them',
+  file: 'functions cannot read files',
+  env: 'keys in environment variables are not supported',
 }
 
 const ADVICE = 'put the public key into cosign.key.data as PEM'

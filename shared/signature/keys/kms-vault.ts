@@ -55,7 +55,8 @@ async function toVerifyingKey(answer: VaultPublicKey, target: VaultKey): Promise
       `type ${JSON.stringify(type.slice(0, 40))} is not supported, only ${Object.keys(TYPES).join(', ')}`,
     )
   }
-  if (publicKey === '') throw unfit(target, 'Vault shows no public key of it, as of derived keys')
+  if (publicKey === '')
+    throw unfit(target, 'Vault returned no public key; derived keys are not supported')
   const key = await importVerifyingKey(
     type === 'ed25519' ? ed25519Spki(publicKey, target) : publicKeyFromPem(publicKey),
   )

@@ -19,7 +19,7 @@ export async function whyNotVerified(
     if (signature.length !== 64) return undefined
     return 'signature is not a plain Ed25519 signature by this key; cosign 2.6 and 3 sign with Ed25519ph, which is not supported: use an ECDSA or RSA key'
   }
-  const mine = `signature is by this ${key.name} key, but made with`
+  const mine = `signature matches this ${key.name} key, but was made with`
   for (const hash of HASHES) {
     if (hash === (expected ?? 'sha256') || !(await key.verify(message, signature, hash))) continue
     return expected === undefined

@@ -19,7 +19,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
  */
 export function publicKeyFromPem(text: string): Bytes {
   if (text.length > MAX_KEY_CHARS) {
-    throw invalid(`${text.length} characters, at most ${MAX_KEY_CHARS} are read`)
+    throw invalid(`${text.length} characters; the limit is ${MAX_KEY_CHARS}`)
   }
   const blocks = [...text.matchAll(BLOCK)]
   // Reported first: a user who pasted a private key needs to know.

@@ -98,7 +98,7 @@ async function bundleManifest(
   wanted: readonly string[],
 ): Promise<JsonValue | undefined> {
   const manifest = await registry.manifest(storeOf(subject), digest)
-  if (manifest === undefined) throw malformed('the referrer is listed but gone')
+  if (manifest === undefined) throw malformed('the referrer is listed but does not exist')
   if (!isBundleManifest(manifest.json)) return undefined
   const stated = dig(manifest.json, 'annotations', PREDICATE_ANNOTATION)
   if (isUnwanted(stated, wanted)) throw unwantedPredicate(stated, wanted)
@@ -184,7 +184,7 @@ async function imageManifestBytes(subject: Subject, registry: RegistrySession): 
   const manifest = await registry.manifest(subject.repository, subject.digest)
   // A message signature is only meaningful over the image's own bytes, so check the digest again.
   if (manifest === undefined || !equalsDigest(manifest.descriptor.digest, subject.digest)) {
-    throw malformed(`manifest ${subject.digest} is gone`)
+    throw malformed(`manifest ${subject.digest} no longer exists`)
   }
   return manifest.bytes
 }

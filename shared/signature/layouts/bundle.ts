@@ -47,7 +47,7 @@ export async function readBundleContent(
     return { ...content, bundle: { json: bundle, envelope: opened, artifact } }
   }
   if (envelope === undefined && messageSignature !== undefined) {
-    if (!wanted.includes(SIGN_PREDICATE)) throw malformed('a message signature, no attestation')
+    if (!wanted.includes(SIGN_PREDICATE)) throw malformed('a message signature, not an attestation')
     const content = await readMessageSignature(messageSignature, await manifest())
     return { ...content, bundle: { json: bundle, artifact: { bytes: content.message } } }
   }

@@ -137,7 +137,7 @@ async function readPayloadLayer(
 ): Promise<SignedContent> {
   const descriptor = descriptorOf(layer, SIMPLE_SIGNING)
   if (descriptor.size > MAX_PAYLOAD_BYTES) {
-    throw malformed(`payload of ${descriptor.size} bytes, at most ${MAX_PAYLOAD_BYTES} are read`)
+    throw malformed(`payload of ${descriptor.size} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}`)
   }
   const message = await registry.blob(storeOf(subject), descriptor, MAX_PAYLOAD_BYTES)
   const annotations = dig(layer, 'annotations')
@@ -217,7 +217,7 @@ function readPayload(payload: Bytes, digest: string): JsonValue | undefined {
   }
   const claimed = dig(critical, 'image', 'docker-manifest-digest')
   if (!equalsDigest(claimed, digest)) {
-    throw malformed(`payload is about ${quote(claimed)}, expected ${digest}`)
+    throw malformed(`payload is for ${quote(claimed)}, expected ${digest}`)
   }
   return dig(json, 'optional')
 }

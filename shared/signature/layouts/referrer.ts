@@ -45,7 +45,7 @@ export function statedType(manifest: JsonValue): string | undefined {
 export function assertSubject(manifest: JsonValue, digest: string): void {
   const subject = dig(manifest, 'subject', 'digest')
   if (!equalsDigest(subject, digest)) {
-    throw malformed(`referrer is about ${quote(subject)}, expected ${digest}`)
+    throw malformed(`referrer has subject ${quote(subject)}, expected ${digest}`)
   }
 }
 

@@ -42,7 +42,7 @@ export function readAttributes(attributes: SignedAttributes): {
   if (contentType !== PAYLOAD_TYPE) throw malformed(`the payload type is not ${PAYLOAD_TYPE}`)
   for (const plugin of [PLUGIN, PLUGIN_MIN_VERSION]) {
     if (get(plugin) !== undefined)
-      throw malformed('it demands a verification plugin, not supported')
+      throw malformed('it requires a verification plugin, which is not supported')
   }
   const critical = readCritical(attributes)
   const demandCritical = (name: string) => {

@@ -110,7 +110,7 @@ class CborReader {
     for (let i = 0; i < length; i++) {
       const key = this.value(depth + 1)
       if (typeof key !== 'number' && typeof key !== 'string') {
-        throw malformed('a CBOR map has a key that is no label')
+        throw malformed('a CBOR map has a key that is not an integer or a string')
       }
       if (out.has(key)) throw malformed('a CBOR map has a label twice')
       out.set(key, this.value(depth + 1))

@@ -54,7 +54,8 @@ export async function integrityFailure(
       ? envelope.signature
       : ecdsaSignatureToDer(envelope.signature, scalarBytes)
   const verified = signature && (await key.verify(envelope.message, signature, hash))
-  if (verified?.scheme !== scheme) return 'the signature is not by the certificate in the envelope'
+  if (verified?.scheme !== scheme)
+    return 'the signature does not match the certificate in the envelope'
   const chain = envelope.certificates.map(underNotaryProfile)
   return whyNotTarget(envelope.payload, artifact) ?? (await whyNotSigningChain(chain))
 }
@@ -92,15 +93,15 @@ export async function checkAuthenticTimestamp(
   const { certificates, scheme, signingTime } = envelope
   if (scheme === 'notary.x509.signingAuthority') {
     return areValidAt(certificates, signingTime)
-      ? { passed: 'certificates were valid at the time the signing authority gives' }
-      : { failure: 'a certificate was not valid at the time the signing authority gives' }
+      ? { passed: 'certificates were valid at the authentic signing time' }
+      : { failure: 'a certificate was not valid at the authentic signing time' }
   }
   const validNow = areValidAt(certificates, now)
   const { tsa } = policy.trustStores
   if (tsa === undefined || (policy.verifyTimestamp === 'afterCertExpiry' && validNow)) {
     return validNow
       ? { passed: 'certificates are valid now' }
-      : { failure: 'a certificate is not valid now, and no timestamp says it was' }
+      : { failure: 'a certificate is not valid now, and the signature has no trusted timestamp' }
   }
   return checkCountersignature(examination, tsa)
 }
@@ -143,10 +144,10 @@ export async function checkRevocation({
   stamped,
 }: NotaryExamination): Promise<NotaryCheckResult> {
   const { revocation } = policy
-  if (revocation.mode === 'skip') return { passed: 'revocation is not asked about' }
+  if (revocation.mode === 'skip') return { passed: 'revocation checking is off' }
   // Lookups follow URLs in the certificates, so never those of an untrusted chain.
   if (whyNotAnchored(envelope, policy))
-    return { failure: 'nobody is asked about an untrusted chain' }
+    return { failure: 'revocation was not checked, because the chain is not trusted' }
   const statuses = await Promise.all([
     statusOf(revocation, envelope.certificates, stamped?.at),
     ...(stamped ? [statusOf(revocation, stamped.chain)] : []),
@@ -158,7 +159,7 @@ export async function checkRevocation({
   const cutShort = statuses.find((each) => each.status === 'unknown' && each.isCutShort)
   const doubt = cutShort?.detail ?? by('unknown')
   if (doubt === undefined) return { passed: by('good') ?? '' }
-  const detail = `whether a certificate is revoked is not known: ${doubt}`
+  const detail = `revocation status is unknown: ${doubt}`
   if (revocation.mode === 'strict' || cutShort !== undefined) {
     throw new AdmissionError('REVOCATION_UNKNOWN', detail)
   }

@@ -57,7 +57,7 @@ async function revocationOf(
 ): Promise<RevocationPolicy> {
   if (mode === 'skip') return { mode }
   if (load !== undefined) return { mode, source: await load(context) }
-  throw new AdmissionError('CONFIG_INVALID', 'nobody can be asked about revocation here')
+  throw new AdmissionError('CONFIG_INVALID', 'revocation checking is not available here')
 }
 
 function policyOf({ certs, tsaCerts }: NotaryAttestor, revocation: RevocationPolicy): NotaryPolicy {
@@ -138,7 +138,7 @@ async function readReferrer(
   registry: RegistrySession,
 ): Promise<NotarySignature | undefined> {
   const manifest = await registry.manifest(subject.repository, digest)
-  if (manifest === undefined) throw malformed('the referrer is listed but gone')
+  if (manifest === undefined) throw malformed('the referrer is listed but does not exist')
   const { json } = manifest
   const stated = statedType(json)
   if (stated !== NOTARY_TYPE) return undefined
@@ -150,7 +150,7 @@ async function readReferrer(
   const layer = readDescriptor(layers[0])
   if (layer.size > MAX_NOTARY_ENVELOPE_BYTES) {
     throw malformed(
-      `envelope of ${layer.size} bytes, at most ${MAX_NOTARY_ENVELOPE_BYTES} are read`,
+      `envelope of ${layer.size} bytes exceeds the limit of ${MAX_NOTARY_ENVELOPE_BYTES}`,
     )
   }
   const envelope = await registry.blob(subject.repository, layer, MAX_NOTARY_ENVELOPE_BYTES)

@@ -13,7 +13,7 @@ export function whyNotTarget(payload: Bytes, artifact: Descriptor): string | und
   if (!isJsonObject(target)) throw malformed('the payload has no target artifact')
   for (const key of ['digest', 'mediaType', 'size'] as const) {
     if (getOwn(target, key) !== artifact[key]) {
-      return `it is about another artifact: ${key} ${show(getOwn(target, key))}, expected ${artifact[key]}`
+      return `it signs a different artifact: ${key} ${show(getOwn(target, key))}, expected ${artifact[key]}`
     }
   }
   return undefined

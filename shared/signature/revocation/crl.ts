@@ -89,12 +89,12 @@ async function readDelta(
   const delta = await openList(bytes, query, understood)
   if (typeof delta === 'string') return unknown(`the delta CRL ${delta}`)
   const [from, scope] = [delta.extension(DELTA_INDICATOR), ISSUING_DISTRIBUTION_POINT]
-  if (from === undefined) return unknown('the delta CRL is none')
+  if (from === undefined) return unknown('the delta CRL has no delta CRL indicator')
   const none = new Uint8Array()
   const sameScope = equal(base.extension(scope) ?? none, delta.extension(scope) ?? none)
   return sameScope && numberOf(from) <= base.number && delta.number >= 0n
     ? delta
-    : unknown('the delta CRL does not go on from the CRL')
+    : unknown('the delta CRL does not match the base CRL')
 }
 
 type List = Exclude<Awaited<ReturnType<typeof openList>>, string>
@@ -112,11 +112,12 @@ async function openList(
   const tbs = outer.next(TAG.sequence)
   const signed = signatureOf(outer)
   outer.end()
-  if (issuer.keyUsage?.usages.has('cRLSign') === false) return 'is by an issuer that may sign none'
+  if (issuer.keyUsage?.usages.has('cRLSign') === false)
+    return 'is from an issuer that may not sign CRLs'
   if (!(await isSignedBy(issuer.spki, tbs.whole, signed))) return 'is not signed by the issuer'
   const { extensions, ...list } = parseList(tbs.content)
   if (!equal(list.algorithm, signed.algorithm)) throw malformed('a CRL names two algorithms')
-  if (!equal(list.issuer, issuer.subject.der)) return 'is of another issuer'
+  if (!equal(list.issuer, issuer.subject.der)) return 'is from a different issuer'
   const critical = unsupported(extensions, understood)
   if (critical !== undefined) return `has extension ${critical}, not supported`
   const extension = (name: string) => extensions.find(({ oid }) => oid === name)?.value
@@ -176,8 +177,8 @@ function whyNotInScope(
   const [indirect, attributesOnly] = [flag(0x84), flag(0x85)]
   reader.end()
   const isAuthority = basicConstraints?.ca === true
-  if (someReasons) return 'is for some reasons only'
-  if (indirect) return 'is an indirect one'
+  if (someReasons) return 'covers only some revocation reasons'
+  if (indirect) return 'is indirect, which is not supported'
   if (attributesOnly || (isAuthority ? usersOnly : authoritiesOnly)) {
     return 'is for another kind of certificates'
   }

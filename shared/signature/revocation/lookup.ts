@@ -108,7 +108,8 @@ class ReviewSource implements RevocationSource {
       return { status: 'revoked', detail: `${name} is revoked (${reason})` }
     }
     if (doubt !== undefined) return doubt
-    const detail = named.length === 0 ? 'no certificate says whom to ask' : 'nothing is revoked'
+    const detail =
+      named.length === 0 ? 'no certificate has an OCSP or CRL URL' : 'no certificate is revoked'
     return { status: 'good', detail }
   }
 
@@ -143,7 +144,7 @@ class ReviewSource implements RevocationSource {
       }
       doubts.push(result.detail)
     }
-    if (doubts.length === 0) return unknown('it names no address that can be asked')
+    if (doubts.length === 0) return unknown('it has no usable OCSP or CRL URL')
     // Whoever writes a Pod can use up its review. A responder that hangs is still to blame.
     const wasLate = this.#review.signal.aborted && this.#now() - since < UNRESPONSIVE_AFTER_MS
     const isCutShort = wasLate || this.#isBudgetSpent
@@ -181,8 +182,7 @@ class ReviewSource implements RevocationSource {
     const bytes = await this.#list(url)
     const fetchDelta = async (urls: readonly string[]) => {
       const [first] = httpUrls(urls)
-      if (first === undefined)
-        throw revocationUnknown('its delta CRL is at no address that can be asked')
+      if (first === undefined) throw revocationUnknown('its delta CRL has no usable URL')
       return this.#list(first)
     }
     return readCrl(bytes, { certificate, issuer, now: this.#now(), fetchDelta })

@@ -142,7 +142,7 @@ async function whyNotAuthorised(
   for (const candidate of [query.issuer, ...certificates]) {
     if (!(await isNamed(candidate, id))) continue
     if (!(await isSignedBy(candidate.spki, signed.message, signed))) {
-      error = 'the OCSP response is not signed by who it says'
+      error = 'the OCSP response is not signed by the responder that it names'
       continue
     }
     const why = candidate === query.issuer ? undefined : await whyNotResponder(candidate, query)
@@ -166,7 +166,7 @@ async function whyNotResponder(
   if (keyUsage?.usages.has('digitalSignature') === false) return 'is not for signatures'
   if (unhandled.length > 0) return `has extension ${unhandled[0]}, not supported`
   if (!areValidAt([responder], now)) return 'has a certificate that is not valid now'
-  if (!(await isIssuedBy(responder, issuer))) return 'is not of the issuer'
+  if (!(await isIssuedBy(responder, issuer))) return 'is not authorized by the issuer'
   if (ocspNoCheck || (await isGood(responder))) return undefined
   return 'may be revoked itself'
 }
@@ -177,7 +177,7 @@ async function statusOf(
   { certificate, issuer, now }: OcspQuery,
 ): Promise<CertificateStatus> {
   for (const { tag, content } of responses) {
-    if (tag !== TAG.sequence) throw malformed('an OCSP response is no sequence')
+    if (tag !== TAG.sequence) throw malformed('an OCSP response is not a sequence')
     const reader = new DerReader(content, 'OCSP response')
     if (!(await isAbout(reader.enter(), certificate, issuer))) continue
     const single = parseSingle(reader)
@@ -188,14 +188,14 @@ async function statusOf(
     if (critical !== undefined) return unknown(`OCSP has extension ${critical}, not supported`)
     const { until, reason } = single
     // Without `nextUpdate` a response could be replayed for ever.
-    if (until === undefined) return unknown('the OCSP response does not say until when it counts')
+    if (until === undefined) return unknown('the OCSP response has no nextUpdate')
     const stale = whyNotCurrent(single.from, until, now)
     if (stale !== undefined) return unknown(`the OCSP response ${stale}`)
     if (single.status === 'good') return { status: 'good', until }
     if (reason === undefined) return unknown('the responder does not know the certificate')
     return { status: 'revoked', reason, ...invalidityOf(single.extensions), until }
   }
-  return unknown('the OCSP response is about other certificates')
+  return unknown('the OCSP response does not cover this certificate')
 }
 
 /** Parses the fields of a SingleResponse after its CertID. */

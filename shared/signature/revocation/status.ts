@@ -53,7 +53,7 @@ export function isHeld(result: CertificateStatus): boolean {
 export function reasonOf(reader: DerReader): (typeof REASONS)[number] {
   const reason = REASONS[smallInteger(reader.next(ENUMERATED).content, 'revocation reason')]
   reader.end()
-  if (reason === undefined || reason === 'reserved') throw malformed('a reason does not exist')
+  if (reason === undefined || reason === 'reserved') throw malformed('unknown revocation reason')
   return reason
 }
 
@@ -62,7 +62,7 @@ export function invalidityOf(extensions: readonly Extension[]): { invalidFrom?: 
   const date = extensions.find(({ oid }) => oid === INVALIDITY_DATE)
   if (date === undefined) return {}
   const [element, ...more] = new DerReader(date.value, 'invalidityDate').rest()
-  if (element === undefined || more.length > 0) throw malformed('invalidityDate is no time')
+  if (element === undefined || more.length > 0) throw malformed('invalidityDate is not a time')
   return { invalidFrom: timeOf(element, 'invalidityDate') }
 }
 

@@ -69,8 +69,8 @@ export function expiryNote(attestor: Attestor, now: number): string | undefined 
   const lapse = leaf && lapseOf(leaf, now)
   if (lapse === undefined) return undefined
   return attestor.chain
-    ? `the certificate ${lapse}: only signatures with a trusted time within its validity count`
-    : `the certificate ${lapse}, and its key still counts: without a chain, its validity is not checked`
+    ? `the certificate ${lapse}: only signatures with a trusted time within its validity are accepted`
+    : `the certificate ${lapse}, but its key is still accepted: without a chain, its validity is not checked`
 }
 
 async function signerOf(attestor: CosignAttestor): Promise<SigstoreSigner | undefined> {

@@ -154,7 +154,7 @@ function readSigner(
   }
   const read = all.map(readCertificate)
   // A Sigstore bundle must not supply its own trust anchor.
-  if (read.some(isSelfIssued)) throw malformed('bundle brings a root certificate')
+  if (read.some(isSelfIssued)) throw malformed('bundle includes a root certificate')
   return read
 }
 

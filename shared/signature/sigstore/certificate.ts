@@ -82,8 +82,8 @@ export function verifyIdentity(
 
 function profileError(certificate: Certificate, isIdentity: boolean): string | undefined {
   const { basicConstraints, keyUsage, extendedKeyUsage, unhandled } = certificate
-  if (isSelfIssued(certificate)) return 'is a root, expected one of a signer'
-  if (basicConstraints?.ca === true) return 'is one of an authority, expected one of a signer'
+  if (isSelfIssued(certificate)) return 'is a root certificate, expected a leaf'
+  if (basicConstraints?.ca === true) return 'is a CA certificate, expected a leaf'
   if (keyUsage?.usages.has('digitalSignature') === false) return 'is not for digital signatures'
   // Fulcio always sets the extended key usage; a private CA may omit it.
   const isForCode = isIdentity

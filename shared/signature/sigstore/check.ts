@@ -21,6 +21,6 @@ export async function checkSigstore(
     return verifyBundle(bundle, { artifact: bundle.artifact, ...wanted })
   }
   if (layer !== undefined) return verifyLayer(content, layer, wanted)
-  const error = new AdmissionError('INTERNAL', 'a signature without anything beside it')
+  const error = new AdmissionError('INTERNAL', 'a signature without verification material')
   return { status: 'inconclusive', error }
 }

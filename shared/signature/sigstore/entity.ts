@@ -90,7 +90,7 @@ async function verifyContent(
       `the artifact has no ${digest.algorithm} digest to compare`,
     )
   }
-  if (!equal(actual, digest.value)) throw new Refusal('bundle is about another artifact')
+  if (!equal(actual, digest.value)) throw new Refusal('bundle is for a different artifact')
   if ('bytes' in artifact) {
     await verifySignature(signerKey, artifact.bytes, signature, digest.algorithm)
   } else {

@@ -47,7 +47,7 @@ export async function sctError(
   for (const each of list === undefined ? [] : readScts(list)) {
     for (const log of logs.filter(({ id }) => equal(id, each.logId))) {
       if (entry === undefined || !isWithin(log, milliseconds(each.time))) {
-        error = ': a log key was not valid when it saw the certificate'
+        error = ': a log key was not valid when the certificate was logged'
       } else if (
         (await log.key.verify(signedBytes(each, entry), each.signature, 'sha256')) === undefined
       ) {
@@ -146,6 +146,6 @@ class Vector {
   }
 
   end(): void {
-    if (!this.done) throw malformed('a certificate timestamp has bytes behind it')
+    if (!this.done) throw malformed('a certificate timestamp has trailing bytes')
   }
 }

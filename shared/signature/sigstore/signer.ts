@@ -29,7 +29,7 @@ export async function signerKeyOf(signer: SigstoreSigner, evidence: Evidence): P
   const pinned = 'certificate' in signer ? signer.certificate.leaf : undefined
   const certificate = pinned ?? evidence.certificate
   if (certificate === undefined) {
-    throw new Refusal('signature comes without a certificate, expected one of the signer')
+    throw new Refusal('signature has no signing certificate')
   }
   const { der, spki } = certificate
   const key = await keyOf(spki).catch(refuseUnsupportedKey)

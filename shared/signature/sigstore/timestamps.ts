@@ -37,7 +37,7 @@ export async function verifyTimestamps(
   if (isRequired && witnesses.size < wanted) {
     const why = refused === undefined ? '' : ` (${refused})`
     throw new Refusal(
-      unwitnessed ?? `times by ${witnesses.size} trusted witnesses, expected ${wanted}${why}`,
+      unwitnessed ?? `timestamps from ${witnesses.size} trusted sources, expected ${wanted}${why}`,
     )
   }
   const signing = unwitnessed === undefined ? { times: [...times] } : { times: [now], unwitnessed }
@@ -60,5 +60,5 @@ function whyUnwitnessed(
       : trust.timestampAuthorities.length === 0
         ? 'it has a timestamp, but no timestamp authority is in the trusted root or in ctlog.tsaCertChain'
         : refused
-  return `nothing trusted says when the signature was made: ${cause}`
+  return `the signature has no trusted signing time: ${cause}`
 }

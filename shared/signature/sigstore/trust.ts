@@ -30,13 +30,13 @@ export async function createTrust(
   const { ignoreTlog = false, ignoreSct = false } = trust
   const root = json ? await loadTrustedRoot(utf8(json), thresholds) : EMPTY_TRUST
   if (!json && !rekorPubKey && !ignoreTlog) {
-    throw invalid('ctlog', 'a trusted root, a key of a transparency log, or to ignore it is needed')
+    throw invalid('ctlog', 'set a trusted root or a transparency log key, or ignore the log')
   }
   if (json && !rekorPubKey && !ignoreTlog && !tsaCertChain && !root.thresholds.times) {
-    throw invalid('trusted root', 'neither a transparency log nor a timestamp authority is in it')
+    throw invalid('trusted root', 'has neither a transparency log nor a timestamp authority')
   }
   if (!json && roots && !ctLogPubKey && !ignoreSct) {
-    const found = 'a trusted root, a key of a certificate log, or to ignore it is needed'
+    const found = 'set a trusted root or a certificate log key, or ignore the log'
     throw invalid('keyless.roots', found)
   }
   const wanted = {
@@ -99,7 +99,7 @@ export async function createCertificateSigner({
   const roots = above.filter(isSelfIssued)
   const anchors = roots.length > 0 ? roots : above.slice(-1)
   if (all.length > 0 && anchors.length === 0) {
-    throw invalid('certificate.certChain', 'no certificate of an authority')
+    throw invalid('certificate.certChain', 'no CA certificate')
   }
   const intermediates = above.filter((each) => !anchors.includes(each))
   const signer = { anchors, intermediates }
@@ -133,7 +133,7 @@ async function rootsOf(pem: string): Promise<readonly Issuer[]> {
   const certificates = readPem('keyless.roots', pem)
   const issuers = await Promise.all(certificates.map((each) => issuersOf([each], ALWAYS)))
   if (issuers.some((each) => each.length === 0)) {
-    throw invalid('keyless.roots', 'a certificate of no authority for code signing')
+    throw invalid('keyless.roots', 'a certificate that is not a CA for code signing')
   }
   return issuers.flat()
 }
@@ -177,7 +177,7 @@ async function tsaOf(pem: string): Promise<TimestampAuthority> {
   const authority = await createTimestampAuthority(parts).catch((cause) => {
     throw asInvalid(field, cause)
   })
-  if (authority === undefined) throw invalid(field, 'its certificates are no chain')
+  if (authority === undefined) throw invalid(field, 'its certificates do not form a chain')
   return authority
 }
 

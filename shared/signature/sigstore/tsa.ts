@@ -49,7 +49,7 @@ export async function verifyTimestamp(
 ): Promise<TimestampResult> {
   try {
     const timestamp = openTimestamp(tokenOf(response))
-    let refused = 'timestamp by no trusted authority'
+    let refused = 'timestamp is not from a trusted authority'
     for (const authority of authorities) {
       const checked = await checkBy(authority, timestamp, signed)
       if (typeof checked !== 'string') {
@@ -79,7 +79,7 @@ async function checkBy(
   const { signer } = checked
   const chain = authority.chain ?? (await chainUp(signer, authority, timestamp))
   if (chain === undefined) return 'its authority does not chain to a trusted certificate'
-  if (!isWithin(authority, time)) return 'its authority does not count at its time'
+  if (!isWithin(authority, time)) return 'its authority was not trusted at that time'
   return areValidAt(chain, time)
     ? signer
     : 'a certificate of its authority was not valid at its time'
@@ -98,7 +98,7 @@ function chainUp(
 function tokenOf(response: Bytes): Bytes {
   const reader = DerReader.only(response, 'timestamp response')
   const status = smallInteger(reader.enter().next(TAG.integer).content, 'timestamp status')
-  if (status > 1) throw malformed('timestamp response does not grant one')
+  if (status > 1) throw malformed('timestamp response has a status other than granted')
   const { whole } = reader.next(TAG.sequence)
   reader.end()
   return whole

@@ -58,7 +58,8 @@ export function whyNotAuthority(certificate: Certificate, depth: number): string
   const { basicConstraints, keyUsage, unhandled, subject } = certificate
   const name = printName(subject)
   if (basicConstraints?.ca !== true) return `${name} is not a certificate authority`
-  if ((basicConstraints.pathLength ?? depth) < depth) return `${name} allows no path this long`
+  if ((basicConstraints.pathLength ?? depth) < depth)
+    return `${name} has a path length limit that the chain exceeds`
   if (keyUsage !== undefined && !keyUsage.usages.has('keyCertSign')) {
     return `${name} may not sign certificates`
   }

@@ -63,7 +63,8 @@ export function parseSignedData(bytes: Bytes): SignedData {
   data.optional(0xa1)
   const [signer, ...others] = data.enter(TAG.set).rest()
   data.end()
-  if (signer?.tag !== TAG.sequence || others.length > 0) throw malformed('CMS has not one signer')
+  if (signer?.tag !== TAG.sequence || others.length > 0)
+    throw malformed('CMS does not have exactly one signer')
   return {
     contentType,
     content,
@@ -95,11 +96,11 @@ export async function checkSignedData(
   const known = pinned === undefined ? data.certificates : [pinned]
   const certificate = known.find((each) => isNamedBy(each, signer.id))
   if (certificate === undefined) {
-    return no(pinned ? 'its signer is another' : 'the certificate of its signer is not in it')
+    return no(pinned ? 'it has a different signer' : 'the certificate of its signer is not in it')
   }
   const type = attributes.get(CONTENT_TYPE)
   if (type?.tag !== TAG.oid || dottedOid(type.content) !== data.contentType) {
-    return no('its signed content type is another one')
+    return no('its signed content type does not match')
   }
   const digest = attributes.get(MESSAGE_DIGEST)
   if (
@@ -120,7 +121,7 @@ export async function checkSignedData(
   const { signedAttributes, signature } = signer
   return (await verifyUnder(certificate.spki, algorithm, signedAttributes, signature))
     ? { valid: true, signer: certificate }
-    : no('its signature is not by the certificate of its signer')
+    : no('its signature does not match the certificate of its signer')
 }
 
 function parseCertificates(content: Bytes): readonly Certificate[] {
@@ -168,13 +169,13 @@ function parseAttributes(content: Bytes): ReadonlyMap<string, DerElement> {
   if (elements.length > MAX_CERTIFICATE_PARTS) throw malformed('CMS has too many attributes')
   const attributes = new Map<string, DerElement>()
   for (const { tag, content: inner } of elements) {
-    if (tag !== TAG.sequence) throw malformed('a signed attribute is no sequence')
+    if (tag !== TAG.sequence) throw malformed('a signed attribute is not a sequence')
     const reader = new DerReader(inner, 'signed attribute')
     const type = dottedOid(reader.next(TAG.oid).content)
     const [value, ...more] = reader.enter(TAG.set).rest()
     reader.end()
     if (value === undefined || more.length > 0 || attributes.has(type)) {
-      throw malformed('a signed attribute has not one value')
+      throw malformed('a signed attribute does not have exactly one value')
     }
     attributes.set(type, value)
   }

@@ -141,7 +141,7 @@ export function readExtensions(reader: DerReader, what = 'a certificate'): reado
   if (items.length > MAX_CERTIFICATE_PARTS) throw malformed(`${what} has too many extensions`)
   const seen = new Set<string>()
   return items.map(({ tag, content }) => {
-    if (tag !== TAG.sequence) throw malformed('an extension is no sequence')
+    if (tag !== TAG.sequence) throw malformed('an extension is not a sequence')
     const found = parseExtension(content)
     if (seen.has(found.oid)) throw malformed(`extension ${found.oid} occurs twice`)
     seen.add(found.oid)

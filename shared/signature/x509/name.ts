@@ -38,7 +38,7 @@ export function parseName(element: DerElement, what: string): Name {
   const rdns = sets.map((set) => {
     if (set.tag !== TAG.set) throw malformed(`${what} is not a sequence of sets`)
     const attributes = new DerReader(set.content, what).rest().map(({ tag, content }) => {
-      if (tag !== TAG.sequence) throw malformed(`${what} has an attribute that is no sequence`)
+      if (tag !== TAG.sequence) throw malformed(`${what} has an attribute that is not a sequence`)
       return parseAttribute(new DerReader(content, what), what)
     })
     if (attributes.length === 0) throw malformed(`${what} has an empty part`)

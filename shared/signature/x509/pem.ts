@@ -15,7 +15,7 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64}
  */
 export function certificatesFromPem(text: string): readonly Certificate[] {
   if (text.length > MAX_TRUST_STORE_CHARS) {
-    throw invalid(`${text.length} characters, at most ${MAX_TRUST_STORE_CHARS} are read`)
+    throw invalid(`${text.length} characters; the limit is ${MAX_TRUST_STORE_CHARS}`)
   }
   const blocks = [...text.matchAll(BLOCK)]
   if (blocks.some(([, label, , end]) => label !== 'CERTIFICATE' || end !== label)) {

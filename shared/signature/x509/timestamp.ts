@@ -88,7 +88,8 @@ export async function checkSigner(
 ): Promise<SignedDataCheck> {
   const no = (reason: string): SignedDataCheck => ({ valid: false, reason })
   if (hash === undefined) return no('its imprint is not SHA-256, SHA-384 or SHA-512')
-  if (!equal(imprint, await digestOf(hash, message))) return no('it is about other bytes')
+  if (!equal(imprint, await digestOf(hash, message)))
+    return no('its imprint does not match the signature')
   const signed = await checkSignedData(data, pinned)
   if (!signed.valid) return signed
   const error = whyNotTimestamper(signed.signer)

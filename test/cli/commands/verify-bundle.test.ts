@@ -93,17 +93,17 @@ describe('verify-bundle exits with 1 and says why', () => {
     {
       name: 'for another file',
       args: ['message.json', IDENTITY, 'other'] as const,
-      says: 'rejected: bundle is about another artifact',
+      says: 'rejected: bundle is for a different artifact',
     },
     {
       name: 'for another digest',
       args: ['message.json', IDENTITY, OTHER] as const,
-      says: 'rejected: bundle is about another artifact',
+      says: 'rejected: bundle is for a different artifact',
     },
     {
       name: 'for a statement about another digest',
       args: ['dsse.json', IDENTITY, OTHER] as const,
-      says: 'rejected: statement is about another artifact',
+      says: 'rejected: statement is for a different artifact',
     },
     {
       name: 'for another identity',

@@ -196,7 +196,7 @@ describe('verify asks what admission asks', () => {
       })
       expect(await verify(`@${image} --any`)).toMatchObject({
         code: 0,
-        err: `countersign verify: policy ${policy} asks for more than --any does: not as it should be\n`,
+        err: `countersign verify: policy ${policy} requires more than --any checks: not as it should be\n`,
       })
     },
   )
@@ -264,7 +264,7 @@ describe('verify asks what admission asks', () => {
     expect(await verify('@shop/api', { DOCKER_CONFIG: path.join(folder, 'docker') })).toMatchObject(
       {
         code: 0,
-        err: 'countersign verify: a login of the config is not used: variable REGISTRY_USER is not set\n',
+        err: 'countersign verify: a credential of the config is not used: variable REGISTRY_USER is not set\n',
       },
     )
   })
@@ -309,8 +309,8 @@ describe('the report', () => {
     const lapse = 'the certificate expired at 2025-01-02T00:00:00.000Z'
     expect(await verify('@local/api --certificate $/expired.pem')).toMatchObject({
       code: 0,
-      out: expect.stringContaining(`${lapse}, but the key is all that counts`),
-      err: expect.stringContaining(`${lapse}, and its key still counts`),
+      out: expect.stringContaining(`${lapse}, but only the key is checked`),
+      err: expect.stringContaining(`${lapse}, but its key is still accepted`),
     })
   })
 })

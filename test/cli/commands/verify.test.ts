@@ -220,13 +220,13 @@ describe('verify', () => {
             source: 'tag',
             location: expect.stringMatching(/^sha256:[0-9a-f]{64} layer 0$/),
             verified: false,
-            detail: 'signature is not by this ECDSA P-256 key',
+            detail: 'signature does not match this ECDSA P-256 key',
             checks: [
               { check: 'content', passed: true, detail: 'about this image' },
               {
                 check: 'signature',
                 passed: false,
-                detail: 'signature is not by this ECDSA P-256 key',
+                detail: 'signature does not match this ECDSA P-256 key',
               },
             ],
           },
@@ -340,8 +340,8 @@ describe('verify', () => {
       'staging',
     )
     expect(code).toBe(1)
-    expect(out).toContain('  none of 1 signatures counts\n')
-    expect(out.match(/signature is not by this/g)).toHaveLength(1)
+    expect(out).toContain('  no valid signature (1 checked)\n')
+    expect(out.match(/signature does not match this/g)).toHaveLength(1)
   })
 
   test('logs in with docker’s config, and only where it says so', async () => {
@@ -414,7 +414,7 @@ describe('verify', () => {
     {
       name: 'an annotation without a signer',
       args: [...byPolicy, '--annotation', 'a=b'],
-      says: '--annotation and --insecure-… say nothing without a signer',
+      says: '--annotation and --insecure-… need a signer: --key, --certificate-identity or --certificate',
     },
     {
       name: 'an annotation without a value',

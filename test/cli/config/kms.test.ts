@@ -155,7 +155,7 @@ describe('a policy with a key of a key service', () => {
     {
       kms: 'cosign.pub',
       code: 'POLICY_INVALID',
-      says: 'KMS reference "cosign.pub": it is the path of a file, and functions read no files; put the public key into cosign.key.data as PEM',
+      says: 'KMS reference "cosign.pub": it is the path of a file, and functions cannot read files; put the public key into cosign.key.data as PEM',
     },
   ])('is refused when it loads: $kms', async ({ kms, code, says }) => {
     const { errors } = await load([policy(kms)], { kmsRegion: 'eu-west-1' })

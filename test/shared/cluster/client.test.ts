@@ -176,30 +176,34 @@ describe('what goes wrong is never an answer', () => {
     [
       '403',
       { status: 403 },
-      'CLUSTER_REFUSED GET /api/v1/namespaces/shop: RBAC of the cluster does not let the token read this (403)',
+      'CLUSTER_REFUSED GET /api/v1/namespaces/shop: the token has no RBAC permission to read this (403)',
     ],
-    ['418', { status: 418 }, 'CLUSTER_REFUSED GET /api/v1/namespaces/shop: no usable answer (418)'],
+    [
+      '418',
+      { status: 418 },
+      'CLUSTER_REFUSED GET /api/v1/namespaces/shop: unexpected response (418)',
+    ],
     ['429', { status: 429 }, 'CLUSTER_UNAVAILABLE GET server/api/v1/namespaces/shop: answered 429'],
     ['503', { status: 503 }, 'CLUSTER_UNAVAILABLE GET server/api/v1/namespaces/shop: answered 503'],
     [
       'a 404 that says nothing of the object',
       { status: 404 },
-      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: no usable answer: it is 404, and not from an API server',
+      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: unexpected response: it is 404, and not from an API server',
     ],
     [
       'a 404 of somebody in between',
       'html',
-      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: no usable answer: it is 404, and not from an API server',
+      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: unexpected response: it is 404, and not from an API server',
     ],
     [
       'malformed JSON',
       'malformed JSON',
-      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: no usable answer: it is malformed JSON',
+      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: unexpected response: it is malformed JSON',
     ],
     [
       'another object',
       'another object',
-      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: no usable answer: it is another object',
+      'CLUSTER_RESPONSE_INVALID GET /api/v1/namespaces/shop: unexpected response: it is not the requested object',
     ],
     [
       'a redirect',
@@ -259,7 +263,7 @@ describe('what goes wrong is never an answer', () => {
   test('another token, and one that no header takes, which is in no message', async () => {
     expect(await fault((await session({ token: 'other' })).namespace('shop'))).toMatch(/\(401\)$/)
     const said = await fault((await session({ token: 'secret\nvalue' })).namespace('shop'))
-    expect(said).toBe('CONFIG_INVALID the token of the cluster has characters that no token has')
+    expect(said).toBe('CONFIG_INVALID the token of the cluster contains invalid characters')
   })
 
   test('a resource, or a group, that the cluster does not have', async () => {

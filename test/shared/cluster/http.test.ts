@@ -200,14 +200,14 @@ describe('what is refused', () => {
     [
       'a header that is not the policy’s',
       () => ({ headers: { Host: 'x' } }),
-      'header "Host" is not one',
+      'header "Host" is invalid',
     ],
     [
       'a header with a line break',
       () => ({ headers: { a: 'x\r\nb: y' } }),
-      'header "a" is not one',
+      'header "a" is invalid',
     ],
-    ['a header that is no text', () => ({ headers: { a: 1 } }), 'header "a" is not one'],
+    ['a header that is no text', () => ({ headers: { a: 1 } }), 'header "a" is invalid'],
   ])('%s', async (_, call, reason) => {
     expect(await fault(send(call()))).toBe(`HTTP_REFUSED ${reason}`)
     expect(requests).toEqual([])
@@ -243,7 +243,7 @@ describe('what is refused', () => {
   test('an authority where the platform can trust none', async () => {
     const refused = send({ url: `https://${secure}/`, ca: 'PEM' }, { trusting: undefined } as never)
     expect(await fault(refused)).toBe(
-      'HTTP_REFUSED this platform can trust no other authorities than its own',
+      'HTTP_REFUSED this platform does not support custom CA bundles',
     )
   })
 })

@@ -93,8 +93,7 @@ describe('the cluster', () => {
     ['resource.List', ['v1', 'pods', 'a', {}]],
     ['resource.ToGVR', ['v1', 'Pod']],
   ])('without a connection %s is refused', async (name, args) => {
-    const refused =
-      'CLUSTER_REFUSED nothing of the cluster can be read: the config has no clusters[].api for it'
+    const refused = 'CLUSTER_REFUSED cannot read from the cluster: set clusters[].api in the config'
     expect(await fault(answer(name, args))).toBe(refused)
     expect(await fault(answer(name, args, { cluster: () => undefined }))).toBe(refused)
     expect(await fault(session().namespace('shop'))).toBe(refused)
@@ -104,7 +103,7 @@ describe('the cluster', () => {
     'nobody answers %s',
     async (name) => {
       expect(await fault(answer(name, ['a', 'b', 'c', {}], echo))).toBe(
-        'CEL_EVALUATION nobody answers here',
+        'CEL_EVALUATION unsupported function',
       )
     },
   )
@@ -134,7 +133,7 @@ describe('requests', () => {
 
   test('of nobody without the section', async () => {
     expect(await fault(answer('http.Get', ['https://a/', {}, '']))).toBe(
-      'HTTP_REFUSED policies make no requests: the config has no http.allow',
+      'HTTP_REFUSED HTTP calls are disabled: set http.allow in the config',
     )
   })
 })
@@ -186,7 +185,7 @@ describe('what needs nobody', () => {
       'CEL_EVALUATION the text has more than 1024 characters',
     )
     expect(await fault(answer('random', ['a\\bb']))).toBe(
-      'CEL_EVALUATION no text could be made for the pattern',
+      'CEL_EVALUATION could not generate a string that matches the pattern',
     )
   })
 })

@@ -498,7 +498,7 @@ describe('more of everything than anybody needs', () => {
     const engine = await world.engine(texts, counting)
     const { status } = await engine.validate(requestFor(podWith(many(1000))), callFor())
     expect(status?.message).toBe(
-      `Policy ignore error: failed to evaluate policy: more than ${MAX_HOST_CALLS} checks of images for one request`,
+      `Policy ignore error: failed to evaluate policy: more than ${MAX_HOST_CALLS} image checks in one request`,
     )
     // Both policies ask the same attestors about the same images, and that is found out once.
     expect(made).toBe(3 * 1000)
@@ -854,7 +854,7 @@ describe('a seal', () => {
     const final = object?.(sealed) ?? podWith([good.pinned], sealed)
     const request = requestFor(final, submission)
     const validated = await engine.validate(change?.(request) ?? request, callFor(call))
-    expect(validated.record.seal).toBe('refused: it was not made by us for this object')
+    expect(validated.record.seal).toBe('refused: its MAC does not match this object')
   })
 
   test('counts for another object of the same generated name, for the images it names', async () => {

@@ -228,7 +228,7 @@ describe('an attestation that does not count', () => {
       name: 'is about another image',
       prepare: () => attested({ statement: { subject: [subject(`sha256:${'c'.repeat(64)}`)] } }),
       reason:
-        /none of 1 attestations of predicate type \S+ of \S+ counts: .* statement is about sha256 "c{64}", expected [0-9a-f]{64}/,
+        /no valid attestation of predicate type \S+ for \S+ (1 checked): .* statement is for sha256 "c{64}", expected [0-9a-f]{64}/,
     },
     {
       name: 'is about another image in a bundle',
@@ -237,12 +237,12 @@ describe('an attestation that does not count', () => {
           layout: 'dsse',
           statement: { subject: [subject(`sha256:${'c'.repeat(64)}`)] },
         }),
-      reason: /statement is about sha256 "c{64}"/,
+      reason: /statement is for sha256 "c{64}"/,
     },
     {
       name: 'is about nothing',
       prepare: () => attested({ statement: { subject: [] } }),
-      reason: /statement is about sha256 nothing/,
+      reason: /statement is for sha256 nothing/,
     },
     {
       name: 'is no in-toto statement',
@@ -253,12 +253,12 @@ describe('an attestation that does not count', () => {
       name: 'is by another key',
       prepare: () => attested({}, 'other'),
       reason:
-        /signature is not by this ECDSA P-256 key \(attestation slsa, attestor release, image/,
+        /signature does not match this ECDSA P-256 key \(attestation slsa, attestor release, image/,
     },
     {
       name: 'is by another key in a bundle',
       prepare: () => attested({ layout: 'dsse' }, 'other'),
-      reason: /signature is not by this ECDSA P-256 key/,
+      reason: /signature does not match this ECDSA P-256 key/,
     },
     {
       name: 'has a payload that was changed',
@@ -274,7 +274,7 @@ describe('an attestation that does not count', () => {
         await pushAttestationTag(one.target, one.digest, [{ ...layer, bytes }])
         return one
       },
-      reason: /signature is not by this ECDSA P-256 key/,
+      reason: /signature does not match this ECDSA P-256 key/,
     },
     {
       name: 'is signed and no JSON',
@@ -284,7 +284,7 @@ describe('an attestation that does not count', () => {
         await pushReferrer(one.target, one.descriptor, toBundleReferrer(bundle, 'dsse', SLSA))
         return one
       },
-      reason: /none of 1 attestations of .* JSON/,
+      reason: /no valid attestation of .* JSON/,
     },
     {
       name: 'is signed as text',
@@ -350,7 +350,7 @@ describe('an attestation that does not count', () => {
     const layer = await createAttestationLayer(one, world.signers.other, PROVENANCE)
     await pushAttestationTag(one.target, one.digest, Array(251).fill(layer))
     expect(await verdict(policy(), one)).toMatch(
-      /^Policy built error: .* at least 1 beyond the bound of 250 were not looked at/,
+      /^Policy built error: .* at least 1 over the limit of 250 were not checked/,
     )
   })
 
@@ -862,7 +862,7 @@ describe('what the seal hands over', () => {
     const validated = await validate(fresh, final)
     expect(said(validated)).toBe('admitted')
     expect(validated.record).toMatchObject({
-      seal: 'refused: it was not made by us for this object',
+      seal: 'refused: its MAC does not match this object',
     })
   })
 

@@ -104,7 +104,7 @@ describe('a key that an expression gives', () => {
     {
       name: 'and not where another one did',
       image: () => foreign,
-      is: expect.stringMatching(/^Policy asked failed: not signed \| none of 1 signatures/),
+      is: expect.stringMatching(/^Policy asked failed: not signed \| no valid signature/),
     },
   ])('$name', async ({ image: of, is }) => {
     expect(await verdict(policy(), pod(of(), { key: world.keys.release }))).toEqual(is)
@@ -142,7 +142,7 @@ describe('a key that an expression gives', () => {
     {
       name: 'is too long',
       annotations: { key: 'x'.repeat(MAX_ATTESTOR_TEXT_CHARS + 1) },
-      is: `failed to convert key in compiled attestor: by, error: ${MAX_ATTESTOR_TEXT_CHARS + 1} characters, at most ${MAX_ATTESTOR_TEXT_CHARS} are read`,
+      is: `failed to convert key in compiled attestor: by, error: ${MAX_ATTESTOR_TEXT_CHARS + 1} characters; the limit is ${MAX_ATTESTOR_TEXT_CHARS}`,
     },
     {
       name: 'is none',
@@ -459,7 +459,7 @@ describe('certificates, roots and subjects that expressions give', () => {
       annotations: {
         root: '{"mediaType":"application/vnd.dev.sigstore.trustedroot+json;version=0.1"}',
       },
-      is: unusable(/trusted root: neither a transparency log nor a timestamp authority is in it/),
+      is: unusable(/trusted root: has neither a transparency log nor a timestamp authority/),
     },
     {
       name: 'a trusted root that is none, for a key that needs no log',

@@ -117,8 +117,8 @@ describe('a registry that lets a call wait and says nothing', () => {
     await admit(engine, podWith([slow.pinned]))
     const second = await admit(engine, podWith([signed.pinned]))
     const third = await admit(engine, podWith([`${world.registry.host}/third/app:1`]))
-    expect(said(second.validated)).toContain('no answer a moment ago')
-    expect(said(third.validated)).toContain('no answer a moment ago')
+    expect(said(second.validated)).toContain('skipped after a recent timeout')
+    expect(said(third.validated)).toContain('skipped after a recent timeout')
     expect(waits).toBe(2)
   })
 
@@ -150,7 +150,7 @@ describe('a repository that hangs', () => {
       admit(engine, podWith([slow[row.form]])),
       admit(engine, podWith([signed[row.form]])),
     ])
-    expect(said(retried.validated)).toContain('no answer a moment ago')
+    expect(said(retried.validated)).toContain('skipped after a recent timeout')
     expect([said(other.validated), waits]).toEqual(['admitted', 1])
   })
 

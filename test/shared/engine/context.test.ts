@@ -203,7 +203,7 @@ describe('namespaceSelector', () => {
     [
       'the token may not read it',
       () => api.errors.set('/api', { status: 403 }),
-      'namespace "shop" is not known: GET /api/v1/namespaces/shop: RBAC of the cluster does not let the token read this (403)',
+      'namespace "shop" is not known: GET /api/v1/namespaces/shop: the token has no RBAC permission to read this (403)',
     ],
     [
       'the API server is away',
@@ -226,7 +226,7 @@ describe('namespaceSelector', () => {
     const it = await engine([denyWhere('{matchLabels: {env: dev}}')])
     const decision = await it.validate(requestFor(POD), callFor({ cluster: 'other' }))
     expect(messageOf(decision)).toBe(
-      'Policy p error: failed to execute matching: namespace "shop" is not known: nothing of the cluster can be read: the config has no clusters[].api for it',
+      'Policy p error: failed to execute matching: namespace "shop" is not known: cannot read from the cluster: set clusters[].api in the config',
     )
   })
 
@@ -307,7 +307,7 @@ describe('namespaceObject', () => {
     api.errors.set('/api', { status: 403 })
     const decision = await validate({ expression: 'namespaceObject == null' })
     expect(messageOf(decision)).toBe(
-      'Policy p error: failed to evaluate policy: namespace "shop" is not known: GET /api/v1/namespaces/shop: RBAC of the cluster does not let the token read this (403)',
+      'Policy p error: failed to evaluate policy: namespace "shop" is not known: GET /api/v1/namespaces/shop: the token has no RBAC permission to read this (403)',
     )
   })
 

@@ -135,7 +135,7 @@ describe('a total exception', () => {
 
   describe.each(['Fail', 'Ignore'])('that cannot be judged under %s', (failurePolicy) => {
     const why = expect.stringMatching(
-      /^exception shop\/let could not be judged and does not apply: match condition c: no such key/,
+      /^exception shop\/let could not be evaluated and does not apply: match condition c: no such key/,
     )
     const admitted = async (image: string) => {
       const engine = await world.engine([
@@ -206,7 +206,7 @@ describe('an exception for images', () => {
     const only = await admit(engine, podWith([excused.tagged]))
     expect(only.validated.allowed).toBe(true)
     expect(only.validated.auditAnnotations).toEqual({
-      'image-policy-exceptions': `Policy signed: exempt are image ${excused.pinned} (shop/let)`,
+      'image-policy-exceptions': `Policy signed: exempted: image ${excused.pinned} (shop/let)`,
     })
     const both = await admit(engine, podWith([excused.tagged, unsigned.tagged]))
     expect(pinsOf(both.mutated)).toBe(2)
@@ -245,7 +245,7 @@ describe('an exception for images', () => {
     ])
     const { validated } = await admit(engine, podWith([excused.tagged]))
     expect(validated.auditAnnotations).toEqual({
-      'image-policy-exceptions': `Policy signed: exempt are image ${excused.pinned} (shop/let), values are allowed by shop/values`,
+      'image-policy-exceptions': `Policy signed: exempted: image ${excused.pinned} (shop/let), values are allowed by shop/values`,
     })
   })
 
@@ -303,7 +303,7 @@ describe('an exception for images', () => {
     })
     expect(swapped.validated.allowed).toBe(false)
     expect(swapped.validated.warnings[0]).toBe(
-      `exception shop/let could not be judged and does not apply: image ${excused.pinned} is not covered by the sealed outcomes of the mutate phase`,
+      `exception shop/let could not be evaluated and does not apply: image ${excused.pinned} is not covered by the sealed outcomes of the mutate phase`,
     )
   })
 
@@ -359,7 +359,7 @@ describe('an exception for images', () => {
     const unsealed = await (await world.engine(files)).validate(requestFor(bare), callFor())
     expect(unsealed.status?.message).toBe('Policy signed failed: every image must be signed')
     expect(unsealed.warnings[0]).toMatch(
-      /^exception shop\/let could not be judged .*: could not tell whether image .* is what its tag means: /,
+      /^exception shop\/let could not be judged .*: could not check whether the tag of image .* points to its digest: /,
     )
   })
 

@@ -307,7 +307,7 @@ describe('an UPDATE that changes what a policy reads', () => {
     const engine = await world.engine([policy()])
     const object = objectOf('Pod', { c: unsigned.pinned })
     const { validated } = await write(engine, labelled(object, { team: 'mine' }), object)
-    const told = 'Policy signed failed: not for this team (no better before this update)'
+    const told = 'Policy signed failed: not for this team (already failing before this update)'
     expect(validated.allowed).toBe(true)
     expect(validated.warnings).toContain(told)
     expect(validated.auditAnnotations).toEqual({ 'image-policy-findings': told })

@@ -541,7 +541,7 @@ test('one gone image costs no other its digest, and denies', async () => {
   const validated = await call('ivpol/validate', requestFor(final))
   const { message } = validated.status
   expect(message).toMatch(
-    /^Policy pin error: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: .*no manifest 1\.0$/,
+    /^Policy pin error: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: .*tag 1\.0 not found$/,
   )
   expect(validated.status.details.causes).toEqual([
     { reason: 'ImageVerificationError', field: `pin[${gone}]`, message },

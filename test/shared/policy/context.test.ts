@@ -63,10 +63,10 @@ describe('every function of the libraries', () => {
 })
 
 describe('what is refused when a policy loads', () => {
-  const POST = 'resource.post is not supported: the connection to the cluster only reads'
-  const PUT = 'http.put is not supported: policies of Kyverno have get and post'
+  const POST = 'resource.post is not supported: the connection to the cluster is read-only'
+  const PUT = 'http.put is not supported: use http.get or http.post'
   const GLOBAL =
-    'globalContext is not supported: nothing watches the cluster between two requests; resource.list and resource.get read it'
+    'globalContext is not supported: the cluster is not watched between requests; use resource.list or resource.get'
 
   test.each<[string, string]>([
     ['resource.Post("v1", "pods", "a", {}).kind == ""', POST],
@@ -84,7 +84,7 @@ describe('what is refused when a policy loads', () => {
   })
 
   const early = (name: string) =>
-    `${name} is not available here: nothing outside is asked before it is known which images the policy is about; use it in variables or validations`
+    `${name} is not available here: external calls cannot be made before the images of the policy are known; use it in variables or validations`
 
   test.each<[string, string]>([
     ['resource.get("v1", "pods", "a", "b").kind == ""', early('resource')],

@@ -194,13 +194,13 @@ describe('decide', () => {
       name: 'what an exception lets in leaves an audit annotation and no warning',
       results: [
         result({ status: 'skip', message: 'x', exempted: 'rule is skipped' }),
-        result({ policy: 'other', exempted: 'exempt are image a (ns/e)' }),
+        result({ policy: 'other', exempted: 'exempted: image a (ns/e)' }),
       ],
       is: {
         ...ALLOWED,
         auditAnnotations: {
           'image-policy-exceptions':
-            'Policy must-sign: rule is skipped; Policy other: exempt are image a (ns/e)',
+            'Policy must-sign: rule is skipped; Policy other: exempted: image a (ns/e)',
         },
       },
     },

@@ -347,7 +347,7 @@ describe('imagesOf', () => {
     const object = { ...pod('a:1'), many: Array.from({ length: 1000 }, (_, i) => `i${i}`) }
     expect(await run({ images }, { object })).toEqual({
       status: 'error',
-      message: 'failed to evaluate policy: 1001 images, at most 1000 may be',
+      message: 'failed to evaluate policy: 1001 images; the limit is 1000',
     })
   })
 })

@@ -30,7 +30,7 @@ function registryThatStalls(stalls: RegExp) {
       .manifest({ host: HOST, repository }, '1')
       .then(
         () => 'answered',
-        ({ message }: Error) => (message.endsWith('a moment ago') ? 'cut off' : 'failed'),
+        ({ message }: Error) => (message.endsWith('a recent timeout') ? 'cut off' : 'failed'),
       )
   return { ask, waitedFor }
 }

@@ -145,7 +145,7 @@ describe('kmsKeyRing', () => {
       kmsKeyRing({ kms, key: KEY, hash: nodeHash }).current(NOW, SIGNAL),
     ).rejects.toMatchObject({
       code: 'SEAL_KEY_UNAVAILABLE',
-      message: 'KMS answered a MAC of 16 bytes, expected 32',
+      message: 'KMS returned a MAC of 16 bytes, expected 32',
     })
   })
 

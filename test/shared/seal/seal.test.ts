@@ -64,7 +64,7 @@ const refused = (problem: string): Opened => ({
   status: 'refused',
   reason: problem,
 })
-const FOREIGN = refused('it was not made by us for this object')
+const FOREIGN = refused('its MAC does not match this object')
 
 /** A token with any body, sealed with the right key as only we could. */
 async function sealText(body: string, name = 'web'): Promise<string> {
@@ -169,7 +169,7 @@ describe('a seal', () => {
   test('of a key that is not in the ring does not count', async () => {
     const other = secretKeyRing([{ kid: 'k9', secret: new Uint8Array(32).fill(1) }], nodeHash)
     expect(await open(await seal({ keys: other }))).toEqual(
-      refused('its key is not one of ours, or no longer'),
+      refused('its key is unknown or has been retired'),
     )
   })
 
@@ -239,7 +239,7 @@ describe('a seal', () => {
     }
     const token = `v1.k1.${'A'.repeat(200 * 1024)}.${'A'.repeat(43)}`
     expect(await open(token, { keys: none })).toEqual(
-      refused(`it has ${token.length} characters, at most ${MAX_SEAL_CHARS} may be`),
+      refused(`it has ${token.length} characters; the limit is ${MAX_SEAL_CHARS}`),
     )
   })
 

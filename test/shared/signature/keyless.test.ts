@@ -78,7 +78,7 @@ describe('an attestor of identities', () => {
     {
       name: 'a statement about another image',
       options: (image) => ({ ...statement(image), subjectDigest: { sha256: '0'.repeat(64) } }),
-      says: 'statement is about sha256',
+      says: 'statement is for sha256',
     },
     {
       name: 'an attestation that is no signature',
@@ -91,12 +91,12 @@ describe('an attestor of identities', () => {
     {
       name: 'a signature no log has seen',
       options: (image) => ({ ...statement(image), rekor: 'none' }),
-      says: 'entries of 0 known transparency logs',
+      says: 'found in 0 trusted transparency logs',
     },
     {
       name: 'a signature by a key',
       options: (image) => ({ ...statement(image), plainKey: true }),
-      says: 'signature comes without a certificate, expected one of the signer',
+      says: 'signature has no signing certificate',
     },
   ])('says no to $name', async ({ options, says }) => {
     const image = await stage.image()

@@ -180,7 +180,7 @@ describe('an image is rejected', () => {
     await signImage(stage.target, image, [ours], 'tag')
     const named = await attestorOf(keyPair('P-256').publicKey, 'sha512')
     expect(detailsOf(await stage.verify(image, named))).toEqual([
-      'signature is by this ECDSA P-256 key, but made with sha256, expected sha512',
+      'signature matches this ECDSA P-256 key, but was made with sha256, expected sha512',
     ])
   })
 })
@@ -196,7 +196,7 @@ describe('the verifier cannot tell', () => {
       error: {
         code: 'REGISTRY_TOO_LARGE',
         message: expect.stringMatching(
-          /^too many signatures of \S+: at least 10 beyond the bound of 250 were not looked at; none of the 250 that were counts: /,
+          /^too many signatures of \S+: at least 10 over the limit of 250 were not checked; no valid one among the 250 checked: /,
         ),
       },
     })

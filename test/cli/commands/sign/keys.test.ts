@@ -128,7 +128,7 @@ test.each([
 test.each(['plain.key', 'cosign.key'])('verify with %s asks for the public key', async (name) => {
   expect(await run(`verify ${await newImage()} --key ~/${name}`)).toMatchObject({
     code: 2,
-    err: expect.stringMatching(/key holds a private key; verifying takes the public one\n$/),
+    err: expect.stringMatching(/key is a private key; pass the public key\n$/),
   })
 })
 

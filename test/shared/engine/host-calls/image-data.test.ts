@@ -105,7 +105,7 @@ describe('image.GetMetadata', () => {
   })
 
   test.each<{ name: string; push: () => Promise<unknown>; problem: string }>([
-    { name: 'that does not exist', push: async () => {}, problem: 'no manifest bad' },
+    { name: 'that does not exist', push: async () => {}, problem: 'tag bad not found' },
     {
       name: 'whose config is no JSON',
       push: () => pushConfig('bad', '{'),
@@ -225,7 +225,7 @@ describe('image functions that depend on each other', () => {
     const { allowed, status } = await chain(MAX_SETTLE_ROUNDS)
     expect(allowed).toBe(false)
     expect(status?.message).toBe(
-      `Policy signed error: failed to evaluate policy: image functions depend on each other more than ${MAX_SETTLE_ROUNDS} deep`,
+      `Policy signed error: failed to evaluate policy: image function calls are nested more than ${MAX_SETTLE_ROUNDS} levels deep`,
     )
     const asked = world.registry.requests.filter(
       ({ method, url }) => method === 'GET' && url.includes(`step${MAX_SETTLE_ROUNDS - 1}`),

@@ -257,12 +257,12 @@ describe('what is wrong with an attestor', () => {
       cosign: { ...KEYLESS, ctlog: IGNORE },
       options: {},
       path: '',
-      says: needs('the authority of certificates, the certificate log'),
+      says: needs('the certificate authority, the certificate log'),
     },
     {
       cosign: { ...KEYLESS, tuf: { mirror: 'https://x.test' } },
       path: 'tuf.mirror',
-      says: 'no trusted root of https://x.test is known, and the authority of certificates, the transparency log, the certificate log needs one: run countersign trust, set trustedRoot.value',
+      says: 'no trusted root of https://x.test is known, and the certificate authority, the transparency log, the certificate log needs one: run countersign trust, set trustedRoot.value',
     },
     {
       cosign: { ...KEYLESS, tuf: { mirror: MIRROR, root: { data: btoa('another') } } },
@@ -342,12 +342,12 @@ describe('what is wrong with an attestor', () => {
     {
       cosign: { keyless: { identities: [IDENTITY], roots: LEAF } },
       path: 'keyless.roots',
-      says: 'keyless.roots: a certificate of no authority for code signing',
+      says: 'keyless.roots: a certificate that is not a CA for code signing',
     },
     {
       cosign: { keyless: { identities: [IDENTITY], additionalExtensions: { color: 'red' } } },
       path: 'keyless.identities',
-      says: 'identity: "color" is no extension of Fulcio',
+      says: 'identity: "color" is not a Fulcio extension',
     },
     {
       cosign: { ...KEY, source: { repository: 'registry.example.com/app:1' } },
@@ -384,7 +384,7 @@ describe('an operator is told', () => {
       name: 'that a pinned certificate has expired and counts',
       year: 2028,
       chain: {},
-      says: [/^the certificate expired at 2027-01-01.*, and its key still counts/],
+      says: [/^the certificate expired at 2027-01-01.*, but its key is still accepted/],
     },
     {
       name: 'that a certificate with its chain has expired',
@@ -406,7 +406,7 @@ describe('an operator is told', () => {
       name: 'that no log is asked',
       cosign: { ...KEY, ctlog: { url: 'https://rekor.example.com' } },
       path: 'ctlog.url',
-      says: 'nothing is asked online: a signature has to bring its log entry along; Kyverno would search this log for one',
+      says: 'the log is not queried: a signature must include its log entry; Kyverno would search this log for one',
     },
     ...['subject', 'issuer'].map((field) => ({
       name: `that a * in an exact ${field} is no wildcard`,
@@ -420,13 +420,13 @@ describe('an operator is told', () => {
       name: 'whose authorities count',
       cosign: { keyless: { identities: [IDENTITY], roots: CA } },
       path: 'keyless.roots',
-      says: 'these take the place of the certificate authorities of the trusted root; Kyverno ignores them beside one',
+      says: 'these replace the certificate authorities of the trusted root; Kyverno ignores them when a trusted root is set',
     },
     {
       name: 'that a certificate alone is a key',
       cosign: { certificate: { cert: { value: LEAF } } },
       path: 'certificate.cert',
-      says: 'without certChain only the key of the certificate counts: neither its end nor who issued it is looked at',
+      says: 'without certChain only the key of the certificate is checked, not its expiry or issuer',
     },
     {
       name: 'which of two roots is used',

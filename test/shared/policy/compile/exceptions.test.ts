@@ -170,7 +170,7 @@ describe('whom an exception reaches', () => {
     expect(warnings).toEqual([
       note(
         'metadata',
-        'exceptions of every namespace count, as in Kyverno; exceptions.namespaces of the config says which do',
+        'exceptions from every namespace apply, as in Kyverno; set exceptions.namespaces in the config to restrict them',
       ),
     ])
   })
@@ -183,7 +183,7 @@ describe('whom an exception reaches', () => {
     expect(warnings).toEqual([
       note(
         'metadata',
-        'exceptions of namespace shop do not count: it is not among exceptions.namespaces of the config',
+        'exceptions of namespace shop are ignored: it is not in exceptions.namespaces of the config',
       ),
     ])
   })
@@ -208,7 +208,7 @@ describe('whom an exception reaches', () => {
     expect(warnings).toEqual([
       note(
         NOTHING,
-        'it exempts nothing: NamespacedImageValidatingPolicy "must-sign" is in namespace bank, and an exception of shop reaches no other unless exceptions.crossNamespace of the config says so',
+        'it exempts nothing: NamespacedImageValidatingPolicy "must-sign" is in namespace bank, and an exception of shop applies to other namespaces only if exceptions.crossNamespace is set in the config',
       ),
     ])
   })
@@ -236,7 +236,7 @@ describe('whom an exception reaches', () => {
     {
       name: 'what is no image policy',
       ref: { kind: 'ValidatingPolicy', name: 'must-sign' },
-      why: '"ValidatingPolicy" is no kind of image policy',
+      why: '"ValidatingPolicy" is not an image policy kind',
     },
   ])('not $name, and that is said', async ({ ref, why }) => {
     const { names, warnings } = await attached([

@@ -716,7 +716,7 @@ describe('expressions', () => {
       is: at(
         EXPRESSION,
         'POLICY_UNSUPPORTED',
-        'globalContext is not supported: nothing watches the cluster between two requests; resource.list and resource.get read it',
+        'globalContext is not supported: the cluster is not watched between requests; use resource.list or resource.get',
       ),
     },
     {
@@ -822,7 +822,7 @@ describe('notes', () => {
   })
   const DEBUG =
     'pods/ephemeralcontainers is not among the resources: containers added by kubectl debug are not checked'
-  const OWN = `${DEBUG}; a policy of its own can be about it: beside pods it would keep this one from standing for controllers`
+  const OWN = `${DEBUG}; match it in a separate policy, because adding it here turns off autogen for Pod controllers`
   const UPDATE =
     'UPDATE is not among the operations for pods: the image of a running Pod can be changed without a check'
   const OFF = { autogen: { podControllers: { controllers: [] } } }
@@ -835,7 +835,7 @@ describe('notes', () => {
       spec: { ...rule({}), autogen: { podControllers: { controllers: ['all', 'jobs'] } } },
       notes: [
         OWN,
-        '"all" is no Pod controller and means nothing: known are daemonsets, deployments, replicasets, statefulsets, jobs, cronjobs',
+        '"all" is not a Pod controller and is ignored; supported values: daemonsets, deployments, replicasets, statefulsets, jobs, cronjobs',
       ],
     },
     {
@@ -845,7 +845,7 @@ describe('notes', () => {
         autogen: { podControllers: { controllers: ['jobs'] } },
       },
       notes: [
-        'nothing is generated for controllers: that takes a single resource rule, about pods of v1 alone, without names, excluded rules or an object selector',
+        'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods only, without names, excluded rules or an object selector',
       ],
     },
     {

@@ -28,7 +28,7 @@ describe('a policy about Pods stands for their controllers as well', () => {
       told === undefined
         ? []
         : [
-            `${told} is used as a whole: for Pod controllers that is the controller and not its Pod, so what is taken from it is not what this says of Pods`,
+            `${told} is used as a whole: for Pod controllers it is the controller, not its Pod template, so the expression reads different fields than for Pods`,
           ],
     )
     const alone = [podPolicy({ validations: [{ expression }], ...controllers() })]

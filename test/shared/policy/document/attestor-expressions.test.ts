@@ -201,8 +201,7 @@ describe('what cannot be meant is refused when the policy loads', () => {
       is: {
         code: 'POLICY_UNSUPPORTED',
         path: at('key.expression'),
-        message:
-          'what an attestor is may not depend on attestors, neither here nor in a variable that this reads',
+        message: 'an attestor expression must not read attestors, directly or through a variable',
       },
     },
     {
@@ -292,7 +291,7 @@ describe('what depends on the request', () => {
   const note = (names: string) => ({
     code: 'POLICY_NOTE',
     path: at('key.expression'),
-    message: `this reads ${names}: whoever makes the request has a say in whose signature counts, and may make it their own`,
+    message: `this reads ${names}: the requester can influence which signer is trusted, and could choose their own key`,
   })
   const variables = [
     { name: 'chosen', expression: 'object.metadata.annotations' },

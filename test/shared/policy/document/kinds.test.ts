@@ -68,7 +68,7 @@ describe('an object of a folder', () => {
       errors: [{ ...at, code: 'POLICY_UNSUPPORTED', message }],
       warnings: [],
     })
-    const note = `${kind} of ${apiVersion} is left out: it is no image policy`
+    const note = `${kind} of ${apiVersion} is ignored: it is not an image policy`
     expect(await loaded({ kind, apiVersion }, { ignoreOtherKinds: true })).toEqual({
       count: 0,
       errors: [],

@@ -595,7 +595,7 @@ describe('what is not supported is refused, never ignored', () => {
     {
       spec: cosign({ tuf: { root: { path: '/root.json' } } }),
       path: at('tuf.root.path'),
-      message: 'functions read no files; name the TUF root in the config, or set root.data',
+      message: 'functions cannot read files; name the TUF root in the config, or set root.data',
     },
     {
       spec: cosign({ key: { ...KEY, hashAlgorithm: 'sha224' } }),
@@ -612,7 +612,7 @@ describe('what is not supported is refused, never ignored', () => {
       spec: { evaluation: { mode: 'JSON' } },
       path: 'spec.evaluation.mode',
       message:
-        'evaluation mode "JSON" is about files: no webhook is called for them, so that only `countersign test` runs it',
+        'evaluation mode "JSON" is for files, not admission requests: only `countersign test` runs this policy',
     },
     {
       spec: { evaluation: { mode: 'Envoy' } },

@@ -36,7 +36,7 @@ const tight = (send: FetchPort = fetch) =>
 const FITS = 150 * KIB
 const beyond = (code: string, bound: string) => ({
   code,
-  message: expect.stringContaining(`beyond the bound of ${bound}`),
+  message: expect.stringContaining(`the limit of ${bound}`),
 })
 
 test('of a hundred nightly attestations one is fetched beside the signature, and none for the signature', async () => {
@@ -169,6 +169,6 @@ test('too many referrers are named as that, not as a missing signature or attest
     await verifyScans(bare, image),
   ]
   await bare.close()
-  const message = `too many referrers of ${image.reference}@${image.descriptor.digest}: at least 2 beyond the bound of 5000 were not looked at`
+  const message = `too many referrers of ${image.reference}@${image.descriptor.digest}: at least 2 over the limit of 5000 were not checked`
   expect(verdicts).toMatchObject(Array(2).fill({ status: 'inconclusive', error: { message } }))
 })

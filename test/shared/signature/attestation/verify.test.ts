@@ -314,7 +314,7 @@ describe.each([
     const { digest } = await pushAttestationTag(stage.target, image.descriptor.digest, layers)
     expect(await verify(image)).toMatchObject({
       status: 'rejected',
-      reason: `none of 1 attestations of predicate type ${SLSA} of ${stage.registry.host}/app@${image.descriptor.digest} counts: ${digest} layer 0: signature is not by this ECDSA P-256 key`,
+      reason: `no valid attestation of predicate type ${SLSA} for ${stage.registry.host}/app@${image.descriptor.digest} (1 checked): ${digest} layer 0: signature does not match this ECDSA P-256 key`,
     })
   })
 })

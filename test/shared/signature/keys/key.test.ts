@@ -273,7 +273,7 @@ describe('publicKeyFromPem', () => {
     {
       name: 'far too much',
       pem: 'A'.repeat(20_000),
-      found: '20000 characters, at most 16384 are read',
+      found: '20000 characters; the limit is 16384',
     },
   ])('refuses $name', ({ pem, found }) => {
     const read = () => publicKeyFromPem(pem)

@@ -104,7 +104,7 @@ describe('parseKmsReference', () => {
         name: `the path ${text}`,
         text,
         reason:
-          'it is the path of a file, and functions read no files; put the public key into cosign.key.data as PEM',
+          'it is the path of a file, and functions cannot read files; put the public key into cosign.key.data as PEM',
       }),
     ),
     ...[
@@ -200,18 +200,18 @@ describe('parseKmsReference', () => {
     },
     {
       text: 'pkcs11://token?pin-value=1234',
-      reason: 'no function can reach a hardware token',
+      reason: 'hardware tokens are not supported',
     },
     {
       text: 'https://keys.test/cosign.pub?token=abc',
-      reason: 'keys are not downloaded, whoever serves them could change them',
+      reason: 'keys are not downloaded, because the server could replace them',
     },
     {
       text: 'http://keys.test/cosign.pub',
-      reason: 'keys are not downloaded, whoever serves them could change them',
+      reason: 'keys are not downloaded, because the server could replace them',
     },
-    { text: 'file:///cosign.pub', reason: 'functions read no files' },
-    { text: 'env://COSIGN_PUB', reason: 'functions take no keys from their environment' },
+    { text: 'file:///cosign.pub', reason: 'functions cannot read files' },
+    { text: 'env://COSIGN_PUB', reason: 'keys in environment variables are not supported' },
   ])('refuses $text and says what to do, without repeating what is in it', ({ text, reason }) => {
     const [scheme] = text.split('://')
     expect(() => parseKmsReference(text)).toThrow(
@@ -333,19 +333,19 @@ describe('resolveKmsKey', () => {
       name: 'an endpoint when none is listed',
       text: `awskms://evil.test/${KEY_ARN}`,
       settings: {},
-      reason: "endpoint evil.test is not on the operator's list of endpoints",
+      reason: 'endpoint evil.test is not on the list of allowed KMS endpoints',
     },
     {
       name: 'a subdomain of a listed endpoint',
       text: `awskms://a.kms.test/${KEY_ARN}`,
       settings: { endpoints: ['https://kms.test'] },
-      reason: "endpoint a.kms.test is not on the operator's list of endpoints",
+      reason: 'endpoint a.kms.test is not on the list of allowed KMS endpoints',
     },
     {
       name: 'another port than the listed one',
       text: `awskms://kms.test:8443/${KEY_ARN}`,
       settings: { endpoints: ['https://kms.test'] },
-      reason: "endpoint kms.test:8443 is not on the operator's list of endpoints",
+      reason: 'endpoint kms.test:8443 is not on the list of allowed KMS endpoints',
     },
   ])('refuses $name', ({ text, settings, reason }) => {
     expect(() => resolveKmsKey(text, settings)).toThrow(

@@ -143,7 +143,7 @@ describe('keys in Vault', () => {
     {
       name: 'without a public half',
       change: { type: 'ed25519', publicKey: '' },
-      message: 'Vault shows no public key of it, as of derived keys',
+      message: 'Vault returned no public key; derived keys are not supported',
     },
     {
       name: 'of another kind than its type',
@@ -315,7 +315,7 @@ describe('an image signed with a key in Vault', () => {
     const attestor = await attestorOf(other.name)
     const verification = await stage.verify(image, attestor, { kms: keysOf() })
     expect(verification.status).toBe('rejected')
-    expect(detailsOf(verification)).toEqual(['signature is not by this ECDSA P-256 key'])
+    expect(detailsOf(verification)).toEqual(['signature does not match this ECDSA P-256 key'])
   })
 
   test('counts while its version is the latest, as for cosign', async () => {
@@ -419,6 +419,8 @@ describe('an image signed with a key in Vault', () => {
     await vault.createKey(name, 'ecdsa-p256')
     const verification = await stage.verify(image, attestor, { kms: keys })
     expect(verification.status).toBe('rejected')
-    expect(detailsOf(verification)).toEqual(['signature is not by this key, says KMS'])
+    expect(detailsOf(verification)).toEqual([
+      'KMS reports that the signature does not match this key',
+    ])
   })
 })

@@ -736,7 +736,9 @@ describe('an image signed with a key in KMS', () => {
       await kmsAdmin('UpdateAlias', next.id, alias)
       const verification = await stage.verify(image, attestor, { kms: keys })
       expect(verification.status).toBe('rejected')
-      expect(detailsOf(verification)).toEqual(['signature is not by this key, says KMS'])
+      expect(detailsOf(verification)).toEqual([
+        'KMS reports that the signature does not match this key',
+      ])
     })
 
     test('asks KMS nothing about a signature that does not verify here', async () => {

@@ -36,7 +36,7 @@ type Bundle = {
 
 const ours = localSigner(keyPair('P-256').privateKey)
 const theirs = localSigner(keyPair('P-256', 'theirs').privateKey)
-const NOT_OURS = 'signature is not by this ECDSA P-256 key'
+const NOT_OURS = 'signature does not match this ECDSA P-256 key'
 const OTHER = `sha256:${'b'.repeat(64)}`
 const OTHER_HEX = 'b'.repeat(64)
 
@@ -92,29 +92,29 @@ describe('a Sigstore bundle does not count when', () => {
     {
       name: 'its statement is about another image',
       bundle: statement({ subject: [{ digest: { sha256: OTHER_HEX } }] }),
-      detail: (image) => `statement is about sha256 "${OTHER_HEX}", expected ${hexOf(image)}`,
+      detail: (image) => `statement is for sha256 "${OTHER_HEX}", expected ${hexOf(image)}`,
     },
     {
       name: 'its statement has no subject',
       bundle: statement({ subject: [] }),
-      detail: (image) => `statement is about sha256 nothing, expected ${hexOf(image)}`,
+      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
     },
     {
       name: 'its statement has an object for its subjects',
       bundle: (image) => statement({ subject: { digest: { sha256: hexOf(image) } } })(image),
-      detail: (image) => `statement is about sha256 nothing, expected ${hexOf(image)}`,
+      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
     },
     {
       name: 'its subject spells the digest in upper case',
       bundle: (image) =>
         statement({ subject: [{ digest: { sha256: hexOf(image).toUpperCase() } }] })(image),
       detail: (image) =>
-        `statement is about sha256 "${hexOf(image).toUpperCase()}", expected ${hexOf(image)}`,
+        `statement is for sha256 "${hexOf(image).toUpperCase()}", expected ${hexOf(image)}`,
     },
     {
       name: 'its subject has the digest under another algorithm',
       bundle: (image) => statement({ subject: [{ digest: { sha512: hexOf(image) } }] })(image),
-      detail: (image) => `statement is about sha256 nothing, expected ${hexOf(image)}`,
+      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
     },
     {
       name: 'its statement is of an unknown version',
@@ -405,7 +405,7 @@ describe('a Sigstore bundle does not count when', () => {
     const verification = await fallback.verify(image, attestor)
     expect(verification.status).toBe('rejected')
     expect(detailsOf(verification)).toEqual([
-      `referrer is about "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
+      `referrer has subject "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
     ])
   })
 
@@ -415,7 +415,7 @@ describe('a Sigstore bundle does not count when', () => {
     const referrer = oci11Referrer([await tagLayer(image, ours)])
     await list(image, [await pushReferrer(fallback.target, other.descriptor, referrer)])
     expect(detailsOf(await fallback.verify(image, attestor))).toEqual([
-      `referrer is about "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
+      `referrer has subject "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
     ])
   })
 
@@ -431,7 +431,7 @@ describe('a Sigstore bundle does not count when', () => {
     }
     await list(image, [await pushManifest(fallback.target, manifest)])
     expect(detailsOf(await fallback.verify(image, attestor))).toEqual([
-      `referrer is about nothing, expected ${image.descriptor.digest}`,
+      `referrer has subject nothing, expected ${image.descriptor.digest}`,
     ])
   })
 
@@ -440,7 +440,7 @@ describe('a Sigstore bundle does not count when', () => {
     await list(image, [{ mediaType: OCI_MANIFEST, digest: OTHER, size: 100 }])
     const verification = await fallback.verify(image, attestor)
     expect(verification.status).toBe('rejected')
-    expect(detailsOf(verification)).toEqual(['the referrer is listed but gone'])
+    expect(detailsOf(verification)).toEqual(['the referrer is listed but does not exist'])
   })
 
   /** Writes the fallback index of an image. */

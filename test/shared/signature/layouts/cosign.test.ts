@@ -19,7 +19,7 @@ import { attestorOf, detailsOf, keyPair, openStage, pemOf, type Stage } from '..
 
 const ours = localSigner(keyPair('P-256').privateKey)
 const theirs = localSigner(keyPair('P-256', 'theirs').privateKey)
-const NOT_OURS = 'signature is not by this ECDSA P-256 key'
+const NOT_OURS = 'signature does not match this ECDSA P-256 key'
 const OTHER = `sha256:${'b'.repeat(64)}`
 
 let stage: Stage
@@ -56,15 +56,15 @@ describe('a signature under the .sig tag does not count when', () => {
   }>([
     { name: 'another key made it', layer: (image) => tagLayer(image, theirs), detail: NOT_OURS },
     {
-      name: 'its payload is about another image',
+      name: 'its payload is for another image',
       layer: (image) => layerOf(simpleSigningPayload(image.reference, OTHER)),
-      detail: (image) => `payload is about "${OTHER}", expected ${image.descriptor.digest}`,
+      detail: (image) => `payload is for "${OTHER}", expected ${image.descriptor.digest}`,
     },
     {
       name: 'its payload spells the digest in upper case',
       layer: (image) => layerOf(simpleSigningPayload('a', image.descriptor.digest.toUpperCase())),
       detail: (image) =>
-        `payload is about ${JSON.stringify(image.descriptor.digest.toUpperCase())}, expected ${image.descriptor.digest}`,
+        `payload is for ${JSON.stringify(image.descriptor.digest.toUpperCase())}, expected ${image.descriptor.digest}`,
     },
     {
       name: 'its payload spells the name of the digest as Go would also accept it',
@@ -72,7 +72,7 @@ describe('a signature under the .sig tag does not count when', () => {
         layerOf(
           payloadWith(image, { image: { 'Docker-manifest-digest': image.descriptor.digest } }),
         ),
-      detail: (image) => `payload is about nothing, expected ${image.descriptor.digest}`,
+      detail: (image) => `payload is for nothing, expected ${image.descriptor.digest}`,
     },
     {
       name: 'its payload is of another type',
@@ -153,7 +153,7 @@ describe('a signature under the .sig tag does not count when', () => {
       layer: (image) =>
         layerOf({ ...payloadWith(image, {}), optional: { a: 'a'.repeat(1024 * 1024) } }),
       detail: expect.stringMatching(
-        /^payload of \d+ bytes, at most 1048576 are read$/,
+        /^payload of \d+ bytes exceeds the limit of 1048576$/,
       ) as unknown as string,
     },
     {
@@ -302,7 +302,7 @@ describe('a signature under the .sig tag does not count when', () => {
       error: {
         code: 'REGISTRY_TOO_LARGE',
         message: expect.stringMatching(
-          /at least 1 beyond the bound of 250 were not looked at; .*; 247 more$/,
+          /at least 1 over the limit of 250 were not checked; .*; 247 more$/,
         ),
       },
     })

@@ -98,13 +98,13 @@ const MATERIALS: Readonly<Record<string, Material>> = {
     attestor: keyAttestor,
     signer: ours,
     wrong: theirs,
-    says: 'signature is not by this ECDSA P-256 key',
+    says: 'signature does not match this ECDSA P-256 key',
   },
   'a key that a log has to have seen': {
     attestor: () => keyAttestor({ trust: { root } }),
     signer: witnessed(ours, world),
     wrong: ours,
-    says: 'entries of 0 known transparency logs, expected 1',
+    says: 'found in 0 trusted transparency logs, expected 1',
   },
   'an identity': {
     attestor: identityAttestor,
@@ -138,7 +138,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
       certificateAttestor({ certificate: CERT, chain: CHAIN, trust: { root, ignoreSct: true } }),
     signer: witnessed(byLeaf, world),
     wrong: byLeaf,
-    says: 'entries of 0 known transparency logs, expected 1',
+    says: 'found in 0 trusted transparency logs, expected 1',
   },
   'any certificate of an authority': {
     attestor: () => certificateAttestor({ chain: CHAIN, trust: IGNORE }),
@@ -354,7 +354,7 @@ describe('lists of lists', () => {
       status: 'inconclusive',
       error: {
         code: 'REGISTRY_TOO_LARGE',
-        message: expect.stringContaining(`beyond the bound of ${MAX_SIGNATURE_READS}`),
+        message: expect.stringContaining(`over the limit of ${MAX_SIGNATURE_READS}`),
       },
     })
     expect(verdict.candidates.length).toBeLessThan(MAX_SIGNATURE_READS)

@@ -112,7 +112,7 @@ describe.each([
     await push(image, referrerOf(other))
     const found = await stage.verify(image, attestor)
     expect(verdict(found)).toBe('rejected')
-    expect(details(found)[0]).toMatch(/^it is about another artifact: digest/)
+    expect(details(found)[0]).toMatch(/^it signs a different artifact: digest/)
   })
 
   test('holds a bad signature beside a good one, which is found', async () => {
@@ -198,7 +198,7 @@ describe('a signature', () => {
     const found = await stage.verify(image, attestor)
     expect(verdict(found)).toBe('rejected')
     expect(details(found)).toEqual([
-      `referrer is about "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
+      `referrer has subject "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
     ])
   })
 

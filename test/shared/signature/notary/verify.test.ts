@@ -98,7 +98,7 @@ describe('a Notary Project signature', () => {
       expect(found).toMatchObject({ signer: 'C=US, ST=WA, O=Example, CN=signer' })
       const touched = await verify({ format, chain, touchSignature: true })
       expect(verdict(touched)).toBe(
-        'rejected: the signature is not by the certificate in the envelope',
+        'rejected: the signature does not match the certificate in the envelope',
       )
     },
   )
@@ -144,12 +144,12 @@ describe.each(FORMATS)('in %s', (format) => {
         crit: [SCHEME, 'io.cncf.notary.verificationPlugin'],
         'io.cncf.notary.verificationPlugin': 'com.example.plugin',
       },
-      expected: malformed('it demands a verification plugin, not supported'),
+      expected: malformed('it requires a verification plugin, which is not supported'),
     },
     {
       name: 'a verification plugin that is not critical is refused as well',
       signed: { 'io.cncf.notary.verificationPlugin': 'com.example.plugin' },
-      expected: malformed('it demands a verification plugin, not supported'),
+      expected: malformed('it requires a verification plugin, which is not supported'),
     },
     {
       name: 'a signing scheme that is not critical is refused',
@@ -248,7 +248,7 @@ describe.each(FORMATS)('in %s', (format) => {
     {
       name: 'before a certificate was valid is refused',
       time: '2024-12-31T23:59:59Z',
-      expected: 'rejected: a certificate was not valid at the time the signing authority gives',
+      expected: 'rejected: a certificate was not valid at the authentic signing time',
     },
     {
       name: 'in the first instant of the certificates verifies',
@@ -270,22 +270,22 @@ describe.each(FORMATS)('in %s', (format) => {
     {
       name: 'another digest',
       payload: { targetArtifact: { ...ARTIFACT, digest: `sha256:${'00'.repeat(32)}` } },
-      expected: `rejected: it is about another artifact: digest "sha256:${'00'.repeat(32)}", expected ${ARTIFACT.digest}`,
+      expected: `rejected: it signs a different artifact: digest "sha256:${'00'.repeat(32)}", expected ${ARTIFACT.digest}`,
     },
     {
       name: 'another size',
       payload: { targetArtifact: { ...ARTIFACT, size: 1 } },
-      expected: 'rejected: it is about another artifact: size 1, expected 1234',
+      expected: 'rejected: it signs a different artifact: size 1, expected 1234',
     },
     {
       name: 'a size as text',
       payload: { targetArtifact: { ...ARTIFACT, size: '1234' } },
-      expected: 'rejected: it is about another artifact: size "1234", expected 1234',
+      expected: 'rejected: it signs a different artifact: size "1234", expected 1234',
     },
     {
       name: 'another media type',
       payload: { targetArtifact: { ...ARTIFACT, mediaType: 'text/plain' } },
-      expected: `rejected: it is about another artifact: mediaType "text/plain", expected ${ARTIFACT.mediaType}`,
+      expected: `rejected: it signs a different artifact: mediaType "text/plain", expected ${ARTIFACT.mediaType}`,
     },
     { name: 'nothing', payload: {}, expected: malformed('the payload has no target artifact') },
     { name: 'a list', payload: [], expected: malformed('the payload is not a JSON object') },
@@ -509,7 +509,7 @@ describe('the chain', () => {
     const middleOne = mintIntermediate(short)
     const chain = [mint({ issuer: middleOne }), middleOne, short]
     expect(verdict(await verify({ chain }, { ca: [short] }))).toBe(
-      'rejected: C=US, ST=WA, O=Example, CN=root allows no path this long',
+      'rejected: C=US, ST=WA, O=Example, CN=root has a path length limit that the chain exceeds',
     )
   })
 
@@ -588,7 +588,8 @@ test('a chain that nobody trusts is refused before its signatures are checked', 
 
 describe('time', () => {
   const withTsa = { tsa: [tsa.root] }
-  const notNow = 'rejected: a certificate is not valid now, and no timestamp says it was'
+  const notNow =
+    'rejected: a certificate is not valid now, and the signature has no trusted timestamp'
   test.each<{
     name: string
     token?: EnvelopeOptions['token']
@@ -640,7 +641,7 @@ describe('time', () => {
       name: 'with a timestamp of the payload is refused',
       token: () => mintToken({ message: new Uint8Array(3), chain: tsa.chain }),
       rules: withTsa,
-      expected: 'rejected: the timestamp: it is about other bytes',
+      expected: 'rejected: the timestamp: its imprint does not match the signature',
     },
     {
       name: 'with a broken timestamp cannot be told',
@@ -791,7 +792,7 @@ describe('revocation', () => {
   }
   const failing = (error: Error) => ({ status: () => Promise.reject(error) })
   const down = failing(new AdmissionError('REGISTRY_UNREACHABLE', 'no answer'))
-  const notKnown = 'whether a certificate is revoked is not known: unknown it is'
+  const notKnown = 'revocation status is unknown: unknown it is'
 
   test.each<{ name: string; revocation: NotaryPolicy['revocation']; expected: string }>([
     { name: 'skip asks nobody', revocation: { mode: 'skip' }, expected: 'verified' },
@@ -881,7 +882,7 @@ describe('revocation', () => {
       check: 'revocation',
       action: 'log',
       passed: false,
-      detail: 'nobody is asked about an untrusted chain',
+      detail: 'revocation was not checked, because the chain is not trusted',
     })
   })
 })

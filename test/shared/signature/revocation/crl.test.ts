@@ -134,7 +134,7 @@ describe('a list says nothing', () => {
     {
       name: 'by the issuer in the name of somebody else',
       options: { issuer: stranger, signer: issuer },
-      detail: 'the CRL is of another issuer',
+      detail: 'the CRL is from a different issuer',
     },
     {
       name: 'with a broken signature',
@@ -150,7 +150,7 @@ describe('a list says nothing', () => {
       name: 'by an issuer whose certificate is not for CRLs',
       options: {},
       asked: { issuer: mintRoot() },
-      detail: 'the CRL is by an issuer that may sign none',
+      detail: 'the CRL is from an issuer that may not sign CRLs',
     },
     {
       name: 'with a critical extension nobody knows',
@@ -237,7 +237,7 @@ describe('a delta CRL', () => {
     {
       name: 'that goes on from a later list leaves it open',
       delta: delta({ extensions: [from(6)] }),
-      said: 'the delta CRL does not go on from the CRL',
+      said: 'the delta CRL does not match the base CRL',
     },
     {
       name: 'that goes on from an earlier list counts',
@@ -252,7 +252,7 @@ describe('a delta CRL', () => {
     {
       name: 'of another scope leaves it open',
       delta: delta({ extensions: [from(5), scope] }),
-      said: 'the delta CRL does not go on from the CRL',
+      said: 'the delta CRL does not match the base CRL',
     },
     {
       name: 'of the same scope counts',
@@ -263,7 +263,7 @@ describe('a delta CRL', () => {
     {
       name: 'that is a complete one leaves it open',
       delta: mintCrl({ issuer, number: 7 }),
-      said: 'the delta CRL is none',
+      said: 'the delta CRL has no delta CRL indicator',
     },
     {
       name: 'that cannot be read leaves it open',
@@ -273,13 +273,13 @@ describe('a delta CRL', () => {
     {
       name: 'without a number leaves it open',
       delta: delta({ number: null }),
-      said: 'the delta CRL does not go on from the CRL',
+      said: 'the delta CRL does not match the base CRL',
     },
     {
       name: 'of a list without a number leaves it open',
       options: { number: null },
       delta: delta(),
-      said: 'the delta CRL does not go on from the CRL',
+      said: 'the delta CRL does not match the base CRL',
     },
   ])('$name', async ({ options, delta: there, said: expected, until = UNTIL }) => {
     const found = await list(base(options), there ? { delta: () => there } : {})
@@ -337,14 +337,14 @@ describe('the scope of a list', () => {
     {
       name: 'some reasons',
       members: [der.contextPrimitive(3, Uint8Array.of(1, 0x40))],
-      leaf: 'the CRL is for some reasons only',
-      authority: 'the CRL is for some reasons only',
+      leaf: 'the CRL covers only some revocation reasons',
+      authority: 'the CRL covers only some revocation reasons',
     },
     {
       name: 'other issuers',
       members: [flag(4)],
-      leaf: 'the CRL is an indirect one',
-      authority: 'the CRL is an indirect one',
+      leaf: 'the CRL is indirect, which is not supported',
+      authority: 'the CRL is indirect, which is not supported',
     },
   ])('is $name: $leaf for a signer, $authority for an authority', async (row) => {
     const extensions = scope(...row.members)
@@ -451,7 +451,7 @@ describe('bytes that are no list', () => {
       bytes: mintCrl({ issuer, revoked: [{ certificate: leaf, reason: 8 }] }),
     },
     ...[
-      { name: 'an entry that is no sequence', entries: der.sequence(der.boolean(true)) },
+      { name: 'an entry that is not a sequence', entries: der.sequence(der.boolean(true)) },
       { name: 'an entry without a number', entries: der.sequence(der.sequence(time)) },
       { name: 'an entry without a time', entries: der.sequence(der.sequence(number)) },
       {

@@ -88,7 +88,7 @@ const revoked = (reason: string): RevocationStatus => ({
   status: 'revoked',
   detail: `${NAME} is revoked (${reason})`,
 })
-const GOOD: RevocationStatus = { status: 'good', detail: 'nothing is revoked' }
+const GOOD: RevocationStatus = { status: 'good', detail: 'no certificate is revoked' }
 
 describe('a certificate with both', () => {
   test.each<{ name: string; answers: Answers; status: RevocationStatus; asked: number }>([
@@ -173,25 +173,25 @@ describe('whom a certificate names', () => {
     {
       name: 'nobody: it counts as good, as the Notary Project specifies',
       leaf: mint({ issuer: root }),
-      status: { status: 'good', detail: 'no certificate says whom to ask' },
+      status: { status: 'good', detail: 'no certificate has an OCSP or CRL URL' },
       hosts: [],
     },
     {
       name: 'a directory only',
       leaf: leafAt({ crl: ['ldap://directory.example.com/cn=a'] }),
-      status: unknown('it names no address that can be asked'),
+      status: unknown('it has no usable OCSP or CRL URL'),
       hosts: [],
     },
     {
       name: 'a place without an address',
       leaf: leafAt({ crl: [] }),
-      status: unknown('it names no address that can be asked'),
+      status: unknown('it has no usable OCSP or CRL URL'),
       hosts: [],
     },
     {
       name: 'an address that is none',
       leaf: leafAt({ ocsp: ['http://'] }),
-      status: unknown('it names no address that can be asked'),
+      status: unknown('it has no usable OCSP or CRL URL'),
       hosts: [],
     },
     {
@@ -213,7 +213,7 @@ describe('whom a certificate names', () => {
     expect((await ask(answers, [leaf, root])).status).toEqual(revoked('unspecified'))
   })
 
-  const REFUSED = 'is not a public host name, and not among the hosts allowed by name'
+  const REFUSED = 'is not a public host name, and is not on the allow list'
   test.each([
     { url: 'http://127.0.0.1/', detail: `"127.0.0.1:80" ${REFUSED}` },
     { url: 'http://0x7f.1/', detail: `"127.0.0.1:80" ${REFUSED}` },
@@ -224,7 +224,7 @@ describe('whom a certificate names', () => {
     { url: 'https://ca.internal/', detail: `"ca.internal" ${REFUSED}` },
     {
       url: 'http://user:word@ca.example.com/',
-      detail: '"ca.example.com:80" has a login in its URL',
+      detail: '"ca.example.com:80" has a user name or password in its URL',
     },
   ])('$url is not asked', async ({ url, detail }) => {
     const leaf = leafAt({ crl: [url] })
@@ -312,7 +312,10 @@ describe('a chain', () => {
   test('of one certificate asks nobody: roots are revoked by hand', async () => {
     const self = mint({ extra: askAt({ crl: [CRL] }) })
     const found = await ask({}, [self])
-    expect(found.status).toEqual({ status: 'good', detail: 'no certificate says whom to ask' })
+    expect(found.status).toEqual({
+      status: 'good',
+      detail: 'no certificate has an OCSP or CRL URL',
+    })
   })
 })
 
@@ -347,7 +350,7 @@ describe('a list with a delta CRL', () => {
     {
       name: 'that is in a directory leaves it open',
       urls: ['ldap://d.example.com/'],
-      status: unknown('its delta CRL is at no address that can be asked'),
+      status: unknown('its delta CRL has no usable URL'),
     },
   ])('$name', async ({ urls, there, status }) => {
     const answers = { 'crl.example.com': base(...urls), 'd.example.com': there }

@@ -113,7 +113,7 @@ describe('a response', () => {
       const asked = { issuer: root, certificate }
       expect(said(await respond({ issuer: root, certificate }, asked))).toBe('good')
       expect(said(await respond({ issuer: root, certificate, touchSignature: true }, asked))).toBe(
-        'the OCSP response is not signed by who it says',
+        'the OCSP response is not signed by the responder that it names',
       )
     },
   )
@@ -140,27 +140,27 @@ describe('a response says nothing', () => {
     {
       name: 'about another certificate of the issuer',
       options: { certificate: other },
-      detail: 'the OCSP response is about other certificates',
+      detail: 'the OCSP response does not cover this certificate',
     },
     {
       name: 'about a certificate of another issuer with the same number',
       options: { issuer: stranger, signer: issuer, certificates: [] },
-      detail: 'the OCSP response is about other certificates',
+      detail: 'the OCSP response does not cover this certificate',
     },
     {
       name: 'about the issuer’s name under another key',
       options: { issuer: impostor, signer: issuer, certificates: [] },
-      detail: 'the OCSP response is about other certificates',
+      detail: 'the OCSP response does not cover this certificate',
     },
     {
       name: 'with a broken signature',
       options: { touchSignature: true },
-      detail: 'the OCSP response is not signed by who it says',
+      detail: 'the OCSP response is not signed by the responder that it names',
     },
     {
       name: 'with a SHA-1 signature',
       options: { signHash: 'sha1' },
-      detail: 'the OCSP response is not signed by who it says',
+      detail: 'the OCSP response is not signed by the responder that it names',
     },
     {
       name: 'by somebody with the issuer’s name',
@@ -175,12 +175,12 @@ describe('a response says nothing', () => {
     {
       name: 'by another than it names',
       options: { signer: responder, named: issuer, certificates: [responder] },
-      detail: 'the OCSP response is not signed by who it says',
+      detail: 'the OCSP response is not signed by the responder that it names',
     },
     {
       name: 'without an end',
       options: { update: [CURRENT[0]] },
-      detail: 'the OCSP response does not say until when it counts',
+      detail: 'the OCSP response has no nextUpdate',
     },
     {
       name: 'of another type',
@@ -240,12 +240,12 @@ describe('a delegated responder', () => {
     {
       name: 'of another issuer',
       signer: mintResponder(stranger),
-      detail: 'is not of the issuer',
+      detail: 'is not authorized by the issuer',
     },
     {
       name: 'of the issuer’s name under another key',
       signer: mintResponder(impostor),
-      detail: 'is not of the issuer',
+      detail: 'is not authorized by the issuer',
     },
     {
       name: 'without a purpose',

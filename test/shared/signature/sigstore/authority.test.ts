@@ -156,7 +156,10 @@ describe('a chain does not hold', () => {
       shape: { intermediate: { purposes: ['1.3.6.1.5.5.7.3.1'] } },
     },
     { name: 'a root for web servers', shape: { root: { purposes: ['1.3.6.1.5.5.7.3.1'] } } },
-    { name: 'a root that allows no path this long', shape: { root: { ca: { pathLength: 0 } } } },
+    {
+      name: 'a root that has a path length limit that the chain exceeds',
+      shape: { root: { ca: { pathLength: 0 } } },
+    },
     {
       name: 'name constraints, which are not judged',
       shape: { intermediate: { extra: [constraint(true)] } },

@@ -173,7 +173,7 @@ describe('an identity with extensions', () => {
     const identity: Identity = { issuer: ISSUER, subject: SUBJECT, extensions: { [name]: 'x' } }
     await expect(createIdentityMatcher([identity])).rejects.toMatchObject({
       code: 'POLICY_INVALID',
-      message: `identity: ${JSON.stringify(name)} is no extension of Fulcio`,
+      message: `identity: ${JSON.stringify(name)} is not a Fulcio extension`,
     })
   })
 })

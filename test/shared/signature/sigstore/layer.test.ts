@@ -249,7 +249,7 @@ describe('a layer does not hold', () => {
     {
       name: 'a certificate',
       change: (layer) => delete layer.certificate,
-      reason: 'signature comes without a certificate, expected one of the signer',
+      reason: 'signature has no signing certificate',
     },
     {
       name: 'a certificate in the place of a bare key',
@@ -303,25 +303,27 @@ describe('a layer does not hold', () => {
       name: 'a signature with PKCS#1 where the certificate is of RSA',
       signer: RSA,
       pss: true,
-      reason: 'signature is by this RSA 2048 key, but made with RSASSA-PSS, expected PKCS #1 v1.5',
+      reason:
+        'signature matches this RSA 2048 key, but was made with RSASSA-PSS, expected PKCS #1 v1.5',
     },
     {
       name: 'an entry',
       rekor: 'none',
       timestamp: SIGNED_AT,
-      reason: 'entries of 0 known transparency logs, expected 1',
+      reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
       name: 'an entry of a known log',
       rekor: 'unknown',
       timestamp: SIGNED_AT,
-      reason: 'entries of 0 known transparency logs, expected 1; those it has are of others',
+      reason:
+        'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root',
     },
     {
       name: 'an entry for a key',
       plainKey: true,
       rekor: 'none',
-      reason: 'entries of 0 known transparency logs, expected 1',
+      reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
       name: 'JSON for a promise',
@@ -389,14 +391,14 @@ describe('a layer does not hold', () => {
       changeBody: (body: Json) => {
         body.spec.signature.content = toBase64(signWith(PAYLOAD, P256))
       },
-      reason: 'log entry is about another signature',
+      reason: 'log entry is for a different signature',
     },
     {
       name: 'an entry about its payload',
       changeBody: (body: Json) => {
         body.spec.data.hash.value = toHex(computeDigest(utf8('x')))
       },
-      reason: 'log entry is about other content',
+      reason: 'log entry is for different content',
     },
     {
       name: 'an entry about its key',
@@ -404,7 +406,7 @@ describe('a layer does not hold', () => {
       changeBody: (body: Json) => {
         body.spec.signature.publicKey.content = btoa(bare)
       },
-      reason: 'log entry is about another key',
+      reason: 'log entry is for a different key',
     },
     {
       name: 'an entry with a certificate for a key',
@@ -413,7 +415,7 @@ describe('a layer does not hold', () => {
       changeBody: (body: Json) => {
         body.spec.signature.publicKey.content = btoa(pemOf({ der: world.leaf(P256) as Bytes }))
       },
-      reason: 'log entry is about another key',
+      reason: 'log entry is for a different key',
     },
     {
       name: 'an attestation in an entry about its payload',
@@ -421,7 +423,7 @@ describe('a layer does not hold', () => {
       changeBody: (body: Json) => {
         body.spec.payloadHash.value = toHex(computeDigest(PAYLOAD))
       },
-      reason: 'log entry is about other content',
+      reason: 'log entry is for different content',
     },
     {
       name: 'a payload in an entry of an attestation',
@@ -457,7 +459,7 @@ describe('a layer does not hold', () => {
       trust: GITHUB,
       leaf: { sct: 'none' },
       reason:
-        'nothing trusted says when the signature was made: timestamp: it is about other bytes',
+        'the signature has no trusted signing time: timestamp: its imprint does not match the signature',
     },
     {
       name: 'a timestamp in its annotation',

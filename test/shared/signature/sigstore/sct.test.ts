@@ -47,7 +47,7 @@ const few = (seen: number, wanted: number, why = '') =>
     `certificate is not trusted: seen by ${seen} known certificate logs, expected ${wanted}${why}`,
   )
 const INVALID = ': a signed certificate timestamp does not verify'
-const UNTIMELY = ': a log key was not valid when it saw the certificate'
+const UNTIMELY = ': a log key was not valid when the certificate was logged'
 
 describe('a certificate that enough logs have seen', () => {
   test.each<{ name: string } & Setup>([
@@ -144,7 +144,7 @@ describe('a certificate that too few logs have seen', () => {
     {
       name: 'one with bytes behind its signature',
       scts: [sct({ tail: Uint8Array.of(0) })],
-      verdict: refused('a certificate timestamp has bytes behind it'),
+      verdict: refused('a certificate timestamp has trailing bytes'),
     },
     {
       name: 'a list that ends early',
@@ -154,7 +154,7 @@ describe('a certificate that too few logs have seen', () => {
     {
       name: 'a list with bytes behind it',
       sctValue: der.octets(Uint8Array.of(0, 0, 0)),
-      verdict: refused('a certificate timestamp has bytes behind it'),
+      verdict: refused('a certificate timestamp has trailing bytes'),
     },
     {
       name: 'no list at all',

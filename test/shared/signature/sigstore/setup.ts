@@ -37,4 +37,4 @@ export async function judgeBundle(
 export const refused = (reason: string): BundleVerdict => ({ status: 'rejected', reason })
 
 export const UNWITNESSED =
-  'nothing trusted says when the signature was made: it has no timestamp, and no time signed by a trusted log'
+  'the signature has no trusted signing time: it has no timestamp, and no time signed by a trusted log'

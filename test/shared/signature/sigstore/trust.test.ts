@@ -144,7 +144,7 @@ describe('trust holds', () => {
 
 describe('trust does not hold', () => {
   const FOREIGN_ENTRIES =
-    'entries of 0 known transparency logs, expected 1; those it has are of others'
+    'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root'
   const issued =
     'certificate is not trusted: its issuer CN=Example CA is unknown: an intermediate certificate is missing, or it is from another authority'
   test.each<{ name: string; reason: string } & Setup>([
@@ -172,7 +172,7 @@ describe('trust does not hold', () => {
       name: 'in a foreign timestamp authority in the place of the root’s',
       trust: { root: ROOT, tsaCertChain: pems(mintTsa().chain) },
       bundle: { rekor: 'v2' },
-      reason: 'nothing trusted says when the signature was made: timestamp: its signer is another',
+      reason: 'the signature has no trusted signing time: timestamp: it has a different signer',
     },
     {
       name: 'in a log key alone when nobody issued the certificate',
@@ -183,7 +183,7 @@ describe('trust does not hold', () => {
       name: 'without an entry unless logs are ignored',
       trust: OURS,
       bundle: { rekor: 'none', timestamps: [SIGNED_AT] },
-      reason: 'entries of 0 known transparency logs, expected 1',
+      reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
       name: 'with logs ignored in a certificate that has ended',
@@ -224,7 +224,7 @@ describe('trust does not hold', () => {
       name: 'with more witnesses asked for than there are',
       trust: OURS,
       thresholds: { times: 2 },
-      reason: 'times by 1 trusted witnesses, expected 2',
+      reason: 'timestamps from 1 trusted sources, expected 2',
     },
   ])('$name', async ({ name: _, reason, ...setup }) => {
     expect(await judge(setup)).toEqual(refused(reason))
@@ -280,7 +280,7 @@ describe('material that is wrong', () => {
     {
       name: 'a root without anybody who sees signatures',
       trust: { root: changedRoot({ tlogs: [], timestampAuthorities: [] }) },
-      says: 'trusted root: neither a transparency log nor a timestamp authority is in it',
+      says: 'trusted root: has neither a transparency log nor a timestamp authority',
     },
     { name: 'a root that is not JSON', trust: { root: '{' }, says: 'trusted root: not JSON' },
     {
@@ -306,7 +306,7 @@ describe('material that is wrong', () => {
     {
       name: 'a root of no authority',
       trust: { root: ROOT, roots: pemOf(mint()) },
-      says: 'keyless.roots: a certificate of no authority for code signing',
+      says: 'keyless.roots: a certificate that is not a CA for code signing',
     },
     {
       name: 'a damaged root',
@@ -336,7 +336,7 @@ describe('material that is wrong', () => {
     {
       name: 'a timestamp authority of another root',
       trust: { root: ROOT, tsaCertChain: pem(world.tsaCertificate()) + pemOf(root) },
-      says: 'ctlog.tsaCertChain: its certificates are no chain',
+      says: 'ctlog.tsaCertChain: its certificates do not form a chain',
     },
     {
       name: 'a timestamp authority of nothing',
@@ -540,19 +540,19 @@ describe('certificates of one’s own do not hold', () => {
       name: 'of an authority',
       policy: { chain: CHAIN },
       own: signerOf({ ca: {} }),
-      reason: 'certificate is one of an authority, expected one of a signer',
+      reason: 'certificate is a CA certificate, expected a leaf',
     },
     {
       name: 'where the signature brings none',
       policy: { chain: CHAIN },
       bundle: { plainKey: true },
-      reason: 'signature comes without a certificate, expected one of the signer',
+      reason: 'signature has no signing certificate',
     },
     {
       name: 'that no log has seen when one is asked for',
       policy: { chain: CHAIN },
       trust: (place) => ({ rekorPubKey: keyPem(place.rekor) }),
-      reason: 'entries of 0 known transparency logs, expected 1',
+      reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
       name: 'that no certificate log has seen when the trust names one',
@@ -571,7 +571,7 @@ describe('certificates of one’s own do not hold', () => {
           body.spec.signature.publicKey.content = btoa(pemOf(signerOf({ keyName: 'x' })))
         },
       },
-      reason: 'log entry is about another key',
+      reason: 'log entry is for a different key',
     },
   ])('$name', async ({ name: _, reason, ...setup }) => {
     expect(await judgeOwn(setup)).toEqual(refused(reason))
@@ -602,7 +602,7 @@ describe('certificates of one’s own do not hold', () => {
     {
       name: 'a chain of the certificate alone',
       policy: { certificate: pemOf(builder), chain: pemOf(builder) },
-      says: 'certificate.certChain: no certificate of an authority',
+      says: 'certificate.certChain: no CA certificate',
     },
     {
       name: 'a chain of another',

@@ -163,17 +163,17 @@ describe('a timestamp does not count', () => {
     {
       name: 'over another signature',
       message: utf8('another') as Bytes,
-      why: 'it is about other bytes',
+      why: 'its imprint does not match the signature',
     },
     {
       name: 'by a stranger with a certificate of its own',
       token: { chain: stranger.chain },
-      why: 'its signer is another',
+      why: 'it has a different signer',
     },
     {
       name: 'by another certificate of the pinned authority',
       token: { chain: twin.chain },
-      why: 'its signer is another',
+      why: 'it has a different signer',
     },
     {
       name: 'by a stranger, where tokens bring their certificate',
@@ -201,7 +201,7 @@ describe('a timestamp does not count', () => {
     {
       name: 'whose signature was touched',
       token: { touchSignature: true },
-      why: 'its signature is not by the certificate of its signer',
+      why: 'its signature does not match the certificate of its signer',
     },
     {
       name: 'with SHA-1',
@@ -218,16 +218,20 @@ describe('a timestamp does not count', () => {
       token: { digestOf: utf8('x') },
       why: 'its message digest is not that of its content',
     },
-    { name: 'that was not granted', status: 2, why: 'timestamp response does not grant one' },
+    {
+      name: 'that was not granted',
+      status: 2,
+      why: 'timestamp response has a status other than granted',
+    },
     {
       name: 'a second before its authority counts',
       validFor: { start: iso(AT + 1000) },
-      why: 'its authority does not count at its time',
+      why: 'its authority was not trusted at that time',
     },
     {
       name: 'a second after its authority counted',
       validFor: { start: '2025-01-01T00:00:00Z', end: iso(AT - 1000) },
-      why: 'its authority does not count at its time',
+      why: 'its authority was not trusted at that time',
     },
     {
       name: 'a second before its certificate',
@@ -280,13 +284,13 @@ describe('a timestamp does not count', () => {
   test('where nobody stamps', async () => {
     const token = mintToken({ message: SIGNATURE, chain: usual.chain, genTime: digits(AT) })
     expect(await verifyTimestamp(response(token), SIGNATURE, [])).toEqual({
-      refused: 'timestamp by no trusted authority',
+      refused: 'timestamp is not from a trusted authority',
     })
   })
 
   test('by an authority of the root whose certificates are no chain: it is none', async () => {
     expect(await stamp({ trusted: [usual.signer, stranger.root] })).toEqual({
-      refused: 'timestamp by no trusted authority',
+      refused: 'timestamp is not from a trusted authority',
     })
   })
 
@@ -358,7 +362,7 @@ describe('thresholds of times', () => {
   test('one authority twice is one', async () => {
     const bundle = world.bundle({ ...GITHUB, timestamps: [AT / 1000, AT / 1000 + 1] })
     expect(await judgeBundle(bundle, github(), { thresholds: { times: 2 } })).toEqual(
-      refused('times by 1 trusted witnesses, expected 2'),
+      refused('timestamps from 1 trusted sources, expected 2'),
     )
   })
 

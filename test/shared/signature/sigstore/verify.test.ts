@@ -212,13 +212,13 @@ describe('bundles that do not', () => {
     {
       name: 'another artifact',
       artifact: { bytes: utf8('another') },
-      reason: 'bundle is about another artifact',
+      reason: 'bundle is for a different artifact',
     },
     {
       name: 'another artifact in a statement',
       bundle: DSSE,
       artifact: { bytes: utf8('another') },
-      reason: 'statement is about another artifact',
+      reason: 'statement is for a different artifact',
     },
     {
       name: 'a subject with one right and one wrong digest',
@@ -226,7 +226,7 @@ describe('bundles that do not', () => {
         ...DSSE,
         subjectDigest: { sha256: ARTIFACT_SHA256, sha512: '00'.repeat(64) },
       },
-      reason: 'statement is about another artifact',
+      reason: 'statement is for a different artifact',
     },
     {
       name: 'a signature by another key',
@@ -285,7 +285,7 @@ describe('bundles that do not', () => {
       name: 'a root of its own',
       bundle: { mediaType: V2 },
       change: (bundle) => asChain(bundle, world.caCertificate),
-      reason: 'bundle brings a root certificate',
+      reason: 'bundle includes a root certificate',
     },
     {
       name: 'one entry twice',
@@ -329,17 +329,18 @@ describe('bundles that do not', () => {
     {
       name: 'no entry although the root names logs',
       bundle: { rekor: 'none' },
-      reason: 'entries of 0 known transparency logs, expected 1',
+      reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
       name: 'only an entry of an unknown log',
       bundle: { rekor: 'unknown', timestamps: [SIGNED_AT] },
-      reason: 'entries of 0 known transparency logs, expected 1; those it has are of others',
+      reason:
+        'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root',
     },
     {
       name: 'fewer logs than the root asks for',
       thresholds: { logs: 2 },
-      reason: 'entries of 1 known transparency logs, expected 2',
+      reason: 'found in 1 trusted transparency logs, expected 2',
     },
     {
       name: 'two entries of one log where two logs are asked for',
@@ -348,7 +349,7 @@ describe('bundles that do not', () => {
         const { inclusionPromise: _, ...second } = entryOf(bundle)
         bundle.verificationMaterial.tlogEntries.push({ ...second, logIndex: '42' })
       },
-      reason: 'entries of 1 known transparency logs, expected 2',
+      reason: 'found in 1 trusted transparency logs, expected 2',
     },
     {
       name: 'another integrated time than the promised one',
@@ -434,7 +435,7 @@ describe('bundles that do not', () => {
           body.spec.signature.content = flipped(body.spec.signature.content)
         },
       },
-      reason: 'log entry is about another signature',
+      reason: 'log entry is for a different signature',
     },
     {
       name: 'an entry about another key',
@@ -444,7 +445,7 @@ describe('bundles that do not', () => {
             bodyOfAnother('hashedrekord 0.0.1').spec.signature.publicKey.content
         },
       },
-      reason: 'log entry is about another key',
+      reason: 'log entry is for a different key',
     },
     {
       name: 'an entry of Rekor v2 about another key',
@@ -456,7 +457,7 @@ describe('bundles that do not', () => {
           }
         },
       },
-      reason: 'log entry is about another key',
+      reason: 'log entry is for a different key',
     },
     {
       name: 'an intoto 0.0.1 entry about another key',
@@ -467,7 +468,7 @@ describe('bundles that do not', () => {
           body.spec.publicKey = bodyOfAnother('intoto 0.0.1').spec.publicKey
         },
       },
-      reason: 'log entry is about another key',
+      reason: 'log entry is for a different key',
     },
     {
       name: 'an intoto 0.0.1 entry about another payload',
@@ -478,7 +479,7 @@ describe('bundles that do not', () => {
           body.spec.content.payloadHash.value = '00'.repeat(32)
         },
       },
-      reason: 'log entry is about other content',
+      reason: 'log entry is for different content',
     },
     {
       name: 'an entry about another digest',
@@ -487,7 +488,7 @@ describe('bundles that do not', () => {
           body.spec.data.hash.value = '00'.repeat(32)
         },
       },
-      reason: 'log entry is about other content',
+      reason: 'log entry is for different content',
     },
     {
       name: 'an entry of Rekor v2 over the payload instead of its PAE',
@@ -498,7 +499,7 @@ describe('bundles that do not', () => {
           body.spec.hashedRekordV002.data.digest = toBase64(new Uint8Array(32))
         },
       },
-      reason: 'log entry is about other content',
+      reason: 'log entry is for different content',
     },
     {
       name: 'a dsse entry with two signatures',
@@ -515,7 +516,7 @@ describe('bundles that do not', () => {
           body.kind = 'rekord'
         },
       },
-      reason: 'log entry is of another kind than its body',
+      reason: 'log entry kind does not match its body',
     },
     {
       name: 'an entry of an unknown kind',
@@ -545,13 +546,13 @@ describe('bundles that do not', () => {
         root.timestampAuthorities = []
       },
       reason:
-        'nothing trusted says when the signature was made: it has a timestamp, but no timestamp authority is in the trusted root or in ctlog.tsaCertChain',
+        'the signature has no trusted signing time: it has a timestamp, but no timestamp authority is in the trusted root or in ctlog.tsaCertChain',
     },
     {
       name: 'a timestamp over another signature',
       bundle: { rekor: 'v2', stamped: utf8('other') },
       reason:
-        'nothing trusted says when the signature was made: timestamp: it is about other bytes',
+        'the signature has no trusted signing time: timestamp: its imprint does not match the signature',
     },
     {
       name: 'a timestamp by an authority nobody trusts',
@@ -560,7 +561,7 @@ describe('bundles that do not', () => {
         root.timestampAuthorities = new SigstoreWorld().trustedRoot().timestampAuthorities
       },
       reason:
-        'nothing trusted says when the signature was made: timestamp: its signature is not by the certificate of its signer',
+        'the signature has no trusted signing time: timestamp: its signature does not match the certificate of its signer',
     },
     {
       name: 'a timestamp by an authority for web servers',
@@ -569,7 +570,7 @@ describe('bundles that do not', () => {
         setTsa(root, world.tsaCertificate(der.sequence(der.oid('1.3.6.1.5.5.7.3.1'))))
       },
       reason:
-        'nothing trusted says when the signature was made: timestamp: CN=Example TSA is not for timestamps only',
+        'the signature has no trusted signing time: timestamp: CN=Example TSA is not for timestamps only',
     },
     {
       name: 'a timestamp by an authority that is not critically for timestamps',
@@ -578,7 +579,7 @@ describe('bundles that do not', () => {
         setTsa(root, world.tsaCertificate(der.sequence(der.oid('1.3.6.1.5.5.7.3.8')), false))
       },
       reason:
-        'nothing trusted says when the signature was made: timestamp: CN=Example TSA is not for timestamps only',
+        'the signature has no trusted signing time: timestamp: CN=Example TSA is not for timestamps only',
     },
     {
       name: 'a timestamp from after the authority',
@@ -587,12 +588,12 @@ describe('bundles that do not', () => {
         root.timestampAuthorities[0].validFor.end = new Date((SIGNED_AT - 1) * 1000).toISOString()
       },
       reason:
-        'nothing trusted says when the signature was made: timestamp: its authority does not count at its time',
+        'the signature has no trusted signing time: timestamp: its authority was not trusted at that time',
     },
     {
       name: 'fewer witnesses of the time than the root asks for',
       thresholds: { times: 2 },
-      reason: 'times by 1 trusted witnesses, expected 2',
+      reason: 'timestamps from 1 trusted sources, expected 2',
     },
     {
       name: 'a log of Rekor v2 from after the signature',
@@ -669,12 +670,12 @@ describe('bundles that do not', () => {
     {
       name: 'a certificate of an authority',
       bundle: { leaf: { isCa: true } },
-      reason: 'certificate is one of an authority, expected one of a signer',
+      reason: 'certificate is a CA certificate, expected a leaf',
     },
     {
       name: 'a root as signer',
       bundle: { leaf: { selfIssued: true } },
-      reason: 'certificate is a root, expected one of a signer',
+      reason: 'certificate is a root certificate, expected a leaf',
     },
     {
       name: 'a critical extension nobody knows',
@@ -748,7 +749,7 @@ describe('bundles that do not', () => {
     {
       name: 'a key where an identity is expected',
       bundle: { plainKey: true },
-      reason: 'signature comes without a certificate, expected one of the signer',
+      reason: 'signature has no signing certificate',
     },
     // keys
     {
@@ -761,7 +762,7 @@ describe('bundles that do not', () => {
       name: 'a plain key that no log has seen',
       bundle: { plainKey: true, signer: P256, rekor: 'none' },
       key: spkiOf(P256),
-      reason: 'entries of 0 known transparency logs, expected 1',
+      reason: 'found in 0 trusted transparency logs, expected 1',
     },
   ]
   test.each(rows)('$name', async ({ name: _, reason, ...setup }) => {
@@ -842,7 +843,7 @@ describe('what cannot be told', () => {
 test('a certificate beside a configured key means nothing', async () => {
   const verdict = await judge({ bundle: { signer: P256 }, key: spkiOf(P256) })
   // The entry holds the certificate, which is not the key.
-  expect(verdict).toEqual({ status: 'rejected', reason: 'log entry is about another key' })
+  expect(verdict).toEqual({ status: 'rejected', reason: 'log entry is for a different key' })
 })
 
 test('ASN.1 nested to the bound is a no', async () => {

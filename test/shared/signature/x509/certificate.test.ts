@@ -272,7 +272,7 @@ describe('certificatesFromPem', () => {
       'certificate 1: certificate is not strict DER',
     ],
     ['too many', pemOf(a).repeat(201), '201 certificates'],
-    ['too much', ' '.repeat(2_000_000), '2000000 characters, at most 1048576 are read'],
+    ['too much', ' '.repeat(2_000_000), '2000000 characters; the limit is 1048576'],
   ])('refuses %s', (_name, text, found) => {
     expect(() => certificatesFromPem(text)).toThrow(
       expect.objectContaining({ code: 'KEY_INVALID', message: `certificates: found ${found}` }),

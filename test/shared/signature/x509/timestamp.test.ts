@@ -57,7 +57,7 @@ describe('a timestamp token', () => {
     const { chain, root } = mintTsa({ spec })
     expect(await check({ chain, digestHash }, [root])).toBe(OK)
     expect(await check({ chain, digestHash, touchSignature: true }, [root])).toBe(
-      'its signature is not by the certificate of its signer',
+      'its signature does not match the certificate of its signer',
     )
   })
 
@@ -93,7 +93,7 @@ describe('a timestamp token', () => {
     {
       name: 'about other bytes',
       options: { message: utf8('other') },
-      expected: 'it is about other bytes',
+      expected: 'its imprint does not match the signature',
     },
     {
       name: 'with a SHA-1 imprint',
@@ -113,7 +113,7 @@ describe('a timestamp token', () => {
     {
       name: 'whose signed content type is another',
       options: { signedType: '1.2.840.113549.1.7.1' },
-      expected: 'its signed content type is another one',
+      expected: 'its signed content type does not match',
     },
     {
       name: 'that is no timestamp',
@@ -138,7 +138,7 @@ describe('a timestamp token', () => {
     {
       name: 'with an attribute twice',
       options: { attributes: (all) => [...all, all[0]!] },
-      expected: bad('a signed attribute has not one value'),
+      expected: bad('a signed attribute does not have exactly one value'),
     },
     {
       name: 'without certificates',
@@ -155,7 +155,11 @@ describe('a timestamp token', () => {
       options: { certificates: Array(11).fill(tsa.root) },
       expected: bad('CMS has too many certificates'),
     },
-    { name: 'with two signers', options: { signers: 2 }, expected: bad('CMS has not one signer') },
+    {
+      name: 'with two signers',
+      options: { signers: 2 },
+      expected: bad('CMS does not have exactly one signer'),
+    },
     {
       name: 'with an algorithm nobody knows',
       options: { writeAlgorithm: algorithm('1.2.3') },
