@@ -55,7 +55,6 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
   const hasTrust = attestors.some((each) => each.kind !== 'notary' && each.trust !== undefined)
   const hasStatement = policies.some((each) => each.attestations.some((one) => 'intoto' in one))
   return [
-    [true, () => import('#shared/engine/host-calls/answers.ts')],
     [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
     [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), loadKms],
     [hasTrust, () => import('#shared/signature/sigstore/check.ts')],

@@ -122,9 +122,7 @@ export async function evaluateAll(
       if (found !== undefined) findings.set(prepared, found)
     }
     if (findings.size === policies.length || round === MAX_SETTLE_ROUNDS) break
-    // Loading the code for a rare call does not use up a round.
-    if (await callCache.loadRare()) round--
-    else await resolver.settle(callCache.takePending(), callCache)
+    await resolver.settle(callCache.takePending(), callCache)
   }
   return policies.map((prepared) => {
     const found = findings.get(prepared)

@@ -170,7 +170,7 @@ function provenBy(
     if (status !== 'error') facts.addPolicy(policyKey(policy), policy.hash)
     for (const image of exempted.keys()) {
       const digest = pinnedDigest(image)
-      const known = callCache.rare?.tag({ policy, image })
+      const known = callCache.tag(policy, image)
       if (digest === undefined || known === undefined) continue
       isBorrowed ||= known === 'sealed'
       const about = { policy: policyKey(policy), policyHash: policy.hash, image, digest }

@@ -44,7 +44,6 @@ const COMMON = ['functions/events/emit.ts', 'shared/engine/existing/controlled.t
 const VERIFYING = [
   ...COMMON,
   'functions/adapters/http/fetch.ts',
-  'shared/engine/host-calls/answers.ts',
 ]
 
 const AHEAD: Readonly<Record<BundleName, readonly string[]>> = {

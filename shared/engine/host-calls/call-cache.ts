@@ -1,15 +1,21 @@
 import type { HostAnswer, HostCall } from '../../cel/types.ts'
+import type { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
+import { TAG_CALL } from '../../policy/image-library.ts'
+import type { Attestation } from '../../signature/types.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
-import type { CompiledPolicy } from '../../policy/types.ts'
+import { type CompiledPolicy, draftOf } from '../../policy/types.ts'
 import type { FactSet } from '../../seal/facts.ts'
 import {
   type AnswerState,
   type AttestorArgument,
+  attestorOf,
   attestorsOf,
-  type CallAttestor,
+  findAttestation,
+  valueKey,
   type CallTarget,
   failure,
+  IMAGE_CALLS,
   inconclusiveOf,
   isGood,
   isUncovered,
@@ -19,8 +25,8 @@ import {
   uncovered,
   unusableOf,
 } from './call-parts.ts'
-import { describeInconclusive } from './inconclusive.ts'
-import type { RareCalls } from './rare-calls.ts'
+import { describeInconclusive, unread } from './inconclusive.ts'
+import { getPayload, readPayload, unverified } from './payload.ts'
 import {
   type Asked,
   type AttestorInputs,
@@ -28,7 +34,7 @@ import {
   type Settled,
   SettledCalls,
 } from './settled.ts'
-import type { Bound, Pass, Question } from './types.ts'
+import type { Bound, CallAttestor, Pass, Question, ValueQuestion } from './types.ts'
 
 export interface CallCacheOptions {
   /**
@@ -46,14 +52,13 @@ export class CallCache {
   readonly #settled = new SettledCalls()
   /** By the JSON of their texts. */
   readonly #inputs = new Map<string, AttestorInputs>()
+  readonly #values = new Map<string, JsonValue | AdmissionError>()
   readonly #pending = new Map<string, Question>()
   readonly #attempted = new Set<string>()
   readonly #verified = new Set<string>()
   readonly #facts: FactSet
   readonly #options: CallCacheOptions
   #count = 0
-  #rare: RareCalls | undefined
-  #wantsRare = false
   #isPeeking = false
 
   constructor(facts: FactSet, options: CallCacheOptions) {
@@ -68,25 +73,6 @@ export class CallCache {
     return questions
   }
 
-  /** Handles the calls that few policies make; undefined until `loadRare` has loaded it. */
-  get rare(): RareCalls | undefined {
-    return this.#rare
-  }
-
-  /** Loads `RareCalls` if a call is waiting for it, and returns whether it did. */
-  async loadRare(): Promise<boolean> {
-    if (!this.#wantsRare || this.#rare !== undefined) return false
-    const { RareCalls } = await import('./rare-calls.ts')
-    this.#rare = new RareCalls({
-      facts: this.#facts,
-      isSealed: this.#options.isSealed,
-      countFor: (...call) => this.#countFor(...call),
-      lookUp: (asked) => this.#lookUp(asked),
-      ask: (key, question) => this.#ask(key, question),
-    })
-    return true
-  }
-
   settleInputs(texts: readonly string[], hash: string): void {
     this.#inputs.set(JSON.stringify(texts), { texts, hash })
   }
@@ -95,7 +81,18 @@ export class CallCache {
     this.#settled.set(asked, result)
   }
 
-  /** What was learned about an image for a policy: its signatures, then its attestations, by attestor. */
+  settleValue(question: ValueQuestion, result: JsonValue | AdmissionError): void {
+    this.#values.set(valueKey(question), result)
+  }
+
+  /** How it is known that an image's tag resolves to its digest; undefined if unknown or false. */
+  tag(policy: CompiledPolicy, image: string): 'sealed' | 'live' | undefined {
+    const about = { policyHash: policy.hash, function: TAG_CALL, image, attestor: '' }
+    if (this.#facts.find(about) !== undefined) return 'sealed'
+    return this.#values.get(valueKey({ kind: 'tag', policy, image })) === true ? 'live' : undefined
+  }
+
+  /** A policy's results for an image: its signatures, then its attestations, by attestor. */
   learned(policy: CompiledPolicy, image: string): readonly Learned[] {
     return this.#settled.about(policy, image)
   }
@@ -114,13 +111,28 @@ export class CallCache {
    * (`high`) and noted in the pass.
    */
   answer(policy: CompiledPolicy, call: HostCall, pass: Pass): HostAnswer {
-    if (call.name !== 'verifyImageSignatures') {
-      this.#wantsRare = true
-      return this.#rare?.answer(policy, call, pass) ?? { kind: 'pending' }
+    const { name, args } = call
+    // Time, random values and cluster state are read once per request, and are never sealed.
+    if (!IMAGE_CALLS.has(name)) return this.#value({ kind: 'context', policy, call }, `${name}: `)
+    const [image, second, third] = args
+    if (typeof image !== 'string') return failure(`${name}: the image is not a string`)
+    switch (name) {
+      case 'verifyImageSignatures':
+        return this.#countFor(name, { policy, image }, second, pass)
+      case 'verifyAttestationSignatures':
+        return this.#attestations(policy, image, second, third, pass)
+      case 'extractPayload':
+        return this.#payload(policy, image, second, pass)
+      case 'getImageData':
+        return this.#value({ kind: 'data', policy, image }, 'failed to get image data: ')
+      case TAG_CALL: {
+        if (this.tag(policy, image) !== undefined) return { kind: 'value', value: true }
+        const context = `could not check whether the tag of image ${image} points to its digest: `
+        return this.#value({ kind: 'tag', policy, image }, context)
+      }
+      default:
+        return failure(`${name}: no such host function`)
     }
-    const [image, attestors] = call.args
-    if (typeof image !== 'string') return failure(`${call.name}: the image is not a string`)
-    return this.#countFor(call.name, { policy, image }, attestors, pass)
   }
 
   /** Answers as `answer` does, but queues no question and notes no evidence. */
@@ -131,6 +143,84 @@ export class CallCache {
     } finally {
       this.#isPeeking = false
     }
+  }
+
+  #attestations(
+    policy: CompiledPolicy,
+    image: string,
+    name: JsonValue | undefined,
+    attestors: JsonValue | undefined,
+    pass: Pass,
+  ): HostAnswer {
+    const attestation = findAttestation(policy, name)
+    if (attestation === undefined) return failure(`attestation not found in policy: ${name}`)
+    const isNotary = (each: JsonValue) => {
+      const found = attestorOf(policy, each)
+      return found !== undefined && draftOf(found.known).kind === 'notary'
+    }
+    if ('intoto' in attestation && Array.isArray(attestors) && attestors.some(isNotary)) {
+      return failure('notary verifier only supports oci 1.1 referrers as attestations')
+    }
+    const about = { policy, image, attestation: attestation.name }
+    return this.#countFor('verifyAttestationSignatures', about, attestors, pass)
+  }
+
+  /**
+   * The payload of the first attestor that verified, in the order in which this pass asked. If any
+   * of them, or any earlier count, was inconclusive, the true payload might be another one, so the
+   * answer is an error under either bound.
+   */
+  #payload(
+    policy: CompiledPolicy,
+    image: string,
+    name: JsonValue | undefined,
+    pass: Pass,
+  ): HostAnswer {
+    const attestation = findAttestation(policy, name)
+    if (attestation === undefined) return failure(`attestation not found in policy: ${name}`)
+    const about = { policy, image, attestation: attestation.name }
+    const asked = [...(pass.asked.get(passKey(image, attestation.name))?.values() ?? [])]
+    const found = asked.map((who) => this.#lookUp({ ...about, ...who }))
+    if (found.includes('too many')) return TOO_MANY
+    if (found.includes('pending')) return { kind: 'pending' }
+    const unusable = unusableOf(asked, found)
+    if (unusable !== undefined) return unusable
+    const unknown = [...inconclusiveOf(about, asked, found), ...pass.seen]
+    if (unknown.length > 0) return failure(`could not verify ${describeInconclusive(unknown)}`)
+    const first = found.findIndex(isGood)
+    const [who, good] = [asked[first], found[first]]
+    if (who === undefined || typeof good !== 'object') return unverified(attestation)
+    return this.#verifiedPayload({ ...about, ...who }, good, attestation)
+  }
+
+  #verifiedPayload(
+    asked: Asked & { attestation: string },
+    good: Settled,
+    attestation: Attestation,
+  ): HostAnswer {
+    if ('unread' in good && good.unread !== undefined) {
+      return failure(`could not verify ${describeInconclusive([unread(asked, good.unread)])}`)
+    }
+    const { blob, bytes } = getPayload(good)
+    if (blob === undefined) return unverified(attestation)
+    const question = { kind: 'payload', ...asked, blob } as const
+    if (bytes !== undefined && !this.#values.has(valueKey(question))) {
+      this.settleValue(question, readPayload(bytes, attestation.name))
+    }
+    return this.#value(question, '')
+  }
+
+  /** Answers with a settled value, or asks for it. A failed lookup is an error, never a value. */
+  #value(question: ValueQuestion, errorPrefix: string): HostAnswer {
+    const key = valueKey(question)
+    const known = this.#values.get(key)
+    if (known instanceof Error) return failure(errorPrefix + known.message)
+    if (known !== undefined) return { kind: 'value', value: known }
+    const needsRegistry = question.kind === 'data' || question.kind === 'tag'
+    if (needsRegistry && this.#options.isSealed(question.image)) {
+      return failure(uncovered(question.image))
+    }
+    return this.#ask(key, question) === 'pending' ? { kind: 'pending' } : TOO_MANY
   }
 
   #countFor(

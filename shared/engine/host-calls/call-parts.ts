@@ -1,12 +1,22 @@
 import type { HostAnswer } from '../../cel/types.ts'
-import type { JsonValue } from '../../json.ts'
+import { type JsonValue, stringifyJson } from '../../json.ts'
+import { TAG_CALL } from '../../policy/image-library.ts'
+import type { Attestation } from '../../signature/types.ts'
+import type { CallAttestor, ValueQuestion } from './types.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
 import type { CompiledPolicy, PolicyAttestor } from '../../policy/types.ts'
 import { type Inconclusive, unread } from './inconclusive.ts'
 import type { Asked, Settled } from './settled.ts'
 
-/** The attestor of a call, with its inputs if expressions compute them. */
-export type CallAttestor = Pick<Asked, 'attestor' | 'inputs'>
+/** Host calls whose first argument is an image. All others are context calls. */
+export const IMAGE_CALLS: ReadonlySet<string> = new Set([
+  'verifyImageSignatures',
+  'verifyAttestationSignatures',
+  'extractPayload',
+  'getImageData',
+  TAG_CALL,
+])
+
 /** The policy, image and attestation of a call. */
 export type CallTarget = Omit<Asked, keyof CallAttestor>
 /** The state of one question; `too many` is past `MAX_HOST_CALLS`. */
@@ -94,7 +104,31 @@ export function attestorOf(
   return strings.length === wanted ? { known, named: { ...named, texts: strings } } : undefined
 }
 
-/** The map key of a question. */
+export function findAttestation(
+  { attestations }: CompiledPolicy,
+  name: JsonValue | undefined,
+): Attestation | undefined {
+  return attestations.find((attestation) => attestation.name === name)
+}
+
+/**
+ * The map key of a value. It includes the credentials or the namespace, so that a policy is never
+ * shown data that it could not read itself. Payloads go by digest: policies share one parsed SBOM.
+ */
+export function valueKey(question: ValueQuestion): string {
+  const { kind, policy } = question
+  if (kind === 'context') {
+    const { name, args } = question.call
+    return stringifyJson([kind, policy.namespace ?? null, name, [...args]])
+  }
+  const subject =
+    kind === 'payload'
+      ? [findAttestation(policy, question.attestation), question.blob.digest]
+      : question.image
+  return JSON.stringify([kind, policy.credentials ?? null, subject])
+}
+
+/** The map key of a verification. */
 export function keyOf({ policy, image, attestor, attestation, inputs }: Asked): string {
   const whose = inputs === undefined ? attestor : [attestor, inputs.hash]
   return JSON.stringify([policy.hash, image, whose, attestation ?? null])

@@ -1,4 +1,8 @@
 import { withDoubles } from '../../cel/doubles.ts'
+import type { HostAnswer } from '../../cel/types.ts'
+import type { Attestation, VerifiedPayload } from '../../signature/types.ts'
+import { failure } from './call-parts.ts'
+import type { Settled } from './settled.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { decodeJson, type JsonValue } from '../../json.ts'
 import { DOCUMENT_BYTES_PER_VALUE, MAX_DOCUMENT_VALUES } from '../../limits/registry.ts'
@@ -20,4 +24,19 @@ export function readPayload(bytes: Uint8Array, attestation: string): JsonValue |
     const text = `failed to get payload: failed to unmarshal json for attestation ${attestation}: ${message}`
     return new AdmissionError('JSON_INVALID', text)
   }
+}
+
+/** Kyverno's message. For a referrer Kyverno would return an unverified payload instead. */
+export function unverified(attestation: Attestation): HostAnswer {
+  return failure(
+    'intoto' in attestation
+      ? 'failed to get payload: intoto attestation payload cannot be fetch before verifying intoto attestation'
+      : 'failed to get payload: referrer attestation payload cannot be fetch before verifying referrer attestation',
+  )
+}
+
+/** The payload of a verified or sealed attestation; a seal has only its blob. */
+export function getPayload(good: Settled): Partial<VerifiedPayload> {
+  if (good.status === 'sealed') return good
+  return 'payload' in good ? good.payload : {}
 }

@@ -1,36 +1,54 @@
-import { lazy } from '../../lazy.ts'
+import type { ContextSession } from '../../cluster/session.ts'
+import { AdmissionError, toAdmissionError } from '../../errors.ts'
+import { pinnedDigest } from '../../image/pin.ts'
 import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
+import { parseReference } from '../../image/reference.ts'
+import { lazy } from '../../lazy.ts'
+import type { JsonValue } from '../../json.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
-import type { ResolvedImage } from '../../registry/types.ts'
-import type { Answers } from './answers.ts'
+import type { RegistrySession, ResolvedImage } from '../../registry/types.ts'
+import type {
+  Attestation,
+  AttestationVerification,
+  Attestor,
+  Verification,
+  Verifier,
+} from '../../signature/types.ts'
 import type { CallCache } from './call-cache.ts'
-import type { Question, ResolverOptions } from './types.ts'
+import { readPayload } from './payload.ts'
+import type { Asked, Settled } from './settled.ts'
+import type { Live, Question, ResolverOptions, ValueQuestion } from './types.ts'
 
-const loadAnswers = lazy(() => import('./answers.ts'))
+const loadAttestors = lazy(() => import('./resolve-attestor.ts'))
 
 /**
- * One request's access to the outside world: a lazy front for `Answers`, which is loaded with the
- * first question. A request that its seal covers never loads it.
+ * One request's access to registries, key services and the cluster. It answers the call cache's
+ * questions concurrently, over one registry session that limits its own connections. A question
+ * that cannot be answered is settled as inconclusive.
  */
 export class Resolver {
   readonly #options: ResolverOptions
-  #answers: Answers | undefined
-  #silent: readonly UnresponsiveTarget[] = []
+  #unresponsiveInSeal: readonly UnresponsiveTarget[] = []
+  #session: RegistrySession | undefined
+  #sessionWithoutRetries: RegistrySession | undefined
+  #verifier: Verifier | undefined
+  #kmsCallsBefore = 0
+  readonly #found = new Map<string, Promise<Verification | AttestationVerification>>()
+  readonly #cached = new Set<unknown>()
+  #cacheHits = 0
+  #isInDoubt = false
+  #context: ContextSession | undefined
 
   constructor(options: ResolverOptions) {
     this.#options = options
   }
 
-  /** Outside calls made so far, for the log line. */
-  get calls(): Readonly<Record<string, number>> {
-    return this.#answers?.calls ?? { registry: 0, kms: 0, cacheHits: 0 }
-  }
-
   /** Repositories and registries that did not answer this request. */
   get silent(): readonly UnresponsiveTarget[] {
-    return this.#answers?.silent ?? this.#silent
+    const targets = this.#session?.context.silence?.targets
+    return targets === undefined ? this.#unresponsiveInSeal : [...targets]
   }
 
   /**
@@ -41,42 +59,256 @@ export class Resolver {
     seal: { silent?: readonly UnresponsiveTarget[]; issuedAt: number } | undefined,
   ): void {
     if (seal?.silent && this.#options.now() < seal.issuedAt + BREAKER_OPEN_MS)
-      this.#silent = seal.silent
+      this.#unresponsiveInSeal = seal.silent
   }
 
-  /** True once any question could not be answered. */
-  get isInDoubt(): boolean {
-    return this.#answers?.isInDoubt ?? false
+  /** Outside calls made so far, for the log line. */
+  get calls(): Readonly<Record<string, number>> {
+    return {
+      registry: (this.#session?.calls ?? 0) + (this.#sessionWithoutRetries?.calls ?? 0),
+      kms: (this.#verifier?.kmsCalls ?? 0) - this.#kmsCallsBefore,
+      cacheHits: this.#cacheHits,
+      ...this.#context?.calls,
+    }
   }
 
   /** True for a verdict that came from the cache. */
   isCached(settled: unknown): boolean {
-    return this.#answers?.isCached(settled) ?? false
+    return this.#cached.has(settled)
   }
 
   /** The manifest descriptor of an image string, resolved once per request with the logins of the policy. Throws AdmissionError. */
   async resolve(image: string, policy: CompiledPolicy, purpose?: 'pin'): Promise<ResolvedImage> {
-    return (await this.#load()).resolve(image, policy, purpose)
+    const session = await this.#open(policy)
+    return session.resolve(parseReference(image), purpose)
   }
 
-  /** See `Answers.resolveOnce`. */
-  async resolveOnce(image: string, policy: CompiledPolicy, signal: AbortSignal): Promise<string> {
-    return (await this.#load()).resolveOnce(image, policy, signal)
+  /**
+   * Resolves an image to its digest for a caller that can do without the answer: no call is tried
+   * again, and none opens the circuit breaker. The first caller's signal ends all such calls.
+   */
+  async resolveOnce(
+    image: string,
+    { credentials }: CompiledPolicy,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const { registry } = await this.#live()
+    this.#sessionWithoutRetries ??= registry.session(signal, undefined, { tries: 1 })
+    const session = this.#sessionWithoutRetries
+    const own = credentials === undefined ? session : session.withCredentials(credentials)
+    return (await own.resolve(parseReference(image))).descriptor.digest
   }
 
-  /** Answers the questions and enters the answers, failures included, in the call cache. */
+  /** True once any question could not be answered. */
+  get isInDoubt(): boolean {
+    return this.#isInDoubt
+  }
+
+  /** Answers the questions and stores the results, failures included, in the call cache. */
   async settle(questions: readonly Question[], callCache: CallCache): Promise<void> {
-    await (await this.#load()).settle(questions, callCache)
+    await Promise.all(
+      questions.map(async (question) => {
+        if (question.kind === 'inputs') {
+          const { hashOfTexts } = await loadAttestors()
+          callCache.settleInputs(question.texts, await hashOfTexts(question.texts))
+        } else if (question.kind === 'signature' || question.kind === 'attestation') {
+          const settled = await this.#verify(question)
+          if (settled.status === 'inconclusive') this.#noteError(settled.error)
+          callCache.settle(question, settled)
+        } else {
+          const value = await this.#readValue(question)
+          if (value instanceof AdmissionError) this.#noteError(value)
+          callCache.settleValue(question, value)
+        }
+      }),
+    )
+  }
+
+  #noteError({ code }: AdmissionError): void {
+    // "Not found" is a conclusive answer.
+    if (code !== 'REGISTRY_NOT_FOUND') this.#isInDoubt = true
+  }
+
+  #readValue(question: ValueQuestion): Promise<JsonValue | AdmissionError> {
+    if (question.kind === 'payload') return this.#payload(question)
+    if (question.kind === 'context') return this.#callContext(question)
+    return question.kind === 'tag' ? this.#isCurrentTag(question) : this.#data(question)
+  }
+
+  /** Identical verifications within one scope run once, whichever policy asks. */
+  async #verify(asked: Asked): Promise<Exclude<Settled, { status: 'sealed' | 'uncovered' }>> {
+    const { policy, image } = asked
+    let attestor: Attestor
+    try {
+      attestor = await this.#loadAttestor(asked)
+    } catch (thrown) {
+      return { status: 'unusable', error: toAdmissionError(thrown, 'reading an attestor') }
+    }
+    try {
+      const attestation = requireAttestation(asked)
+      const wanted = attestation && { ...attestation, name: '' }
+      const id = JSON.stringify([this.#getScope(policy), image, attestor.hash, wanted ?? null])
+      const found = this.#found.get(id) ?? this.#verifyOnce(policy, image, attestor, attestation)
+      this.#found.set(id, found)
+      return await found
+    } catch (thrown) {
+      // Includes an image that is hidden from us: the cluster may pull it with another login.
+      const error = toAdmissionError(thrown, `verifying ${image}`)
+      return { status: 'inconclusive', error, candidates: [] }
+    }
+  }
+
+  async #verifyOnce(
+    policy: CompiledPolicy,
+    image: string,
+    attestor: Attestor,
+    attestation: Attestation | undefined,
+  ): Promise<Verification | AttestationVerification> {
+    const { signal } = this.#options
+    const cluster = this.#getScope(policy)
+    const { verifier } = await this.#live()
+    const reference = parseReference(image)
+    const known =
+      attestation === undefined
+        ? verifier.recall(reference, attestor, cluster)
+        : verifier.recallAttestation(reference, attestation, attestor, cluster)
+    if (known !== undefined) {
+      this.#cacheHits++
+      this.#cached.add(known)
+      return known
+    }
+    const resolved = await this.resolve(image, policy)
+    const context = { cluster, registry: await this.#open(policy), signal }
+    return attestation === undefined
+      ? verifier.verifyImage(resolved, attestor, context)
+      : verifier.verifyAttestation(resolved, attestation, attestor, context)
+  }
+
+  /**
+   * The payload of a blob that the seal names: from a cached verdict on the same blob, or else from
+   * the registry by digest.
+   */
+  async #payload(question: Question & { kind: 'payload' }): Promise<JsonValue | AdmissionError> {
+    const { policy, image, blob } = question
+    try {
+      const attestor = await this.#loadAttestor(question)
+      const attestation = requireAttestation(question)
+      if (attestation === undefined) throw new TypeError('no attestation')
+      const { verifier } = await this.#live()
+      const reference = parseReference(image)
+      const scope = this.#getScope(policy)
+      const known = verifier.recallAttestation(reference, attestation, attestor, scope)
+      const kept = known?.status === 'verified' ? known.payload : undefined
+      if (kept?.bytes !== undefined && kept.blob.digest === blob.digest) {
+        this.#cacheHits++
+        return readPayload(kept.bytes, attestation.name)
+      }
+      const registry = await this.#open(policy)
+      const bytes = await verifier.readPayload(reference, attestation, attestor, blob, registry)
+      return readPayload(bytes, attestation.name)
+    } catch (thrown) {
+      const { code, message } = toAdmissionError(thrown, 'reading a payload')
+      return new AdmissionError(code, `failed to get payload: ${message}`)
+    }
+  }
+
+  async #data({ image, policy }: Question & { kind: 'data' }): Promise<JsonValue | AdmissionError> {
+    try {
+      const { imageData } = await import('./image-data.ts')
+      return await imageData(await this.resolve(image, policy), await this.#open(policy))
+    } catch (thrown) {
+      return toAdmissionError(thrown, `reading the data of ${image}`)
+    }
+  }
+
+  async #callContext({
+    policy,
+    call,
+  }: Question & { kind: 'context' }): Promise<JsonValue | AdmissionError> {
+    try {
+      return await (await this.#contextSession()).answer(call, policy.namespace)
+    } catch (thrown) {
+      return toAdmissionError(thrown, call.name)
+    }
   }
 
   /** A namespace of the cluster, for policies that read it. */
   async namespace(name: string): Promise<NamespaceState> {
-    return (await this.#load()).namespace(name)
+    try {
+      const object = await (await this.#contextSession()).namespace(name)
+      return { status: 'known', object }
+    } catch (thrown) {
+      const { message } = toAdmissionError(thrown, 'reading the namespace')
+      this.#isInDoubt = true
+      return {
+        status: 'unknown',
+        message: `namespace ${JSON.stringify(name)} is not known: ${message}`,
+      }
+    }
   }
 
-  async #load(): Promise<Answers> {
-    const { Answers } = await loadAnswers()
-    this.#answers ??= new Answers(this.#options, () => this.#silent)
-    return this.#answers
+  async #contextSession(): Promise<ContextSession> {
+    const { context, cluster, signal, now } = this.#options
+    const [{ ContextSession }, ports] = await Promise.all([
+      import('../../cluster/session.ts'),
+      context(),
+    ])
+    this.#context ??= new ContextSession({ ports, cluster, signal, now })
+    return this.#context
   }
+
+  /**
+   * Whether the tag of a pinned image (`latest` if it has none) resolves to its digest now. A
+   * missing tag cannot be told from a hidden one, so both are errors.
+   */
+  async #isCurrentTag({ image, policy }: Question & { kind: 'tag' }): Promise<boolean | AdmissionError> {
+    try {
+      const { descriptor } = await this.resolve(image.slice(0, image.indexOf('@')), policy)
+      return descriptor.digest === pinnedDigest(image)
+    } catch (thrown) {
+      return toAdmissionError(thrown, `resolving the tag of ${image}`)
+    }
+  }
+
+  async #loadAttestor({ policy, attestor: name, inputs }: Asked): Promise<Attestor> {
+    const known = policy.attestors.find((attestor) => attestor.name === name)
+    if (known === undefined) throw new TypeError(`policy ${policy.name} has no attestor ${name}`)
+    if (known.kind !== 'unresolved') return known
+    if (inputs === undefined) throw new TypeError(`attestor ${name} without its texts`)
+    const { resolved } = await loadAttestors()
+    return resolved(policy, known, inputs, this.#options.resolved)
+  }
+
+  async #live(): Promise<Live> {
+    const live = await this.#options.live()
+    if (this.#verifier === undefined) {
+      this.#verifier = live.verifier
+      this.#kmsCallsBefore = live.verifier.kmsCalls
+    }
+    return live
+  }
+
+  async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
+    const { registry } = await this.#live()
+    const { signal, cluster, timeMs } = this.#options
+    this.#session ??= registry.session(signal, { cluster, timeMs, silent: this.#unresponsiveInSeal })
+    return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
+  }
+
+  /**
+   * The scope in which verdicts are shared: one cluster and one set of logins. A registry may hide
+   * from one login what it shows to another, so neither "verified" nor "no signature found" carries
+   * over.
+   */
+  #getScope({ credentials }: CompiledPolicy): string {
+    const { cluster } = this.#options
+    return credentials === undefined ? cluster : JSON.stringify([cluster, credentials])
+  }
+}
+
+/** The attestation that a question names, if it names one. */
+function requireAttestation({ policy, attestation: name }: Asked): Attestation | undefined {
+  const attestation = policy.attestations.find((each) => each.name === name)
+  if (name === attestation?.name) return attestation
+  throw new TypeError(`policy ${policy.name} has no attestation ${name}`)
 }

@@ -4,7 +4,6 @@ import type { ContextPorts } from '../../cluster/types.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { RegistryClient } from '../../registry/types.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
-import type { CallAttestor } from './call-parts.ts'
 import type { Inconclusive } from './inconclusive.ts'
 import type { Asked } from './settled.ts'
 
@@ -40,8 +39,14 @@ export type Question =
   | { kind: 'context'; policy: CompiledPolicy; call: HostCall }
   | { kind: 'inputs'; texts: readonly string[] }
 
+/** A question whose answer is a JSON value or an error. */
+export type ValueQuestion = Extract<Question, { kind: 'payload' | 'data' | 'tag' | 'context' }>
+
 /** Whether signatures that could not be checked are left out of a count, or counted as if they were good. */
 export type Bound = 'low' | 'high'
+
+/** The attestor of a call, with its inputs if expressions compute them. */
+export type CallAttestor = Pick<Asked, 'attestor' | 'inputs'>
 
 /** One evaluation of a policy from its beginning. */
 export interface Pass {

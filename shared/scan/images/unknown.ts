@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import type { HostAnswer, HostCall } from '../../cel/types.ts'
 import { CallCache } from '../../engine/host-calls/call-cache.ts'
-import { ABOUT_IMAGES } from '../../engine/host-calls/rare-calls.ts'
+import { IMAGE_CALLS } from '../../engine/host-calls/call-parts.ts'
 import type { Pass } from '../../engine/host-calls/types.ts'
 import { COUNTS, TAG_CALL } from '../../policy/image-library.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
@@ -33,7 +33,7 @@ export interface Watched<T> {
 
 /** True if the first argument of the call is an image. */
 export function isAboutImage({ name }: HostCall): boolean {
-  return COUNTS.has(name) || ABOUT_IMAGES.has(name)
+  return COUNTS.has(name) || IMAGE_CALLS.has(name)
 }
 
 export function describeMissingNamespace(name = ''): string {
