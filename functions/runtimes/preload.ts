@@ -57,7 +57,6 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
   return [
     [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
     [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), loadKms],
-    [hasTrust, () => import('#shared/signature/sigstore/check.ts')],
     [hasTrust, () => import('#shared/signature/sigstore/attestor.ts')],
     [hasStatement, () => import('#shared/signature/attestation/statement.ts')],
     [

@@ -1,9 +1,9 @@
 import pLimit, { type LimitFunction } from 'p-limit'
 import { AdmissionError } from '../errors.ts'
 import { MAX_CONCURRENT_CALLS, MAX_SESSION_BYTES } from '../limits/registry.ts'
-import { AttestationBudget } from './attestation-budget.ts'
 import type { CircuitBreaker } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
+import { MIB } from '../limits/units.ts'
 
 interface BudgetOptions {
   signal: AbortSignal
@@ -11,6 +11,9 @@ interface BudgetOptions {
   tries?: number
   maxAttestationBytes: number
 }
+
+/** The slowest download of an attestation that is waited for, bytes per millisecond: 8 Mbit/s. */
+const ATTESTATION_BYTES_PER_MS = 1000
 
 /** The call and byte budget shared by all sessions of one request. */
 export class SessionBudget {
@@ -49,5 +52,39 @@ export class SessionBudget {
       'REGISTRY_BUDGET_SPENT',
       `registries sent more than ${MAX_SESSION_BYTES} bytes for one review`,
     )
+  }
+}
+
+/**
+ * The bytes of attestations that one review may download. They are counted apart from other
+ * responses, being a thousand times as large, and by their descriptors, so before they are fetched.
+ */
+class AttestationBudget {
+  readonly maxBytes: number
+  #bytes = 0
+
+  constructor(maxBytes: number) {
+    this.maxBytes = maxBytes
+  }
+
+  /**
+   * The context in which to download so many bytes. Throws `REGISTRY_TOO_LARGE` for an attestation
+   * that never fits, and `REGISTRY_BUDGET_SPENT` for one that does not fit beside the others.
+   */
+  reserve(size: number, context: CallContext): CallContext {
+    if (!(size <= this.maxBytes)) {
+      const message = `the attestation has ${size} bytes, over the limit of ${this.maxBytes / MIB} MiB`
+      throw new AdmissionError('REGISTRY_TOO_LARGE', message)
+    }
+    if (this.#bytes + size > this.maxBytes) {
+      const message = `the attestations of this request together exceed the limit of ${this.maxBytes / MIB} MiB`
+      throw new AdmissionError('REGISTRY_BUDGET_SPENT', message)
+    }
+    this.#bytes += size
+    return {
+      ...context,
+      onBytes: () => undefined,
+      extraMs: Math.floor(size / ATTESTATION_BYTES_PER_MS),
+    }
   }
 }

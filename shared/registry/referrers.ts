@@ -3,7 +3,6 @@ import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
 import { errorCodeOf, type GuardedResponse } from './fetch.ts'
 import { brokenAnswer, objectIn } from './intact.ts'
 import { field, parseJsonObject } from './json-object.ts'
-import { nextPage } from './link.ts'
 import { descriptorsOf, essenceOf, OCI_INDEX } from './manifest.ts'
 import type { Descriptor, Referrers } from './types.ts'
 
@@ -12,6 +11,10 @@ import type { Descriptor, Referrers } from './types.ts'
  * 404; older registries also send the others.
  */
 const UNSUPPORTED_STATUSES: readonly number[] = [400, 404, 405, 406, 501]
+
+const LINK = /<([^<>]*)>([^<]*)/g
+/** Consumes one whole parameter per match, which keeps parsing linear in the header's length. */
+const PARAMETER = /;[ \t]*([^\s;="]*)[ \t]*(?:=[ \t]*(?:"([^"]*)"?|([^;,"]*)))?/g
 
 /**
  * The referrers listed at this URL, or undefined when the registry has no referrers API and the
@@ -114,4 +117,25 @@ export function hasNoApi(response: GuardedResponse): boolean {
 
 function unreadable(message: string): AdmissionError {
   return new AdmissionError('REGISTRY_UNREACHABLE', message)
+}
+
+/**
+ * The URL of the next page in a `Link` header, or undefined when there is none. Resolved against the page it came with; the
+ * caller checks where it leads.
+ *
+ * @example nextPage('</v2/app/referrers/sha256:…?n=2>; rel="next"', page)
+ */
+export function nextPage(header: string | null, page: URL): URL | undefined {
+  for (const [, target = '', parameters = ''] of (header ?? '').matchAll(LINK)) {
+    const isNext = [...parameters.matchAll(PARAMETER)].some(([, name, quoted, token]) =>
+      isNextRelation(name, quoted ?? token),
+    )
+    if (isNext && URL.canParse(target, page.href)) return new URL(target, page)
+  }
+  return undefined
+}
+
+/** A relation may be one of several in a list with spaces. */
+function isNextRelation(name: string | undefined, value = ''): boolean {
+  return name?.toLowerCase() === 'rel' && value.toLowerCase().split(/[ \t]/).includes('next')
 }

@@ -87,7 +87,7 @@ async function checkBySigstore(
   key: Omit<SigstoreSigner & { key: VerifyingKey }, 'spki'> | undefined,
   { trusts, now }: KeySources,
 ): Promise<SignatureVerdict> {
-  const { checkSigstore } = await import('./sigstore/check.ts')
+  const { checkSigstore } = await import('./sigstore/attestor.ts')
   const { trust, ...known } = await cachedSignerAndTrust(attestor, trusts)
   const signer = key === undefined ? known.signer : { ...key, spki: key.key.spki }
   if (signer === undefined) throw new TypeError('an attestor without a signer')

@@ -1,7 +1,7 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { UNFINISHED_MIGRATION } from '#shared/policy/compile/migration-notes.ts'
+import { UNFINISHED_MIGRATION } from '#shared/policy/compile/notes.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { contradiction } from '#shared/policy/document/unmatchable.ts'
 import { printable } from '#shared/reports/escape.ts'

@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import type { Command, ParseOptionsResult } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
@@ -11,7 +11,6 @@ import type { Attestor } from '#shared/signature/types.ts'
 import { openClients } from './clients.ts'
 import { type Demands, demandsOf } from './demands.ts'
 import { examineImage } from './examine.ts'
-import { ListsEndCommand } from './lists.ts'
 import { defined, type SettingOptions, type Settings, settingsOf } from './settings.ts'
 import { attestorOf, namesSigner, withSignerOptions } from './signer-options.ts'
 import { reportText } from './text.ts'
@@ -152,3 +151,31 @@ Examples:
   $ VAULT_TOKEN=… countersign verify registry.example.com/shop/api:1.4.2 --key hashivault://release --vault-address https://vault.example.com:8200
   $ countersign verify localhost:5000/api:dev --plain-http --policy p.yaml --attestor release --output json
 `
+
+/**
+ * A command whose options with several values end at the first word that cannot be one, so that
+ * `-a stage=prod IMAGE` leaves the image alone. `marks` has what such a value contains, by flag.
+ */
+class ListsEndCommand extends PlainHttpCommand {
+  readonly #marks: ReadonlyMap<string, string>
+
+  constructor(name: string, marks: Readonly<Record<string, string>>) {
+    super(name)
+    this.#marks = new Map(Object.entries(marks))
+  }
+
+  override parseOptions(args: string[]): ParseOptionsResult {
+    const operands: string[] = []
+    const rest: string[] = []
+    let mark: string | undefined
+    for (const [index, word] of args.entries()) {
+      // The first value is the option's whatever it is, so that a wrong one is reported as such.
+      const isFirst = this.#marks.has(args[index - 1] ?? '')
+      if (word.startsWith('-')) mark = this.#marks.get(word)
+      const isOperand =
+        mark !== undefined && !isFirst && !word.startsWith('-') && !word.includes(mark)
+      ;(isOperand ? operands : rest).push(word)
+    }
+    return super.parseOptions([...operands, ...rest])
+  }
+}

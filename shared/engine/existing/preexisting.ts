@@ -1,13 +1,16 @@
-import { matchConditions } from '../../policy/evaluate.ts'
+import { matchConditions, evaluate } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { type RequestView, viewOf } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
-import { mayBringUnlisted } from '../../policy/update/unlisted-images.ts'
 import { applyConditions, evaluateAll, type Finding } from '../evaluation.ts'
 import type { CallCache } from '../host-calls/call-cache.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
+import type { Host } from '../../cel/types.ts'
+import { COUNTS } from '../../policy/image-library.ts'
+import { imagesOf } from '../../policy/images.ts'
+import { addedTo } from '../../policy/update/new-images.ts'
 
 /**
  * The call cache is the request's own, so that the old and the new object are judged by the same facts.
@@ -101,4 +104,33 @@ function viewForConditions(
 
 function isBad({ status, failedOpen }: Finding): boolean {
   return (status === 'fail' || status === 'error') && failedOpen === undefined
+}
+
+/** True where an UPDATE may bring in an image that no extractor lists, as in `verifyImageSignatures(object.spec.image, …)`. */
+function mayBringUnlisted(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  unchanged: RequestView,
+): boolean {
+  if (prepared.policy.attestors.length === 0 || !changesVerdict(prepared, view)) return false
+  const listed = imagesOf(prepared, view)
+  // Without any list, each field that the policy reads may be an image.
+  if (listed.status === 'error' || Object.keys(listed.map).length === 0) return true
+  const added = addedTo(askedAbout(prepared, unchanged), askedAbout(prepared, view))
+  return added.some((image) => !listed.all.includes(image))
+}
+
+/**
+ * The images that the validations pass to verification functions, found with a host that never
+ * answers. Each validation runs alone, since a failing one hides those after it.
+ */
+function askedAbout(prepared: PreparedPolicy, view: RequestView): string[] {
+  const images: string[] = []
+  const host: Host = ({ name, args: [image] }) => {
+    if (COUNTS.has(name) && typeof image === 'string') images.push(image)
+    return { kind: 'pending' }
+  }
+  for (const validation of prepared.validations)
+    evaluate({ ...prepared, validations: [validation] }, view, host)
+  return images
 }

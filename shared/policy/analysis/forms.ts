@@ -1,31 +1,8 @@
 import type { CallNode } from '../../cel/ast.ts'
-import {
-  has,
-  hasValue,
-  orOptional,
-  orValue,
-  present,
-  select,
-  selectOptional,
-  unwrap,
-} from './fields.ts'
-import { concat, currentItem, EMPTY_LIST, repeat } from './lists.ts'
+import { has, hasValue, orOptional, orValue, present, select, selectOptional, unwrap } from './fields.ts'
 import { and, conditional, not, or } from './logic.ts'
-import {
-  after,
-  CONSTANT,
-  derive,
-  FAILS,
-  FALLIBLE,
-  failsUnless,
-  isConstant,
-  opaque,
-  reversed,
-  type Summary,
-  strict,
-  structOf,
-  wrap,
-} from './summary.ts'
+import { after, CONSTANT, derive, FAILS, FALLIBLE, failsUnless, isConstant, opaque, reversed, type Summary, strict, structOf, wrap, choice, isPerItem } from './summary.ts'
+import { type Group, isSingle, product, union } from './groups.ts'
 
 /** The summary of a call from those of its operands, or undefined where the form does not apply. */
 type Form = (operands: readonly [Summary, Summary, Summary], call: CallNode) => Summary | undefined
@@ -76,6 +53,19 @@ export const COUNT = [0, 2 ** 32] as const
 
 /** Below the limit of 64-bit integers by more than doubles can round away. */
 const NO_OVERFLOW = 2 ** 62
+
+/** `[]`. */
+export const EMPTY_LIST: Summary = { ...wrap('list', CONSTANT), is: 'empty' }
+
+/** A loop over a list or a map. */
+interface Loop {
+  /** The id of its node. */
+  id: number
+  range: Summary
+  /** The neutral element of `combine`. */
+  start: Summary
+  combine(a: Summary, b: Summary): Summary
+}
 
 function exceeds(a: Summary, b: Summary): Summary | undefined {
   if (a.shape !== undefined || b.shape !== undefined) return undefined
@@ -157,4 +147,35 @@ function hasConstantItems({ item }: Summary): boolean {
 function textTest(a: Summary, b: Summary): Summary {
   const fails = failsUnless(a.type === 'string' && b.type === 'string')
   return { ...opaque([a, b], fails), type: 'bool' }
+}
+
+/** `a + b` for lists. */
+export function concat(a: Summary, b: Summary): Summary {
+  const both = choice(a, b)
+  return { ...both, group: (both.direction === 'increasing' ? product : union)(a.group, b.group) }
+}
+
+/** The current item of a loop. Whichever group it depends on, that is the same one in every use. */
+export function currentItem({ item = CONSTANT }: Summary, id: number): Summary {
+  return item.group === 'either' ? { ...item, group: id } : item
+}
+
+/**
+ * The result of a loop. Each possible item contributes `range has it ? step : start`, and
+ * combining more than two such turns would not change the summary.
+ */
+export function repeat({ id, range, start, combine }: Loop, step: Summary): Summary {
+  const own = currentItem(range, id).group
+  const group = range.group !== undefined && isPerItem(range) && isSingle(own) ? own : range.group
+  const hasItem: Summary = { ...CONSTANT, type: 'bool', direction: range.direction, group }
+  const turn = outside(id, conditional(hasItem, step, start))
+  const isIterable = range.type === 'list' || range.type === 'map'
+  return after(isIterable ? range : after(FALLIBLE, range), combine(turn, turn))
+}
+
+/** Outside a loop, the group of its current item is just some group. */
+function outside(id: Group, value: Summary): Summary {
+  const group = value.group === id ? 'either' : value.group
+  const item = value.item && outside(id, value.item)
+  return { ...value, group, item, isPerItem: isPerItem(value) }
 }

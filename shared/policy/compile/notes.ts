@@ -3,12 +3,26 @@ import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { aliasWithScheme } from '../document/attestations.ts'
 import type { PolicySpec } from '../document/schema.ts'
-import type { Diagnostics, Path } from '../document/shape.ts'
-import { addNote } from '../document/shape.ts'
+import { type Diagnostics, type Path, addNote } from '../document/shape.ts'
 import { POD_CONTROLLERS } from './autogen.ts'
+import { ruleMismatch } from '../../admission/rule.ts'
+import { findVolumeCoverage, IMAGE_VOLUMES } from '../analysis/image-volumes.ts'
+import type { LoadOptions } from '../document/options.ts'
+import { type CompiledPolicy, policyKey } from '../types.ts'
 
 const OF_ITS_OWN =
   '; match it in a separate policy, because adding it here turns off autogen for Pod controllers'
+
+/** The built-in resources that have volumes, by API group. */
+const WITH_VOLUMES = Object.entries({
+  '': ['pods', 'replicationcontrollers'],
+  apps: ['daemonsets', 'deployments', 'replicasets', 'statefulsets'],
+  batch: ['cronjobs', 'jobs'],
+}).flatMap(([group, resources]) => resources.map((resource) => ({ group, resource })))
+
+/** The message of a validation that `migrate` could not translate. Migrated files hold this text. */
+export const UNFINISHED_MIGRATION =
+  'denied until the migration of this policy is finished, as its comments say'
 
 /**
  * Warns of gaps in a valid policy that an operator should know of before relying on it.
@@ -153,4 +167,68 @@ function covers(spec: PolicySpec, resource: string, operation?: string): boolean
             : entry === '*' || entry === `${resource}/*`),
       ),
   )
+}
+
+/** Warns of a policy that denies Pods or workloads for their containers and ignores their image volumes. */
+export function addVolumeNotes(
+  policy: CompiledPolicy,
+  { isForImageReviews }: LoadOptions,
+  path: Path,
+  notes: Diagnostics,
+): void {
+  if (!policy.validationActions.includes('Deny') || !matchesVolumes(policy)) return
+  const { readsVolumes, readsContainers, extractors } = findVolumeCoverage(policy)
+  if (readsVolumes || !readsContainers) return
+  const [name] = extractors
+  if (name === undefined) {
+    // An ImageReview carries no volumes, so the extractor would make such a policy fail to build.
+    if (isForImageReviews?.(policyKey(policy))) return
+    const extractor = `{name: volumes, expression: "${IMAGE_VOLUMES.replaceAll(/\n */g, '')}"}`
+    addNote(
+      notes,
+      [...path, 'validations'],
+      `image volumes are not checked, so a Pod can mount any image and run its files: add ${extractor} to spec.images, and check images.volumes wherever images.containers is checked`,
+    )
+  } else {
+    const effect = policy.required
+      ? 'even a signed image volume is denied unless another policy verifies it'
+      : 'image volumes are not checked'
+    addNote(
+      notes,
+      [...path, 'images', policy.images.findIndex((each) => each.name === name)],
+      `no validation reads images.${name}, so ${effect}: check images.${name} wherever images.containers is checked`,
+    )
+  }
+}
+
+function matchesVolumes({ matchConstraints }: CompiledPolicy): boolean {
+  const targets = WITH_VOLUMES.flatMap((each) =>
+    ['CREATE', 'UPDATE'].map((operation) => ({ ...each, operation })),
+  )
+  return matchConstraints.resourceRules.some((rule) =>
+    targets.some(
+      (each) =>
+        ruleMismatch(rule, { ...each, version: 'v1', subresource: '', isNamespaced: true }) ===
+        undefined,
+    ),
+  )
+}
+
+/**
+ * Warns of each validation that is still as `migrate` left it when it found no counterpart: it has
+ * that message, and its variable counts every image as failing.
+ */
+export function addMigrationNotes(policy: CompiledPolicy, path: Path, notes: Diagnostics): void {
+  const verb = policy.validationActions.includes('Deny') ? 'denies' : 'fails'
+  for (const [index, { expression, messageExpression }] of policy.validations.entries()) {
+    if (!messageExpression?.source.includes(UNFINISHED_MIGRATION)) continue
+    const [, name] = /^variables\.(\w+)\.size\(\) == 0$/.exec(expression.source.trim()) ?? []
+    const variable = policy.variables.find((each) => each.name === name)
+    if (variable?.expression.source.trim() !== 'variables.images') continue
+    addNote(
+      notes,
+      [...path, 'validations', index],
+      `the migration is not finished, so this ${verb} every image that the policy matches: do what the comments at the top of the file say, then run countersign migrate again or make variables.${name} list only the images that fail`,
+    )
+  }
 }

@@ -3,10 +3,12 @@ import type { SignatureCheck } from '../check.ts'
 import type { FoundSignatures, SignedContent, Subject } from '../content.ts'
 import { attestationTag } from '../layouts/cosign.ts'
 import type { Finder } from '../layouts/discover.ts'
-import type { AttestationVerification, AttestedBlob, Candidate } from '../types.ts'
+import type { AttestationVerification, AttestedBlob, Candidate, Attestation } from '../types.ts'
 import { findNewest } from './newest.ts'
-import { statementTime } from './time.ts'
 import { conclude } from './verdict.ts'
+import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
+import { valueAt, plainString } from '../json-span.ts'
+import { dig, instantOf } from '../untrusted.ts'
 
 export interface StatementSources {
   finder: Finder
@@ -17,6 +19,24 @@ export interface StatementSources {
 }
 
 type Attested = SignedContent & { statement: Bytes; blob: AttestedBlob }
+
+const SCAN = ['metadata.scanFinishedOn', 'metadata.scanStartedOn']
+
+/** The fields that date a predicate, best first, by the beginning of its type without the scheme. */
+const TIME_FIELDS: Readonly<Record<string, readonly string[]>> = {
+  'cosign.sigstore.dev/attestation/v1': ['Timestamp'],
+  'cosign.sigstore.dev/attestation/vuln/': SCAN,
+  'in-toto.io/attestation/vulns': SCAN,
+  'slsa.dev/provenance/v0.': ['metadata.buildFinishedOn', 'metadata.buildStartedOn'],
+  'slsa.dev/provenance/v1': ['runDetails.metadata.finishedOn', 'runDetails.metadata.startedOn'],
+  'slsa.dev/verification_summary/': ['timeVerified'],
+  'spdx.dev/Document': ['creationInfo.created'],
+  'cyclonedx.org/bom': ['metadata.timestamp'],
+  'openvex.dev/ns': ['last_updated', 'timestamp'],
+}
+
+/** Longer than any time of RFC 3339, bytes. */
+const MAX_TIME_BYTES = 64
 
 /**
  * Verifies that the attestor signed an in-toto statement of this predicate type, in a Sigstore
@@ -74,4 +94,30 @@ function statementsOf(found: FoundSignatures): FoundSignatures<Attested> {
     },
   }))
   return { ...found, signatures }
+}
+
+/**
+ * The attestation payload in a blob: a referrer's layer as it is, or the statement in a DSSE
+ * envelope or Sigstore bundle. Verifies nothing. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`.
+ */
+export function payloadIn(blob: Bytes, attestation: Attestation): Bytes {
+  if ('referrer' in attestation) return blob
+  const isBundle = valueAt(blob, ['dsseEnvelope']) !== undefined
+  const { json, encoded } = readEnveloping(blob, isBundle ? 'bundle' : 'envelope')
+  return openEnvelope(dig(json, 'dsseEnvelope') ?? json, blob.length, IN_TOTO, encoded).payload
+}
+
+/** The time that a statement of a well-known type gives itself, epoch milliseconds, and its field. */
+export function statementTime(
+  statement: Bytes,
+  predicateType: string,
+): { at: number; field: string } | undefined {
+  const type = predicateType.replace(/^https?:\/\//, '')
+  const [, fields = []] = Object.entries(TIME_FIELDS).find(([name]) => type.startsWith(name)) ?? []
+  for (const field of fields) {
+    const text = plainString(valueAt(statement, ['predicate', ...field.split('.')]))
+    const at = text && instantOf(new TextDecoder().decode(text.subarray(0, MAX_TIME_BYTES)))
+    if (at !== undefined) return { at, field: `predicate.${field}` }
+  }
+  return undefined
 }

@@ -1,6 +1,5 @@
 import { AdmissionError } from '../../errors.ts'
 import type { KmsKey, VaultKey } from '../../ports.ts'
-import { pathRefusal, schemeRefusal } from './kms-schemes.ts'
 
 /** A KMS reference, characters: the longest ARN KMS documents, plus scheme and endpoint. */
 const MAX_KMS_REFERENCE_CHARS = 2400
@@ -56,6 +55,21 @@ const MULTI_REGION_ARN = new RegExp(`^(arn:aws(?:-[a-z]+)*:kms:)${REGION}(:[0-9]
 const VAULT_NAME = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_])?$/
 const VAULT_SEGMENT = '(?!\\.{1,2}(?:/|$))[A-Za-z0-9_.-]+'
 const VAULT_PATH = new RegExp(`^${VAULT_SEGMENT}(?:/${VAULT_SEGMENT})*$`)
+
+/** Why each of these key reference schemes is unsupported. */
+const REFUSALS: Readonly<Record<string, string>> = {
+  gcpkms: 'keys in Google Cloud KMS are not supported yet',
+  azurekms: 'keys in Azure Key Vault are not supported yet',
+  k8s: 'keys in Kubernetes Secrets are not read, functions have no access to the cluster',
+  gitlab: 'keys in variables of a GitLab project are not read',
+  pkcs11: 'hardware tokens are not supported',
+  http: 'keys are not downloaded, because the server could replace them',
+  https: 'keys are not downloaded, because the server could replace them',
+  file: 'functions cannot read files',
+  env: 'keys in environment variables are not supported',
+}
+
+const ADVICE = 'put the public key into cosign.key.data as PEM'
 
 /**
  * The parts of an `awskms://`, `hashivault://` or `openbao://` reference. Throws `KMS_REFERENCE_INVALID` when it is malformed and
@@ -220,4 +234,16 @@ function invalid(text: string, reason: string): AdmissionError {
 
 function quote(text: string): string {
   return JSON.stringify(text.length > 120 ? `${text.slice(0, 120)}…` : text)
+}
+
+/** Why references of a scheme are refused and what to do instead, or undefined when the scheme is unknown or supported. */
+function schemeRefusal(scheme: string): string | undefined {
+  const name = scheme.toLowerCase()
+  return Object.hasOwn(REFUSALS, name) ? `${REFUSALS[name]}; ${ADVICE}` : undefined
+}
+
+/** Like `schemeRefusal`, for a file path given in place of a reference. */
+function pathRefusal(text: string): string | undefined {
+  const isPath = /^(?:\.{0,2}\/|~\/|[A-Za-z]:[\\/])|\.(?:pub|pem|key|crt|der)$/.test(text)
+  return isPath ? `it is the path of a file, and ${REFUSALS.file}; ${ADVICE}` : undefined
 }

@@ -1,29 +1,15 @@
-import type { Bytes } from '../../bytes.ts'
+import { type Bytes, fromBase64 } from '../../bytes.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { BUNDLE_START_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
-import {
-  type FoundSignature,
-  type FoundSignatures,
-  type SignedContent,
-  type Subject,
-  storeOf,
-} from '../content.ts'
+import { type FoundSignature, type FoundSignatures, type SignedContent, type Subject, storeOf } from '../content.ts'
 import { SIGN_PREDICATE, unwantedPredicate } from '../statement.ts'
 import { dig, equalsDigest, instantOf, malformed, quote, readDescriptor } from '../untrusted.ts'
 import { BUNDLE_PREFIX, isSignatureOnly, readBundleContent } from './bundle.ts'
 import { OCI11_SIGNATURE, payloadsIn } from './cosign.ts'
-import { once } from './once.ts'
-import { predicateTypeIn } from './peek.ts'
-import {
-  assertSubject,
-  CREATED_ANNOTATION,
-  EMPTY_TYPE,
-  listedType,
-  statedType,
-  unlisted,
-} from './referrer.ts'
+import { assertSubject, CREATED_ANNOTATION, EMPTY_TYPE, listedType, statedType, unlisted } from './referrer.ts'
+import { plainString, valueAt } from '../json-span.ts'
 
 /** The publisher's hint at the predicate type. It saves downloading unwanted large attestations. */
 const PREDICATE_ANNOTATION = 'dev.sigstore.bundle.predicateType'
@@ -187,4 +173,23 @@ async function imageManifestBytes(subject: Subject, registry: RegistrySession): 
     throw malformed(`manifest ${subject.digest} no longer exists`)
   }
   return manifest.bytes
+}
+
+/** A function that runs `run` when it is first called, and then gives the same promise. */
+export function once<T>(run: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined
+  return () => (result ??= run())
+}
+
+/**
+ * The predicate type in the first bytes of a Sigstore bundle; undefined if they end before it. No
+ * digest covers a part of a blob, so this may only be a reason not to fetch the rest.
+ */
+function predicateTypeIn(start: Bytes): string | undefined {
+  const decoder = new TextDecoder()
+  const payload = decoder.decode(valueAt(start, ['dsseEnvelope', 'payload']))
+  const [, encoded = ''] = /^"([A-Za-z0-9+/]*)/.exec(payload) ?? []
+  const statement = fromBase64(encoded.slice(0, encoded.length - (encoded.length % 4)))
+  const type = statement && plainString(valueAt(statement, ['predicateType']))
+  return type && decoder.decode(type)
 }

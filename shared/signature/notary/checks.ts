@@ -1,4 +1,4 @@
-import { equal } from '../../bytes.ts'
+import { equal, type Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { Descriptor } from '../../registry/types.ts'
 import { ecdsaSignatureToDer } from '../der.ts'
@@ -6,13 +6,15 @@ import { importVerifyingKey, type Scheme } from '../keys/key.ts'
 import type { RevocationStatus } from '../revocation/types.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { type Certificate, underNotaryProfile } from '../x509/certificate.ts'
-import { areValidAt } from '../x509/chain.ts'
+import { areValidAt, isIssuedBy, whyNotAuthority } from '../x509/chain.ts'
 import { printName } from '../x509/name.ts'
 import { checkTimestamp } from '../x509/timestamp.ts'
 import { isTrustedIdentity } from './identity.ts'
-import { whyNotTarget } from './payload.ts'
-import { whyNotSigningChain } from './profile.ts'
 import type { NotaryAlgorithm, NotaryEnvelope, NotaryPolicy, RevocationPolicy } from './types.ts'
+import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
+import { malformed } from '../untrusted.ts'
+import { parseObject } from './json.ts'
+import { whyNotLeaf } from '../x509/leaf.ts'
 
 /** The Notary Project ties each algorithm to one key type; the header must agree with the key. */
 const ALGORITHMS: Readonly<
@@ -37,6 +39,16 @@ export interface NotaryExamination {
   /** The verified TSA chain and the upper bound of its timestamp, epoch milliseconds. */
   stamped?: { chain: readonly Certificate[]; at: number }
 }
+
+/** Purposes that no signing certificate may have: any, server, client, e-mail, timestamps, OCSP. */
+const FORBIDDEN_PURPOSES: ReadonlySet<string> = new Set([
+  '2.5.29.37.0',
+  '1.3.6.1.5.5.7.3.1',
+  '1.3.6.1.5.5.7.3.2',
+  '1.3.6.1.5.5.7.3.4',
+  '1.3.6.1.5.5.7.3.8',
+  '1.3.6.1.5.5.7.3.9',
+])
 
 /** Integrity, which no level relaxes: algorithm, signature, target artifact and chain profile. */
 export async function integrityFailure(
@@ -183,4 +195,74 @@ async function statusOf(
 /** The subject of the signing certificate, for display. */
 export function signerOf({ certificates: [leaf] }: NotaryEnvelope): string {
   return leaf === undefined ? 'nobody' : printName(leaf.subject)
+}
+
+/**
+ * Why the signed payload is not about this artifact, or undefined when media type, digest and size are all the artifact's. Annotations
+ * in it are the signer's notes and decide nothing. Throws `SIGNATURE_MALFORMED` when it cannot be read.
+ */
+function whyNotTarget(payload: Bytes, artifact: Descriptor): string | undefined {
+  const target = getOwn(parseObject(payload, 'the payload'), 'targetArtifact')
+  if (!isJsonObject(target)) throw malformed('the payload has no target artifact')
+  for (const key of ['digest', 'mediaType', 'size'] as const) {
+    if (getOwn(target, key) !== artifact[key]) {
+      return `it signs a different artifact: ${key} ${show(getOwn(target, key))}, expected ${artifact[key]}`
+    }
+  }
+  return undefined
+}
+
+function show(value: JsonValue | undefined): string {
+  if (typeof value === 'string') return JSON.stringify(value.slice(0, 100))
+  return typeof value === 'number' ? String(value) : 'of another type'
+}
+
+/**
+ * Why this is not a signing chain of the Notary Project, or undefined when it is: leaf first and
+ * self-signed root last, every one signed by the next with a hash that is not broken, authorities
+ * marked as such, the leaf for signatures only. One self-signed certificate is a chain. Throws
+ * `KEY_INVALID` for an authority's key outside the algorithm table.
+ */
+async function whyNotSigningChain(
+  chain: readonly Certificate[],
+): Promise<string | undefined> {
+  const [leaf] = chain
+  if (leaf === undefined) return 'there is no certificate'
+  const failure = whyNotLeaf(leaf) ?? whyNotSigningPurpose(leaf)
+  if (failure !== undefined) return failure
+  for (const [depth, authority] of chain.slice(1).entries()) {
+    const why = whyNotAuthority(authority, depth) ?? whyNotMarked(authority)
+    if (why !== undefined) return why
+  }
+  return whyNotIssued(chain)
+}
+
+/** Checks from the root down, so a forged chain under a real root fails at its first link. */
+async function whyNotIssued(chain: readonly Certificate[]): Promise<string | undefined> {
+  for (const [index, certificate] of [...chain.entries()].reverse()) {
+    const issuer = chain[index + 1] ?? certificate
+    const name = printName(certificate.subject)
+    if (issuer !== certificate && (await isIssuedBy(certificate, certificate))) {
+      return `${name} is self-signed but not the end of the chain`
+    }
+    if (await isIssuedBy(certificate, issuer)) continue
+    return issuer === certificate
+      ? `the chain ends with ${name}, which is not self-signed`
+      : `${name} is not issued by ${printName(issuer.subject)}`
+  }
+  return undefined
+}
+
+function whyNotSigningPurpose({ keyUsage, extendedKeyUsage, subject }: Certificate) {
+  const name = printName(subject)
+  if (keyUsage?.critical !== true) return `the key usage of ${name} is not critical`
+  const purpose = extendedKeyUsage?.purposes.find((each) => FORBIDDEN_PURPOSES.has(each))
+  return purpose === undefined ? undefined : `${name} has extended key usage ${purpose}`
+}
+
+function whyNotMarked({ basicConstraints, keyUsage, subject }: Certificate): string | undefined {
+  const name = printName(subject)
+  if (basicConstraints?.critical !== true)
+    return `the basic constraints of ${name} are not critical`
+  return keyUsage?.critical === true ? undefined : `the key usage of ${name} is not critical`
 }

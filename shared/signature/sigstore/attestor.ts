@@ -1,17 +1,13 @@
 import { type CosignOptions, withHash } from '../attestor.ts'
-import type {
-  Attestor,
-  CosignAttestor,
-  CosignCertificateAttestor,
-  CosignKeylessAttestor,
-  Identity,
-  SigstoreTrust,
-} from '../types.ts'
+import type { Attestor, CosignAttestor, CosignCertificateAttestor, CosignKeylessAttestor, Identity, SigstoreTrust, CheckStep } from '../types.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { lapseOf } from './certificate.ts'
 import { createIdentityMatcher } from './identity.ts'
 import { createCertificateSigner, createTrust } from './trust.ts'
-import type { SigstoreSigner, Trust } from './types.ts'
+import type { SigstoreSigner, Trust, BundleVerdict } from './types.ts'
+import { AdmissionError } from '../../errors.ts'
+import type { SignedContent } from '../content.ts'
+import { verifyBundle, verifyLayer } from './verify.ts'
 
 /** An attestor's expected signer and trust, parsed and ready for verification. */
 export interface SignerAndTrust {
@@ -82,4 +78,25 @@ async function signerOf(attestor: CosignAttestor): Promise<SigstoreSigner | unde
     case 'cosign-certificate':
       return { certificate: await createCertificateSigner(attestor) }
   }
+}
+
+/**
+ * Verifies signed content with the evidence of its Sigstore bundle or layer; `Expectation`
+ * describes the parameters. Works offline and never throws: errors are `inconclusive`.
+ */
+export async function checkSigstore(
+  content: SignedContent,
+  signer: SigstoreSigner,
+  trust: Trust,
+  now: number,
+  note?: (step: CheckStep) => void,
+): Promise<BundleVerdict> {
+  const { bundle, layer } = content
+  const wanted = { trust, signer, now, note }
+  if (bundle !== undefined) {
+    return verifyBundle(bundle, { artifact: bundle.artifact, ...wanted })
+  }
+  if (layer !== undefined) return verifyLayer(content, layer, wanted)
+  const error = new AdmissionError('INTERNAL', 'a signature without verification material')
+  return { status: 'inconclusive', error }
 }

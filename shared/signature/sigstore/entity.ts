@@ -1,4 +1,4 @@
-import { type Bytes, equal } from '../../bytes.ts'
+import { type Bytes, equal, fromHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { LayerEvidence, SignedContent } from '../content.ts'
 import { digestOf } from '../keys/key.ts'
@@ -9,8 +9,9 @@ import { readLayerEvidence } from './layer.ts'
 import type { ExpectedEntry } from './log-body.ts'
 import { Refusal } from './refusal.ts'
 import type { SignerKey } from './signer.ts'
-import { subjectError } from './statement.ts'
 import type { Artifact, Expectation, OpenedBundle, Trust } from './types.ts'
+import { readWithoutPredicate, STATEMENT_TYPES } from '../statement.ts'
+import { dig, quote } from '../untrusted.ts'
 
 /** A parsed signature with its evidence, whether from a Sigstore bundle or a cosign layer. */
 export interface SignedEntity {
@@ -22,6 +23,8 @@ export interface SignedEntity {
   /** Returns the values that every log entry must match. Throws `Refusal`. */
   verifySignatureAndSubject(signerKey: SignerKey): Promise<ExpectedEntry>
 }
+
+const ALGORITHMS: readonly HashAlgorithm[] = ['sha512', 'sha384', 'sha256']
 
 /** Parses a Sigstore bundle. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`. */
 export function bundleEntity(
@@ -142,4 +145,36 @@ function hasher(bytes: Bytes): (algorithm: HashAlgorithm) => Promise<Bytes> {
     made.set(algorithm, digest)
     return digest
   }
+}
+
+/**
+ * Why the in-toto statement is not about the artifact, or undefined when one of its subjects is: every digest of that subject which can
+ * be compared has to be the artifact's, and at least one has to be there. Throws `JSON_INVALID`.
+ */
+async function subjectError(
+  payload: Bytes,
+  digestOf: (algorithm: HashAlgorithm) => Promise<Bytes | undefined>,
+): Promise<string | undefined> {
+  const json = readWithoutPredicate(payload)
+  const type = dig(json, '_type')
+  if (typeof type !== 'string' || !STATEMENT_TYPES.has(type)) {
+    return `payload is of the type ${quote(type)}, expected an in-toto statement`
+  }
+  const subjects = dig(json, 'subject')
+  if (!Array.isArray(subjects)) return 'statement has no subjects'
+  const known: [HashAlgorithm, Bytes][] = []
+  for (const algorithm of ALGORITHMS) {
+    const digest = await digestOf(algorithm)
+    if (digest !== undefined) known.push([algorithm, digest])
+  }
+  for (const subject of subjects) {
+    const verdicts = known.flatMap(([algorithm, digest]) => {
+      const hex = dig(subject, 'digest', algorithm)
+      if (hex === undefined) return []
+      const claimed = typeof hex === 'string' ? fromHex(hex) : undefined
+      return [claimed !== undefined && equal(claimed, digest)]
+    })
+    if (verdicts.length > 0 && verdicts.every(Boolean)) return undefined
+  }
+  return 'statement is for a different artifact'
 }

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
-import { CallBudget } from '#shared/cluster/budget.ts'
+import { CallBudget } from '#shared/cluster/session.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import { MAX_CLUSTER_CALLS } from '#shared/cluster/session.ts'
 import type { ClusterClient, ClusterSession } from '#shared/cluster/types.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { nextPage } from '#shared/registry/link.ts'
+import { nextPage } from '#shared/registry/referrers.ts'
 
 const page = new URL('https://registry.example.com/v2/app/referrers/sha256:0')
 const next = 'https://registry.example.com/v2/app/referrers/sha256:0?n=2'

@@ -5,7 +5,7 @@ import { type PushedReferrer, pushReferrer } from '#cli/emulators/publish/push.t
 import { pushAttestationTag } from '#cli/emulators/publish/sign.ts'
 import { utf8 } from '#shared/bytes.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
-import { statementTime } from '#shared/signature/attestation/time.ts'
+import { statementTime } from '#shared/signature/attestation/statement.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { CREATED_ANNOTATION, EMPTY_TYPE } from '#shared/signature/layouts/referrer.ts'
 import { createNotaryAttestor } from '#shared/signature/notary/attestor.ts'

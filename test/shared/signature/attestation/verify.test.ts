@@ -12,7 +12,7 @@ import { attest, pushAttestationTag, signImage } from '#cli/emulators/publish/si
 import { toHex, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { FACT_TTL_MS, REJECTION_TTL_MS } from '#shared/limits/cache.ts'
-import { AttestationCache } from '#shared/signature/attestation/cache.ts'
+import { AttestationCache } from '#shared/signature/attestation/verify.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createKeylessAttestor } from '#shared/signature/sigstore/attestor.ts'

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import type { LayoutResult } from '#shared/signature/layouts/examine.ts'
-import { LAYOUT_HEAD_START_MS, LayoutHabits } from '#shared/signature/layouts/habits.ts'
+import { LAYOUT_HEAD_START_MS, LayoutHabits } from '#shared/signature/verify.ts'
 import { admit, createWorld, podWith, policyText, type World } from '#test/fakes/world.ts'
 
 let world: World

@@ -13,7 +13,7 @@ import { type Bytes, concat, fromBase64, toBase64, toHex, utf8 } from '#shared/b
 import type { LayerEvidence, SignedContent } from '#shared/signature/content.ts'
 import { IN_TOTO, preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
-import { checkSigstore } from '#shared/signature/sigstore/check.ts'
+import { checkSigstore } from '#shared/signature/sigstore/attestor.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { createTrust } from '#shared/signature/sigstore/trust.ts'
 import type { BundleVerdict, SigstoreSigner } from '#shared/signature/sigstore/types.ts'

@@ -1,6 +1,8 @@
 import { WITHOUT_SCHEME } from './attestations.ts'
 import { annotationOf } from './metadata.ts'
-import type { Diagnostics, Path } from './shape.ts'
+import { type Diagnostics, type Path, addNote, unsupportedValue } from './shape.ts'
+import type { RevocationMode } from '../../signature/revocation/types.ts'
+import type { PolicySpec } from './schema.ts'
 
 /** Types of attestations that a policy lets count as signatures: nobody makes that many. */
 const MAX_PREDICATE_TYPES = 20
@@ -14,6 +16,11 @@ const PREDICATE_TYPES = 'countersign.dev/signature-predicate-types'
 
 /** A predicate type URI: a scheme, and no whitespace or commas, which could be separators. */
 const URI = /^[A-Za-z][A-Za-z0-9+.-]*:[^\s,]{1,500}$/
+
+/** The annotation that overrides the config's revocation mode for one policy's notary attestors. */
+export const NOTARY_REVOCATION = 'countersign.dev/notary-revocation'
+
+const MODES: readonly RevocationMode[] = ['skip', 'softfail', 'strict']
 
 /**
  * The predicate types that all of the policy's cosign attestors accept as signatures. Invalid
@@ -39,4 +46,30 @@ export function signaturePredicates(
     errors.add(where, `Too many: ${types.length}: must have at most ${MAX_PREDICATE_TYPES} items`)
   }
   return [...new Set(types)].sort()
+}
+
+/** The annotated revocation mode, if any. An invalid value is added to `errors`. */
+export function notaryRevocation(
+  document: Record<string, unknown>,
+  path: Path,
+  errors: Diagnostics,
+): RevocationMode | undefined {
+  const value = annotationOf(document, NOTARY_REVOCATION)
+  if (value === undefined) return undefined
+  const mode = MODES.find((each) => each === value)
+  if (mode !== undefined) return mode
+  const where = [...path, 'metadata', 'annotations', NOTARY_REVOCATION]
+  return errors.add(where, unsupportedValue(value.slice(0, 100), MODES))
+}
+
+/** Warns, for each notary attestor, that revocation is not checked although Kyverno checks it. */
+export function addRevocationNotes(spec: PolicySpec, path: Path, notes: Diagnostics): void {
+  for (const [index, attestor] of spec.attestors.entries()) {
+    if (!('notary' in attestor)) continue
+    addNote(
+      notes,
+      [...path, 'attestors', index, 'notary'],
+      `certificate revocation is not checked, unlike in Kyverno; to check OCSP and CRLs, set annotation ${NOTARY_REVOCATION}: strict, or revocation.mode in the config`,
+    )
+  }
 }
