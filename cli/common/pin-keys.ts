@@ -9,7 +9,7 @@ import {
   type ErrorCode,
   toAdmissionError,
 } from '#shared/errors.ts'
-import { type CompiledPolicy, draftOf } from '#shared/policy/types.ts'
+import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
 import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
@@ -63,7 +63,7 @@ export async function pinKeys(
 
 function keyReferences({ attestors }: CompiledPolicy): string[] {
   return attestors
-    .map(draftOf)
+    .map(getDraft)
     .flatMap((draft) => (draft.kind === 'cosign-key' && 'kms' in draft.key ? [draft.key.kms] : []))
 }
 

@@ -1,5 +1,5 @@
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import { essenceOf, OCI_INDEX } from '#shared/registry/manifest.ts'
+import { getMediaType, OCI_INDEX } from '#shared/registry/manifest.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { EMPTY_TYPE } from '#shared/signature/layouts/referrer.ts'
 import { type PushTarget, send } from './connection.ts'
@@ -122,5 +122,5 @@ async function listsReferrers(target: PushTarget, digest: string): Promise<boole
     headers: { accept: OCI_INDEX },
     staysOnOrigin: true,
   })
-  return status === 200 && essenceOf(headers.get('content-type')) === OCI_INDEX
+  return status === 200 && getMediaType(headers.get('content-type')) === OCI_INDEX
 }

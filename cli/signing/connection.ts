@@ -8,7 +8,7 @@ import { createAuth } from '#shared/registry/auth.ts'
 import {
   type CallContext,
   createGuardedFetch,
-  errorCodeOf,
+  describeErrorCode,
   type GuardedFetchOptions,
   type GuardedResponse,
 } from '#shared/registry/fetch.ts'
@@ -58,7 +58,7 @@ export function send(target: PushTarget, request: PushRequest): Promise<GuardedR
 export function expectSuccess(response: GuardedResponse, doing: string): void {
   const { status } = response
   if (status >= 200 && status < 300) return
-  const said = `could not ${doing}: the registry answered ${status}${errorCodeOf(response)}`
+  const said = `could not ${doing}: the registry answered ${status}${describeErrorCode(response)}`
   if (status !== 401 && status !== 403) throw new AdmissionError('REGISTRY_RESPONSE_INVALID', said)
   throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${said}; log in with push permission`)
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { AdmissionError } from '#shared/errors.ts'
 import { SIGNING_TRIES } from '#shared/limits/signing.ts'
-import { errorCodeOf, type GuardedResponse } from '#shared/registry/fetch.ts'
+import { describeErrorCode, type GuardedResponse } from '#shared/registry/fetch.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { wait } from '#shared/timeout.ts'
 import { expectSuccess, type PushTarget, send } from './connection.ts'
@@ -69,7 +69,7 @@ export async function pushManifest(
  */
 function missesBlob(response: GuardedResponse): boolean {
   return (
-    response.status === 400 && /DIGEST_INVALID|MANIFEST_BLOB_UNKNOWN/.test(errorCodeOf(response))
+    response.status === 400 && /DIGEST_INVALID|MANIFEST_BLOB_UNKNOWN/.test(describeErrorCode(response))
   )
 }
 

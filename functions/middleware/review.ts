@@ -8,7 +8,7 @@ import {
 import { errorDecision, type Phase, toReview } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
-import { type EngineCall, type EngineDecision, pinScopeOf } from '#shared/engine/types.ts'
+import { type EngineCall, type EngineDecision, getPinScope } from '#shared/engine/types.ts'
 import {
   type AdmissionError,
   type ErrorCode,
@@ -132,7 +132,7 @@ function engineCall(c: ReviewContext, { granted, exceptions }: ClusterPolicies):
     scope: c.req.param('scope') === 'nivpol' ? 'nivpol' : 'ivpol',
     policies: parsePolicyNames(c.req.path),
     webhookSelects: cluster.api === undefined,
-    pin: pinScopeOf(cluster),
+    pin: getPinScope(cluster),
     signal,
     timeMs,
     granted,

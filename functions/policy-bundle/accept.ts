@@ -4,7 +4,7 @@ import type { Deployment } from '#functions/deployment/deployment.ts'
 import { sha256, toHex } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
-import { type CompiledPolicy, draftOf, policyKey } from '#shared/policy/types.ts'
+import { type CompiledPolicy, getDraft, policyKey } from '#shared/policy/types.ts'
 import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
 import { refused } from './errors.ts'
 import { type Audience, getAudience, type PolicyPayload, readPayload } from './payload.ts'
@@ -149,7 +149,7 @@ function checkPolicies(config: Config, policies: readonly CompiledPolicy[]): voi
 /** A policy's KMS references. Attestors with expressions are checked at request time. */
 function getReferences({ attestors }: CompiledPolicy): string[] {
   return attestors.flatMap((attestor) => {
-    const draft = draftOf(attestor)
+    const draft = getDraft(attestor)
     const isOpen = attestor.kind === 'unresolved'
     return !isOpen && draft.kind === 'cosign-key' && 'kms' in draft.key ? [draft.key.kms] : []
   })

@@ -1,6 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
-import { networkCodeOf } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/registry/fetch.ts'
 
 /** The error for a policy bundle that was fetched but is not acceptable. */
 export function refused(reason: string): AdmissionError {
@@ -19,7 +19,7 @@ export function unavailable(reason: string, cause?: unknown): AdmissionError {
 export function asBundleError(thrown: unknown, where: string): AdmissionError {
   if (!(thrown instanceof AdmissionError)) {
     // The platform's message may contain the URL with its query.
-    return unavailable(`${where}: connection failed${networkCodeOf(thrown)}`, thrown)
+    return unavailable(`${where}: connection failed${describeNetworkCode(thrown)}`, thrown)
   }
   const { code, message } = thrown
   if (code === 'POLICY_BUNDLE_REFUSED') return thrown

@@ -2,7 +2,7 @@ import type { Platform } from '#functions/adapters/ports.ts'
 import type { Phases } from '#functions/app.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { pinScopeOf } from '#shared/engine/types.ts'
+import { getPinScope } from '#shared/engine/types.ts'
 import { loadRuntime } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 
@@ -26,7 +26,7 @@ export function preload(
   const callsOut = verifies || sealsByKms || hasSinks || policyBundle !== undefined
   const chunks: Chunk[] = [
     [seals, () => import('#shared/engine/existing/controlled.ts')],
-    [config.clusters.some(pinScopeOf) && seals, () => import('#shared/engine/kept-tags.ts')],
+    [config.clusters.some(getPinScope) && seals, () => import('#shared/engine/kept-tags.ts')],
     [sealsByKms || (policyBundle !== undefined && 'kms' in policyBundle.key), loadKms],
     [hasSinks || events?.log === true, () => import('#functions/events/emit.ts')],
     [hasSinks, () => import('#functions/events/sinks.ts')],

@@ -3,11 +3,11 @@ import { type AdmissionError, unreachable } from '../errors.ts'
 import { MAX_SETTLE_ROUNDS } from '../limits/cel.ts'
 import { type EvaluationResult, evaluate, matchConditions } from '../policy/evaluate.ts'
 import type { Exemption, PartialExemption } from '../policy/exemption.ts'
-import { imagesOf } from '../policy/images.ts'
+import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import { type CallCache, newPass } from './host-calls/call-cache.ts'
-import { uncovered } from './host-calls/call-parts.ts'
+import { type CallCache, createPass } from './host-calls/call-cache.ts'
+import { describeUncovered } from './host-calls/call-parts.ts'
 import { describeInconclusive } from './host-calls/inconclusive.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { Learned, Settled } from './host-calls/settled.ts'
@@ -144,7 +144,7 @@ function evaluateOnce(
   callCache: CallCache,
   exemption: PartialExemption | undefined,
 ): Finding | undefined {
-  const [without, withThem] = [newPass('low'), newPass('high')]
+  const [without, withThem] = [createPass('low'), createPass('high')]
   const low = evaluate(prepared, view, hostOf(prepared, callCache, without), exemption)
   if (low.status === 'pending') return undefined
   const certain = () => withExceptions(toFinding(prepared, low, view, callCache), exemption)
@@ -179,11 +179,11 @@ function failed(
   view: RequestView,
   callCache: CallCache,
 ): Finding {
-  const images = imagesOf(prepared, view)
+  const images = getImages(prepared, view)
   const learned = learnedOf(prepared, images.status === 'ok' ? images.all : [], callCache)
-  const outages = learned.map(({ asked, settled }) => {
+  const outages = learned.map(({ query, settled }) => {
     const error = unreadOf(settled)
-    return error && message.includes(error.message) ? outage(error, asked.image) : ''
+    return error && message.includes(error.message) ? outage(error, query.image) : ''
   })
   const text = `${[...new Set(outages)].join('')}${message}`
   return { ...finding(prepared, 'error', text), learned }
@@ -223,8 +223,8 @@ function learnedOf(
 /** Why signatures and attestations did not verify. */
 function reasonsOf(learned: readonly Learned[]): Reason[] {
   const reasons: Reason[] = []
-  for (const { asked, settled } of learned) {
-    const { image, attestor, attestation } = asked
+  for (const { query, settled } of learned) {
+    const { image, attestor, attestation } = query
     const reason = reasonOf(settled, image)
     if (reason === undefined) continue
     reasons.push({ image, attestor, ...(attestation && { attestation }), reason })
@@ -243,7 +243,7 @@ function reasonOf(settled: Settled, image: string): string | undefined {
     case 'unusable':
       return settled.error.message
     case 'uncovered':
-      return uncovered(image)
+      return describeUncovered(image)
     default:
       return unreachable(settled)
   }

@@ -28,8 +28,8 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
   })
 }
 
-function toCheck({ asked, settled }: Learned, resolver: Resolver): AppliedCheck {
-  const { image, attestor, attestation } = asked
+function toCheck({ query, settled }: Learned, resolver: Resolver): AppliedCheck {
+  const { image, attestor, attestation } = query
   const { status } = settled
   return {
     image,

@@ -7,7 +7,7 @@ import type { KeyRing } from '../seal/types.ts'
 import type { Attestor } from '../signature/types.ts'
 import { Resolver } from './host-calls/resolver.ts'
 import type { Live } from './host-calls/types.ts'
-import { policiesFor } from './selection.ts'
+import { createPolicySelector } from './selection.ts'
 import type { EngineCall } from './types.ts'
 
 /**
@@ -54,7 +54,7 @@ export function createInstanceState(options: EngineOptions): InstanceState {
   const resolved = new Cache<Attestor>(MAX_RESOLVED_ATTESTORS)
   return {
     options,
-    select: policiesFor(options.policies),
+    select: createPolicySelector(options.policies),
     createResolver: ({ cluster, signal, timeMs }) =>
       new Resolver({ cluster, signal, timeMs, live, resolved, context, now }),
   }

@@ -4,9 +4,9 @@ import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admissio
 import { type AdmissionError, toAdmissionError, toPublicError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
 import { decide } from '../policy/decide.ts'
-import { type RequestView, viewOf } from '../policy/request-view.ts'
+import { type RequestView, createView } from '../policy/request-view.ts'
 import {
-  annotationOf,
+  getAnnotation,
   annotationPatch,
   OUTCOMES_ANNOTATION,
   type OutcomeAnnotations,
@@ -24,7 +24,7 @@ import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
-import { toRecord, toResults, unpinnedWarnings, warningsOf } from './messages/reporting.ts'
+import { toRecord, toResults, unpinnedWarnings, toWarnings } from './messages/reporting.ts'
 import {
   type Pin,
   type Pinning,
@@ -51,7 +51,7 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
   return async (request, call) => {
     try {
       return request.object !== null && isPatchable(request)
-        ? await mutate(viewOf(request), { call, instance, resolver: instance.createResolver(call) })
+        ? await mutate(createView(request), { call, instance, resolver: instance.createResolver(call) })
         : admitted()
     } catch (thrown) {
       return unmutated(request, toAdmissionError(thrown, 'mutating'))
@@ -180,7 +180,7 @@ function respond(
       ...decide(toResults(findings).filter((each) => !each.validationActions.includes('Deny')))
         .warnings,
       // Under `deny` validate verifies nothing itself, so only this phase knows the reasons.
-      ...(instance.options.outcomes.onMissing === 'deny' ? warningsOf(findings) : []),
+      ...(instance.options.outcomes.onMissing === 'deny' ? toWarnings(findings) : []),
     ],
     record: Object.assign(toRecord(findings, { resolver, seal: incoming.use }), {
       pinned: written.length,
@@ -197,8 +197,8 @@ function respond(
  */
 function keepAnnotations(request: AdmissionRequest): EngineDecision {
   const annotations = {
-    outcomes: annotationOf(request.oldObject, OUTCOMES_ANNOTATION),
-    seal: annotationOf(request.oldObject, SEAL_ANNOTATION),
+    outcomes: getAnnotation(request.oldObject, OUTCOMES_ANNOTATION),
+    seal: getAnnotation(request.oldObject, SEAL_ANNOTATION),
   }
   return admitted({
     patch: annotationsOn(request, annotations),

@@ -4,7 +4,7 @@ import { isPinned } from '../image/pin.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
 import { policyKey } from '../policy/types.ts'
-import { annotationOf, hasAnnotations, OUTCOMES_ANNOTATION } from '../seal/annotation.ts'
+import { getAnnotation, hasAnnotations, OUTCOMES_ANNOTATION } from '../seal/annotation.ts'
 import type { FactSet } from '../seal/facts.ts'
 import type { Finding } from './evaluation.ts'
 
@@ -33,7 +33,7 @@ export function checkOutcomesAnnotation(
 ): string | undefined {
   if (!policies.some(({ policy }) => policy.validationActions.includes('Deny'))) return undefined
   if (!hasAnnotations(object)) return 'annotations not present on object, image verification failed'
-  if (annotationOf(object, OUTCOMES_ANNOTATION) === undefined) {
+  if (getAnnotation(object, OUTCOMES_ANNOTATION) === undefined) {
     return `${OUTCOMES_ANNOTATION} annotation not present`
   }
   return undefined

@@ -6,14 +6,14 @@ import { getPodTemplate } from '../image/extract.ts'
 import { pinPatches } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import { type RequestView, viewOf } from '../policy/request-view.ts'
+import { type RequestView, createView } from '../policy/request-view.ts'
 import { findTags, isNewAt } from '../policy/tags.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
 import type { Applied } from './evaluation.ts'
 import { selectJudgingPodImages, withoutJudgedPods } from './existing/controlled.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { EngineRun } from './instance.ts'
-import { unpinnedText } from './messages/outage.ts'
+import { describeUnpinned } from './messages/outage.ts'
 
 /** A tag that a policy judges with its digest. */
 export interface Pin extends ImagePlace {
@@ -99,19 +99,19 @@ export function groupByTag(pins: readonly Pin[]): Map<string, CompiledPolicy[]> 
 
 /** Resolves each tag that a policy with `mutateDigest` pins to its current digest. */
 export async function resolvePins(pins: readonly Pin[], resolver: Resolver): Promise<Pinning> {
-  const wanted = groupByTag(pins)
+  const requested = groupByTag(pins)
   const digests = new Map<string, string>()
   const failures = new Map<string, Failure>()
   await Promise.all(
-    [...wanted].map(async ([image, by]) => {
+    [...requested].map(async ([image, by]) => {
       try {
-        digests.set(image, await digestOf(image, by, resolver))
+        digests.set(image, await findDigest(image, by, resolver))
       } catch (thrown) {
         failures.set(image, { image, error: toAdmissionError(thrown, 'resolving') })
       }
     }),
   )
-  return { digests, failures: byPolicy(wanted, failures) }
+  return { digests, failures: byPolicy(requested, failures) }
 }
 
 /** Why an image has no digest. */
@@ -122,23 +122,23 @@ interface Failure {
 
 /** In the order of the policies, and of the images in the object. */
 function byPolicy(
-  wanted: ReadonlyMap<string, readonly CompiledPolicy[]>,
+  requested: ReadonlyMap<string, readonly CompiledPolicy[]>,
   failures: ReadonlyMap<string, Failure>,
 ): PinningFailure[] {
   const all = new Map<CompiledPolicy, Failure[]>()
-  for (const [image, policies] of wanted) {
+  for (const [image, policies] of requested) {
     const failure = failures.get(image)
     if (failure === undefined) continue
     for (const policy of policies) all.set(policy, [...(all.get(policy) ?? []), failure])
   }
-  return [...all].map(([policy, each]) => ({ policy, message: unpinnedText(each) }))
+  return [...all].map(([policy, each]) => ({ policy, message: describeUnpinned(each) }))
 }
 
 /**
  * Resolves with each policy's logins until one succeeds; every policy then verifies that digest
  * with its own. Throws the first error.
  */
-export async function digestOf(
+export async function findDigest(
   image: string,
   policies: readonly CompiledPolicy[],
   resolver: Resolver,
@@ -177,5 +177,5 @@ export function withPatches(
 
 /** The view of the patched request. Without a patch it is the same one, whose images are known already. */
 export function patchView(view: RequestView, patches: readonly JsonPatchOperation[]): RequestView {
-  return patches.length === 0 ? view : viewOf(withPatches(view.request, patches), view)
+  return patches.length === 0 ? view : createView(withPatches(view.request, patches), view)
 }

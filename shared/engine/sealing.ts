@@ -13,10 +13,10 @@ import { sealOutcomes } from '../seal/seal.ts'
 import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../seal/types.ts'
 import type { Finding } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
-import type { Asked, Settled } from './host-calls/settled.ts'
+import type { VerificationQuery, Settled } from './host-calls/settled.ts'
 import type { EngineOptions } from './instance.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
-import { recordKey, ruleOf } from './messages/reporting.ts'
+import { recordKey, getRuleName } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
 
 /** Silent repositories and registries that one seal names: more than a review has time to wait for. */
@@ -179,8 +179,8 @@ function provenBy(
     for (const image of images) {
       const digest = pinnedDigest(image)
       if (digest === undefined) continue
-      for (const { asked, settled } of callCache.learned(policy, image)) {
-        const fact = factOf(asked, digest, settled)
+      for (const { query, settled } of callCache.learned(policy, image)) {
+        const fact = factOf(query, digest, settled)
         if (fact === undefined) continue
         isBorrowed ||= settled.status === 'sealed'
         facts.add(fact)
@@ -194,7 +194,7 @@ const NONE: ReadonlyMap<string, string> = new Map()
 
 /** Undefined if it was not verified, or if it is uncertain which payload the attestation has. */
 function factOf(
-  { policy, image, attestor, attestation, inputs }: Asked,
+  { policy, image, attestor, attestation, inputs }: VerificationQuery,
   digest: string,
   settled: Settled,
 ): Fact | undefined {
@@ -234,7 +234,7 @@ function record(finding: Finding): OutcomeRecord {
   const isBad = status === 'fail' || status === 'error'
   const warns = isBad && prepared.policy.validationActions.includes('Warn')
   return {
-    name: ruleOf(finding),
+    name: getRuleName(finding),
     ruleType: finding.exempt ? 'Validation' : 'ImageVerify',
     message,
     status,

@@ -10,7 +10,7 @@ import type { EngineCall } from './types.ts'
  * `matchConstraints` match, ordered by key and autogen variant. A policy is prepared on its first
  * match, so that a cold start plans only what it uses.
  */
-export function policiesFor(
+export function createPolicySelector(
   policies: readonly CompiledPolicy[],
 ): (request: AdmissionRequest, call: EngineCall) => Promise<PreparedPolicy[]> {
   const byNamespace = grouped(policies)

@@ -36,7 +36,7 @@ export interface EngineCall {
 }
 
 /** Derives `EngineCall.pin` from a cluster's config. */
-export function pinScopeOf({ mode, pin }: { mode?: string; pin?: string }): EngineCall['pin'] {
+export function getPinScope({ mode, pin }: { mode?: string; pin?: string }): EngineCall['pin'] {
   if (mode === 'audit') return 'nothing'
   return pin === 'pods' ? pin : undefined
 }

@@ -3,9 +3,9 @@ import { isPatchable } from '../admission/patchable.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { lazy } from '../lazy.ts'
-import { imagesOf } from '../policy/images.ts'
+import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import { type RequestView, viewOf } from '../policy/request-view.ts'
+import { type RequestView, createView } from '../policy/request-view.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { applyPolicies } from './apply-policies.ts'
@@ -20,7 +20,7 @@ import {
 } from './on-missing.ts'
 import { lacksEvidence, requireEvidence } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
-import { unvalidated, verdictOn } from './verdict.ts'
+import { unvalidated, toDecision } from './verdict.ts'
 
 const loadControlled = lazy(() => import('./existing/controlled.ts'))
 const loadKeptTags = lazy(() => import('./kept-tags.ts'))
@@ -33,7 +33,7 @@ const loadAffected = lazy(() => import('../policy/update/affected.ts'))
 export function createValidate(instance: InstanceState): Engine['validate'] {
   return async (request, call) => {
     try {
-      return await validate(viewOf(request), {
+      return await validate(createView(request), {
         call,
         instance,
         resolver: instance.createResolver(call),
@@ -52,7 +52,7 @@ async function validate(view: RequestView, run: EngineRun): Promise<EngineDecisi
   const evaluation = await evaluatePolicies(matched, view, seal, run)
   const explained = await explainFailures(evaluation, view, seal, run)
   const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
-  const decision = verdictOn(findings, run.resolver, seal.use)
+  const decision = toDecision(findings, run.resolver, seal.use)
   const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
     ? decision
@@ -183,7 +183,7 @@ function warnOfSkipped({ skipped, isNew }: Matched, view: RequestView): string[]
   if (!isNew || isControllerOwned(view.request)) return []
   return skipped.flatMap((prepared) => {
     const { name, validationActions } = prepared.policy
-    const images = imagesOf(prepared, view)
+    const images = getImages(prepared, view)
     const hasImages = images.status === 'error' || images.all.length > 0
     return hasImages && validationActions.some((action) => action !== 'Audit')
       ? `Policy ${name} skipped: the ReplicaSet has no replicas; its Pods are checked when it is scaled up`

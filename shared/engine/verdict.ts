@@ -7,11 +7,11 @@ import type { SealUse } from '../seal/incoming.ts'
 import type { Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
 import type { Resolver } from './host-calls/resolver.ts'
-import { toRecord, toResults, warningsOf } from './messages/reporting.ts'
+import { toRecord, toResults, toWarnings } from './messages/reporting.ts'
 import type { EngineDecision } from './types.ts'
 
 /** The decision that follows from the findings. `seal` goes into the log line. */
-export function verdictOn(
+export function toDecision(
   findings: readonly Finding[],
   resolver: Resolver,
   seal: SealUse,
@@ -20,7 +20,7 @@ export function verdictOn(
   return {
     patch: [],
     ...ruling,
-    warnings: [...ruling.warnings, ...warningsOf(findings)],
+    warnings: [...ruling.warnings, ...toWarnings(findings)],
     record: toRecord(findings, { resolver, seal }),
     applied: () => appliedPolicies(findings, resolver),
   }

@@ -7,7 +7,7 @@ import { CEL_MATCH_CONDITIONS_COST, CEL_POLICY_COST } from '../limits/cel.ts'
 import { failsOpen } from './decide.ts'
 import type { PartialExemption } from './exemption.ts'
 import { COUNTS } from './image-library.ts'
-import { hasDigest, imagesOf, matchesImage } from './images.ts'
+import { hasDigest, getImages, matchesImage } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import { type RequestView, runsImages } from './request-view.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
@@ -97,7 +97,7 @@ export function evaluate(
   host: Host,
   exemption?: PartialExemption,
 ): EvaluationResult {
-  const matched = imagesOf(prepared, view)
+  const matched = getImages(prepared, view)
   if (matched.status === 'error') return failure(matched.message)
   const images = exemption === undefined ? matched : exemption.judge(matched, host)
   if (images.status === 'pending') return images

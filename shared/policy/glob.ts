@@ -17,7 +17,7 @@ export const MAX_GLOB_CHARS = 1024
 
 /** A compiled glob. Throws `POLICY_INVALID` with the place of the error when the pattern is not one. */
 export function compileGlob(pattern: string): Glob {
-  if (pattern === '') throw fault(pattern, 'the pattern is empty')
+  if (pattern === '') throw invalidGlob(pattern, 'the pattern is empty')
   if (pattern.length > MAX_GLOB_CHARS) {
     throw new AdmissionError(
       'POLICY_INVALID',
@@ -86,7 +86,7 @@ class Compiler {
       this.#steps.push(exit)
       exits.push(exit)
       const next = this.#peek()
-      if (next === undefined) throw fault(this.#pattern, `"{" is never closed`, open)
+      if (next === undefined) throw invalidGlob(this.#pattern, `"{" is never closed`, open)
       this.#at++
       if (next === '}') break
     }
@@ -105,10 +105,10 @@ class Compiler {
   #range(open: number): (character: string) => boolean {
     const [low, , high, close] = this.#characters.slice(this.#at, this.#at + 4)
     if (low === undefined || high === undefined || close !== ']') {
-      throw fault(this.#pattern, 'a set is either one range, "[a-z]", or a list, "[abc]"', open)
+      throw invalidGlob(this.#pattern, 'a set is either one range, "[a-z]", or a list, "[abc]"', open)
     }
     if (codePoint(high) < codePoint(low)) {
-      throw fault(this.#pattern, `range "${low}-${high}" is the wrong way round`, open)
+      throw invalidGlob(this.#pattern, `range "${low}-${high}" is the wrong way round`, open)
     }
     this.#at += 4
     return (character) =>
@@ -119,19 +119,19 @@ class Compiler {
     const members = new Set<string>()
     for (;;) {
       const next = this.#peek()
-      if (next === undefined) throw fault(this.#pattern, '"[" is never closed', open)
+      if (next === undefined) throw invalidGlob(this.#pattern, '"[" is never closed', open)
       this.#at++
       if (next === ']') break
       members.add(next === '\\' ? this.#escaped() : next)
     }
-    if (members.size === 0) throw fault(this.#pattern, 'a set is empty', open)
+    if (members.size === 0) throw invalidGlob(this.#pattern, 'a set is empty', open)
     return (character) => members.has(character)
   }
 
   #escaped(): string {
     const next = this.#peek()
     if (next === undefined) {
-      throw fault(this.#pattern, 'nothing follows the last "\\"', this.#at - 1)
+      throw invalidGlob(this.#pattern, 'nothing follows the last "\\"', this.#at - 1)
     }
     this.#at++
     return next
@@ -192,7 +192,7 @@ function codePoint(character: string): number {
   return character.codePointAt(0) ?? 0
 }
 
-function fault(pattern: string, reason: string, at?: number): AdmissionError {
+function invalidGlob(pattern: string, reason: string, at?: number): AdmissionError {
   const place = at === undefined ? '' : ` at character ${at + 1}`
   return new AdmissionError('POLICY_INVALID', `glob ${JSON.stringify(pattern)}${place}: ${reason}`)
 }

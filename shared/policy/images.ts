@@ -18,7 +18,7 @@ export type ImageMatch = { status: 'ok'; matched: boolean } | { status: 'error';
  * extractors, filtered by `matchImageReferences`. A policy's extractor replaces a built-in one of
  * the same name.
  */
-export function imagesOf(prepared: PreparedPolicy, view: RequestView): ImagesResult {
+export function getImages(prepared: PreparedPolicy, view: RequestView): ImagesResult {
   return remember(prepared, view, 'images', () => collect(prepared, view))
 }
 

@@ -57,7 +57,7 @@ export interface Runtime {
 
 /** Loads the optional parts of the runtime that a policy needs. */
 export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
-  const runtime = await runtimeFor(everyExpression(policy))
+  const runtime = await createRuntime(everyExpression(policy))
   if (policy.exceptions.length > 0) {
     const { prepareExceptions } = await import('./exemption.ts')
     runtime.prepareExceptions = prepareExceptions
@@ -66,7 +66,7 @@ export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
 }
 
 /** Loads the optional parts of the runtime that these expressions need. */
-export async function runtimeFor(expressions: readonly CheckedExpression[]): Promise<Runtime> {
+export async function createRuntime(expressions: readonly CheckedExpression[]): Promise<Runtime> {
   const runtime: Runtime = {}
   if (expressions.some(({ needs }) => needs.includes('regex'))) runtime.regex = await loadRegex()
   if (!expressions.every(({ ast }) => isWithin(ALWAYS, ast))) {

@@ -45,7 +45,7 @@ export type NamespaceState =
  * makes it an empty object, which inverts every `object != null` and turns every DELETE into an
  * error. `before`, a view of the same request with another object, lends its namespace lookup.
  */
-export function viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
+export function createView(request: AdmissionRequest, before?: RequestView): RequestView {
   const object = presentObject(request)
   const namespace = before?.namespace ?? { state: initialState(request) }
   const view: RequestView = {
@@ -71,7 +71,7 @@ function updateOf(view: RequestView): Update | undefined {
   if (operation !== 'UPDATE' || oldObject === null || extraction.status === 'error')
     return undefined
   if (object === oldObject) return { added: new Set(), unchanged: view }
-  const unchanged = viewOf({ ...request, object: oldObject }, view)
+  const unchanged = createView({ ...request, object: oldObject }, view)
   if (unchanged.extraction.status === 'error') return undefined
   const added = addedImages(unchanged.extraction.found.images, extraction.found.images)
   return { added, unchanged }

@@ -11,9 +11,9 @@ export const NAMESPACE_NAME_LABEL = 'kubernetes.io/metadata.name'
 
 /** True when every term of the selector holds; a selector without terms matches everything. */
 export function matchesLabels(selector: LabelSelector, labels: Labels): boolean {
-  const wanted = Object.entries(selector.matchLabels ?? {})
+  const requested = Object.entries(selector.matchLabels ?? {})
   return (
-    wanted.every(([key, value]) => label(labels, key) === value) &&
+    requested.every(([key, value]) => label(labels, key) === value) &&
     (selector.matchExpressions ?? []).every((term) => holds(term, label(labels, term.key)))
   )
 }

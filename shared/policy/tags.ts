@@ -4,9 +4,9 @@ import { isPinned } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
 import { mapStrings } from '../json.ts'
 import { MAX_IMAGES } from '../limits/review.ts'
-import { imagesOf } from './images.ts'
+import { getImages } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
-import { type RequestView, viewOf } from './request-view.ts'
+import { type RequestView, createView } from './request-view.ts'
 import { isNewImage } from './update/new-images.ts'
 
 /**
@@ -14,7 +14,7 @@ import { isNewImage } from './update/new-images.ts'
  * extractor builds from several fields has no place, and is left out.
  */
 export function findTags(prepared: PreparedPolicy, view: RequestView): ImagePlace[] {
-  const images = imagesOf(prepared, view)
+  const images = getImages(prepared, view)
   if (images.status === 'error' || view.extraction.status === 'error') return []
   const tags = new Set(images.all.filter((image) => !isPinned(image)))
   if (tags.size === 0) return []
@@ -60,7 +60,7 @@ function locateExtracted(
     return marked
   })
   if (candidates.size === 0) return []
-  const again = imagesOf(prepared, viewOf({ ...request, object }, view))
+  const again = getImages(prepared, createView({ ...request, object }, view))
   if (again.status === 'error') return []
   const found = new Set(prepared.extractors.flatMap(({ name }) => again.map[name] ?? []))
   const unmarked = new Set([...found].map((text) => candidates.get(text)?.image ?? text))

@@ -139,7 +139,7 @@ export interface AttestorExpression {
 }
 
 /** The part of an attestor that is known before any request: its kind and literal fields. */
-export function draftOf(attestor: PolicyAttestor): AttestorDraft {
+export function getDraft(attestor: PolicyAttestor): AttestorDraft {
   return attestor.kind === 'unresolved' ? attestor.draft : attestor
 }
 

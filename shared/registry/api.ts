@@ -4,10 +4,10 @@ import { MAX_BLOB_EXCESS_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts
 import type { AddressPolicy } from './address.ts'
 import type { SessionAuth } from './auth.ts'
 import type { BreakerTarget } from './circuit-breaker.ts'
-import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest, type GuardedResponse } from './fetch.ts'
+import { type CallContext, describeErrorCode, type GuardedFetch, type GuardedRequest, type GuardedResponse } from './fetch.ts'
 import { assertIntact } from './intact.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, OCI_INDEX, readManifest } from './manifest.ts'
-import { distinct, doubtAbout, entriesUnderTag, listReferrers, hasNoApi } from './referrers.ts'
+import { distinct, toListingError, entriesUnderTag, listReferrers, hasNoApi } from './referrers.ts'
 import type { Descriptor, Manifest, Referrers, Repository } from './types.ts'
 
 export interface RegistryApiOptions {
@@ -19,14 +19,14 @@ export interface RegistryApiOptions {
  * Wait for a web page that a registry redirects its referrers to, milliseconds: a firewall that lets
  * only the registry through must leave time for the fallback tag.
  */
-const DETOUR_TIMEOUT_MS = 1000
+const REDIRECT_TIMEOUT_MS = 1000
 
 /** What came of a redirect that led a request for referrers away from the registry. */
-interface Detour {
+interface RedirectResult {
   /** The first page of the list. Without it, the fallback tag decides. */
   page?: GuardedResponse
   /** An error that may hide a list. It stands unless there is a fallback tag. */
-  doubt?: AdmissionError | undefined
+  error?: AdmissionError | undefined
 }
 
 /** Errors of the other host. The request's own deadline and bounds are not among them. */
@@ -108,23 +108,23 @@ export class RegistryApi {
     const what = `${nameOf(repository)}: referrers of ${digest.slice(0, 80)}`
     if (!isDigest(digest)) throw invalid(`${what}: not a sha256 digest`)
     const url = this.#urlOf(repository, `referrers/${digest}`)
-    let detour: Detour = {}
+    let redirected: RedirectResult = {}
     const listed = await listReferrers(url, async (page) => {
       const request = { url: page, accept: OCI_INDEX, maxBytes: MAX_MANIFEST_BYTES }
       const response = await this.#get(repository, { ...request, staysOnOrigin: page === url })
       if (response.leavesTo === undefined) {
-        detour = { doubt: doubtAbout(response) }
+        redirected = { error: toListingError(response) }
         return response
       }
-      detour = await followDetour(response.leavesTo, digest, (request) =>
+      redirected = await followReferrersRedirect(response.leavesTo, digest, (request) =>
         this.#fetch(repository, request),
       )
-      return detour.page ?? response
+      return redirected.page ?? response
     })
     if (listed !== undefined) return listed
     // The tag schema of the distribution specification: the digest with `-` for `:`.
     const tagged = await this.#getManifest(repository, digest.replace(':', '-'))
-    if (tagged === undefined && detour.doubt !== undefined) throw detour.doubt
+    if (tagged === undefined && redirected.error !== undefined) throw redirected.error
     return distinct(tagged === undefined ? [] : entriesUnderTag(tagged.body))
   }
 
@@ -172,7 +172,7 @@ export class RegistryApi {
   async #get(repository: Repository, request: GuardedRequest): Promise<GuardedResponse> {
     const response = await this.#send(repository, request)
     if (response.status !== 401 && response.status !== 403) return response
-    const said = `${response.status}${errorCodeOf(response)}`
+    const said = `${response.status}${describeErrorCode(response)}`
     throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${nameOf(repository)}: answered ${said}`)
   }
 
@@ -206,7 +206,7 @@ export class RegistryApi {
 /** Any status but 200 is a registry failure and says nothing about the published content. */
 function assertOk(response: GuardedResponse, what: string): void {
   if (response.status === 200) return
-  const said = `${response.status}${errorCodeOf(response)}`
+  const said = `${response.status}${describeErrorCode(response)}`
   throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${said}`)
 }
 
@@ -238,22 +238,22 @@ export function notFound(repository: Repository, what: string): AdmissionError {
  * API, and there an outage must not pass for "no referrers": a policy may demand that there are none.
  * The address tells them apart.
  */
-async function followDetour(
+async function followReferrersRedirect(
   url: URL,
   digest: string,
   fetch: (request: GuardedRequest) => Promise<GuardedResponse>,
-): Promise<Detour> {
+): Promise<RedirectResult> {
   const path = url.pathname.replace(/%3a/gi, ':')
   const isApi = path.includes('/v2/') && path.endsWith(`/referrers/${digest}`)
   const request = { url, accept: OCI_INDEX, maxBytes: MAX_MANIFEST_BYTES }
   try {
-    const page = await fetch(isApi ? request : { ...request, onceWithinMs: DETOUR_TIMEOUT_MS })
-    if (hasNoApi(page)) return isApi ? { doubt: doubtAbout(page) } : {}
+    const page = await fetch(isApi ? request : { ...request, onceWithinMs: REDIRECT_TIMEOUT_MS })
+    if (hasNoApi(page)) return isApi ? { error: toListingError(page) } : {}
     if (page.status === 200) return { page }
     const said = `GET ${url.host}${path}: answered ${page.status}`
-    return isApi ? { doubt: new AdmissionError('REGISTRY_UNREACHABLE', said) } : {}
+    return isApi ? { error: new AdmissionError('REGISTRY_UNREACHABLE', said) } : {}
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError) || !NO_ANSWER.includes(thrown.code)) throw thrown
-    return isApi ? { doubt: thrown } : {}
+    return isApi ? { error: thrown } : {}
   }
 }

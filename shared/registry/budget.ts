@@ -7,7 +7,7 @@ import { MIB } from '../limits/units.ts'
 
 interface BudgetOptions {
   signal: AbortSignal
-  silence: CircuitBreaker | undefined
+  breaker: CircuitBreaker | undefined
   tries?: number
   maxAttestationBytes: number
 }
@@ -22,7 +22,7 @@ export class SessionBudget {
   calls = 0
   #bytes = 0
 
-  constructor({ signal, silence, tries, maxAttestationBytes }: BudgetOptions) {
+  constructor({ signal, breaker, tries, maxAttestationBytes }: BudgetOptions) {
     this.attestations = new AttestationBudget(maxAttestationBytes)
     // Made on first use: most reviews are answered from memory.
     let limit: LimitFunction | undefined
@@ -38,7 +38,7 @@ export class SessionBudget {
         this.calls++
       },
       onBytes: (count) => this.#spend(count),
-      ...(silence && { silence }),
+      ...(breaker && { breaker }),
     }
   }
 

@@ -47,7 +47,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   })
   const tokenHosts = options.tokenHosts ?? {}
   const authWith = createAuth({ fetch, addresses, now, tokenHosts })
-  const silenceFor = createCircuitBreakers(now)
+  const getBreaker = createCircuitBreakers(now)
   const recent = options.tagTtlMs ? new RecentDescriptors(now, options.tagTtlMs) : undefined
   const shareFor = options.sharesQuestions ? shareQuestions(now) : undefined
   return {
@@ -60,7 +60,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
         signal,
         tries,
         maxAttestationBytes: options.maxAttestationBytes ?? MAX_ATTESTATION_BYTES,
-        silence: requester && silenceFor(requester),
+        breaker: requester && getBreaker(requester),
         cluster: requester?.cluster,
         recent: requester && recent,
         share: requester && shareFor?.({ signal, timeMs: requester.timeMs }),

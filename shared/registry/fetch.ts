@@ -23,7 +23,7 @@ export interface CallContext {
   /** Called for every body chunk; throws when the review's budget is spent. */
   onBytes(count: number): void
   /** Fails calls to unresponsive repositories at once. Without it every call waits for its timeout. */
-  silence?: CircuitBreaker
+  breaker?: CircuitBreaker
   /** Tries of a call, the first included, unless the fetch has a number of its own. */
   tries?: number | undefined
   /** Added to the timeout of a call whose body is known to be large, milliseconds. */
@@ -111,11 +111,11 @@ export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
           (signal) => attemptAll(request, { ...context, signal }, options, what),
         )
       const { target, onceWithinMs } = request
-      const { silence, signal } = context
+      const { breaker, signal } = context
       // A call that is given less time than usual must not cut anything off.
-      if (silence === undefined || target === undefined || onceWithinMs !== undefined) return run()
+      if (breaker === undefined || target === undefined || onceWithinMs !== undefined) return run()
       const ping = () => pingOnce(target.pingUrl, context, options)
-      return silence.guard({ target, what, run, ping, signal })
+      return breaker.guard({ target, what, run, ping, signal })
     })
 }
 
@@ -129,7 +129,7 @@ function pingOnce(url: URL, context: CallContext, options: GuardedFetchOptions):
 }
 
 /** The error code of a registry's error body, such as ` MANIFEST_UNKNOWN`, or nothing. Its prose could hold anything, so it is not passed on. */
-export function errorCodeOf(response: GuardedResponse): string {
+export function describeErrorCode(response: GuardedResponse): string {
   try {
     const parsed: unknown = JSON.parse(fromUtf8(response.body))
     // The cast is safe: any other shape gives undefined or throws.
@@ -188,7 +188,7 @@ async function tryOnce(
     if (cause instanceof AdmissionError || context.signal.aborted) throw cause
     const error = new AdmissionError(
       'REGISTRY_UNREACHABLE',
-      `${what}: connection failed${networkCodeOf(cause)}`,
+      `${what}: connection failed${describeNetworkCode(cause)}`,
       {
         cause,
       },
@@ -208,8 +208,8 @@ async function followRedirects(
     options.addresses.check(url)
     context.onRequest()
     const response = await options.fetch(url.href, initOf(request, authorization, context.signal))
-    if (request.target !== undefined) context.silence?.heard(request.target)
-    const location = redirectOf(response)
+    if (request.target !== undefined) context.breaker?.heard(request.target)
+    const location = getRedirect(response)
     if (location === undefined) {
       return { url, ...(await readResponse(response, request, context, what)) }
     }
@@ -258,7 +258,7 @@ function methodOf({ post, head }: GuardedRequest): string {
 }
 
 /** The `Location` of a redirect, empty if it has none; undefined for other responses. */
-export function redirectOf(response: FetchResponse): string | undefined {
+export function getRedirect(response: FetchResponse): string | undefined {
   const redirects = [301, 302, 303, 307, 308].includes(response.status)
   return redirects ? (response.headers.get('location') ?? '') : undefined
 }
@@ -298,7 +298,7 @@ function badRedirect(message: string): AdmissionError {
  * The platform's error code as a message suffix, such as ` (ECONNREFUSED)`, or empty. It
  * distinguishes DNS, TLS and connection failures.
  */
-export function networkCodeOf(thrown: unknown): string {
+export function describeNetworkCode(thrown: unknown): string {
   // Platforms wrap the error that has the code, so follow `cause` a few levels.
   for (let at = thrown, depth = 0; at instanceof Error && depth < 4; at = at.cause, depth++) {
     const code = 'code' in at ? at.code : undefined

@@ -2,7 +2,7 @@ import { assertDigest, isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import type { GuardedResponse } from './fetch.ts'
 import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
-import { essenceOf, isManifestType } from './manifest.ts'
+import { getMediaType, isManifestType } from './manifest.ts'
 
 /**
  * Throws unless the answer holds what is stored under a tag, whole. Only then may an error in it be
@@ -11,20 +11,20 @@ import { essenceOf, isManifestType } from './manifest.ts'
  */
 export async function assertIntact(response: GuardedResponse, what: string): Promise<void> {
   const { body, headers } = response
-  if (body.length === 0) throw brokenAnswer(response, what, 'manifest')
+  if (body.length === 0) throw brokenResponse(response, what, 'manifest')
   const digest = headers.get('docker-content-digest') ?? ''
   if (isDigest(digest)) return assertDigest(body, digest, what)
-  const json = objectIn(response)
+  const json = tryParseObject(response)
   const isManifest =
     json !== undefined &&
-    (isManifestType(essenceOf(headers.get('content-type'))) ||
+    (isManifestType(getMediaType(headers.get('content-type'))) ||
       field(json, 'schemaVersion') !== undefined ||
       field(json, 'mediaType') !== undefined)
-  if (!isManifest) throw brokenAnswer(response, what, 'manifest')
+  if (!isManifest) throw brokenResponse(response, what, 'manifest')
 }
 
 /** The JSON object of an answer, or undefined if it holds none. */
-export function objectIn({ body }: GuardedResponse): RegistryObject | undefined {
+export function tryParseObject({ body }: GuardedResponse): RegistryObject | undefined {
   try {
     return parseJsonObject(body, 'answer')
   } catch (thrown) {
@@ -34,12 +34,12 @@ export function objectIn({ body }: GuardedResponse): RegistryObject | undefined 
 }
 
 /** The error for a 200 that does not hold what was asked for. Its text could be anybody's, so none is quoted. */
-export function brokenAnswer(
+export function brokenResponse(
   { body, headers }: GuardedResponse,
   what: string,
   expected: string,
 ): AdmissionError {
-  const isPage = essenceOf(headers.get('content-type')) === 'text/html'
+  const isPage = getMediaType(headers.get('content-type')) === 'text/html'
   const found = isPage ? 'an HTML page' : `${body.length} bytes`
   const message = `${what}: expected a ${expected}, got ${found}; the response is truncated or comes from a proxy`
   return new AdmissionError('REGISTRY_UNREACHABLE', message)

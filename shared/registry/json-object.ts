@@ -25,7 +25,7 @@ export function parseJsonObject(bytes: Uint8Array, what: string): RegistryObject
 }
 
 /** The maximum number of JSON values allowed in a registry document of this size. */
-export function maxValuesOf(bytes: Uint8Array): number {
+export function getMaxValues(bytes: Uint8Array): number {
   const byLength = Math.floor(bytes.length / DOCUMENT_BYTES_PER_VALUE)
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
 }
@@ -38,7 +38,7 @@ export function field(object: RegistryObject, name: string): JsonValue | undefin
 function parse(bytes: Uint8Array, what: string): JsonValue {
   try {
     const text = fromUtf8(bytes)
-    if (isTooComplex(text, maxValuesOf(bytes)))
+    if (isTooComplex(text, getMaxValues(bytes)))
       throw new RangeError('nested too deeply, or too many values')
     // JSON.parse gives a subset of JsonValue: no bigint, no JsonDouble.
     return JSON.parse(text) as JsonValue

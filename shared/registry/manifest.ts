@@ -31,16 +31,16 @@ export async function readManifest(
   const json = parseJsonObject(bytes, what)
   const mediaType = mediaTypeOf(json, contentType, what)
   const isIndex = INDEXES.includes(mediaType)
-  const [wanted, foreign] = isIndex ? ['manifests', 'layers'] : ['layers', 'manifests']
-  if (!Array.isArray(field(json, wanted)) || field(json, foreign) !== undefined) {
-    throw invalid(`${what}: ${mediaType} must have ${wanted}, and no ${foreign}`)
+  const [requested, foreign] = isIndex ? ['manifests', 'layers'] : ['layers', 'manifests']
+  if (!Array.isArray(field(json, requested)) || field(json, foreign) !== undefined) {
+    throw invalid(`${what}: ${mediaType} must have ${requested}, and no ${foreign}`)
   }
   return { descriptor: { mediaType, digest, size: bytes.length }, bytes, json }
 }
 
 /** The descriptor that the answer to a HEAD states, or undefined unless all its parts are sound. */
 export function descriptorInHeaders(headers: FetchHeaders): Descriptor | undefined {
-  const mediaType = essenceOf(headers.get('content-type'))
+  const mediaType = getMediaType(headers.get('content-type'))
   const digest = headers.get('docker-content-digest') ?? ''
   const size = Number(headers.get('content-length'))
   const isPlain = (headers.get('content-encoding') ?? 'identity') === 'identity'
@@ -55,7 +55,7 @@ export function descriptorInHeaders(headers: FetchHeaders): Descriptor | undefin
  * skipped, since anyone with push access can add one. A missing or odd `artifactType` is tolerated:
  * registries drop and rewrite it.
  */
-export function descriptorsOf(index: RegistryObject): readonly Descriptor[] {
+export function readDescriptors(index: RegistryObject): readonly Descriptor[] {
   const entries = field(index, 'manifests')
   return Array.isArray(entries) ? entries.flatMap((entry) => parseDescriptor(entry) ?? []) : []
 }
@@ -80,12 +80,12 @@ function parseDescriptor(value: JsonValue | undefined): Descriptor | undefined {
 }
 
 /** `type/subtype` of a content type, lower case, without its parameters. */
-export function essenceOf(contentType: string | null): string {
+export function getMediaType(contentType: string | null): string {
   return (contentType ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? ''
 }
 
 function mediaTypeOf(json: RegistryObject, contentType: string | null, what: string): string {
-  const sent = essenceOf(contentType)
+  const sent = getMediaType(contentType)
   const stated = field(json, 'mediaType') ?? sent
   if (typeof stated !== 'string' || !isManifestType(stated)) {
     throw invalid(`${what}: not a manifest or index of OCI or Docker v2`)

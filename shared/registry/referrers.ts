@@ -1,9 +1,9 @@
 import { AdmissionError } from '../errors.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
-import { errorCodeOf, type GuardedResponse } from './fetch.ts'
-import { brokenAnswer, objectIn } from './intact.ts'
+import { describeErrorCode, type GuardedResponse } from './fetch.ts'
+import { brokenResponse, tryParseObject } from './intact.ts'
 import { field, parseJsonObject } from './json-object.ts'
-import { descriptorsOf, essenceOf, OCI_INDEX } from './manifest.ts'
+import { readDescriptors, getMediaType, OCI_INDEX } from './manifest.ts'
 import type { Descriptor, Referrers } from './types.ts'
 
 /**
@@ -51,7 +51,7 @@ export async function listReferrers(
  */
 export function entriesUnderTag(bytes: Uint8Array): readonly Descriptor[] {
   try {
-    return descriptorsOf(parseJsonObject(bytes, 'fallback tag'))
+    return readDescriptors(parseJsonObject(bytes, 'fallback tag'))
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return []
     throw thrown
@@ -83,23 +83,23 @@ async function unlessTooLarge(answer: Promise<GuardedResponse>) {
 
 function readPage(response: GuardedResponse, what: string): readonly Descriptor[] {
   if (response.status !== 200) {
-    throw unreadable(`${what}: answered ${response.status}${errorCodeOf(response)}`)
+    throw unreadable(`${what}: answered ${response.status}${describeErrorCode(response)}`)
   }
-  const index = objectIn(response)
+  const index = tryParseObject(response)
   // Some registries write an empty list as null.
   if (index !== undefined && Array.isArray(field(index, 'manifests') ?? []))
-    return descriptorsOf(index)
-  throw brokenAnswer(response, what, 'list')
+    return readDescriptors(index)
+  throw brokenResponse(response, what, 'list')
 }
 
 /**
  * The error for a 200 that holds no list. A web UI that answers every unknown path looks like a
  * proxy's error page, so only a fallback tag shows that the registry has no referrers API.
  */
-export function doubtAbout(response: GuardedResponse): AdmissionError | undefined {
+export function toListingError(response: GuardedResponse): AdmissionError | undefined {
   if (response.status !== 200 || !hasNoApi(response)) return undefined
-  if (field(objectIn(response) ?? {}, 'manifests') !== undefined) return undefined
-  return brokenAnswer(
+  if (field(tryParseObject(response) ?? {}, 'manifests') !== undefined) return undefined
+  return brokenResponse(
     response,
     `GET ${response.url.host}${response.url.pathname}`.slice(0, 500),
     'list',
@@ -112,7 +112,7 @@ export function doubtAbout(response: GuardedResponse): AdmissionError | undefine
  */
 export function hasNoApi(response: GuardedResponse): boolean {
   if (UNSUPPORTED_STATUSES.includes(response.status) || response.leavesTo) return true
-  return response.status === 200 && essenceOf(response.headers.get('content-type')) !== OCI_INDEX
+  return response.status === 200 && getMediaType(response.headers.get('content-type')) !== OCI_INDEX
 }
 
 function unreadable(message: string): AdmissionError {

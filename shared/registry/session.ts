@@ -15,7 +15,7 @@ export interface SessionOptions extends RegistryApiOptions {
   authFor: (context: CallContext, names: CredentialNames | undefined) => SessionAuth
   signal: AbortSignal
   tries: number
-  silence: CircuitBreaker | undefined
+  breaker: CircuitBreaker | undefined
   maxAttestationBytes: number
   cluster: string | undefined
   recent: RecentDescriptors | undefined
@@ -28,7 +28,7 @@ export function createSession(options: SessionOptions): RegistrySession {
 }
 
 /** Where the registry API of an image is. Docker Hub's is at another host than its name. */
-export function repositoryOf(reference: ImageReference): Repository {
+export function toRepository(reference: ImageReference): Repository {
   return { host: apiHost(reference), repository: reference.repository }
 }
 
@@ -89,16 +89,16 @@ class Session implements RegistrySession {
   }
 
   async resolve(reference: ImageReference, purpose?: 'pin'): Promise<ResolvedImage> {
-    const repository = repositoryOf(reference)
-    const wanted = reference.digest ?? reference.tag ?? 'latest'
+    const repository = toRepository(reference)
+    const requested = reference.digest ?? reference.tag ?? 'latest'
     const keyOf = (name: string) => this.#keyOf('resolve', repository, name)
-    const key = keyOf(wanted)
+    const key = keyOf(requested)
     const { recent } = this.#options
-    const ask = () => this.#describe(repository, wanted)
+    const ask = () => this.#describe(repository, requested)
     const learn = () => recent?.learn(key, keyOf, ask) ?? ask()
     const current = () => this.#once(key, () => this.#shared(key, learn, () => 0))
     // A digest cannot move. What a tag meant is good only where that digest is also what will run.
-    const descriptor = await (purpose === 'pin' || isDigest(wanted)
+    const descriptor = await (purpose === 'pin' || isDigest(requested)
       ? this.#once(`recent ${key}`, () => this.#known(key) ?? current())
       : current())
     // The next question is about the pinned image.
@@ -112,11 +112,11 @@ class Session implements RegistrySession {
     return found && Promise.resolve(found)
   }
 
-  async #describe(repository: Repository, wanted: string): Promise<Descriptor> {
-    const stated = isDigest(wanted) ? undefined : await this.#api.head(repository, wanted)
-    const found = stated ?? (await this.manifest(repository, wanted))?.descriptor
+  async #describe(repository: Repository, requested: string): Promise<Descriptor> {
+    const stated = isDigest(requested) ? undefined : await this.#api.head(repository, requested)
+    const found = stated ?? (await this.manifest(repository, requested))?.descriptor
     if (found === undefined)
-      throw notFound(repository, `${isDigest(wanted) ? 'digest' : 'tag'} ${wanted} not found`)
+      throw notFound(repository, `${isDigest(requested) ? 'digest' : 'tag'} ${requested} not found`)
     return found
   }
 

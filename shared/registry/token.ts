@@ -5,8 +5,8 @@ import {
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
 import type { BreakerTarget } from './circuit-breaker.ts'
-import { type CallContext, errorCodeOf, type GuardedFetch, type GuardedRequest } from './fetch.ts'
-import { brokenAnswer, objectIn } from './intact.ts'
+import { type CallContext, describeErrorCode, type GuardedFetch, type GuardedRequest } from './fetch.ts'
+import { brokenResponse, tryParseObject } from './intact.ts'
 import { field, type RegistryObject } from './json-object.ts'
 
 /** Name of a token service in the circuit breaker and the seal, characters: any registry can choose it. */
@@ -44,11 +44,11 @@ export async function fetchToken(
   const response = await fetch({ ...toHttp(request), target: targetOf(request) }, context)
   const { status } = response
   if (status !== 200) {
-    const said = `${status}${errorCodeOf(response)}`
+    const said = `${status}${describeErrorCode(response)}`
     throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what}: answered ${said}`)
   }
-  const body = objectIn(response)
-  if (body === undefined) throw brokenAnswer(response, what, 'token')
+  const body = tryParseObject(response)
+  if (body === undefined) throw brokenResponse(response, what, 'token')
   const token = field(body, 'token') ?? field(body, 'access_token')
   if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token)) {
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: answered without a token`)

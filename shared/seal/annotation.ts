@@ -16,7 +16,7 @@ export interface OutcomeAnnotations {
 }
 
 /** The text of an annotation of an object, or undefined. */
-export function annotationOf(object: JsonObject | null, key: string): string | undefined {
+export function getAnnotation(object: JsonObject | null, key: string): string | undefined {
   const annotations = object === null ? undefined : annotationsOf(object)
   const value = annotations && getOwn(annotations, key)
   return typeof value === 'string' ? value : undefined
@@ -42,10 +42,10 @@ export function annotationPatch(
 ): JsonPatchOperation[] {
   if (object === null) return []
   const current = annotationsOf(object)
-  const wanted = fitting(current ?? {}, values)
+  const expected = fitting(current ?? {}, values)
   const operations = [
-    ...setOrRemove(current ?? {}, OUTCOMES_ANNOTATION, wanted.outcomes),
-    ...setOrRemove(current ?? {}, SEAL_ANNOTATION, wanted.seal),
+    ...setOrRemove(current ?? {}, OUTCOMES_ANNOTATION, expected.outcomes),
+    ...setOrRemove(current ?? {}, SEAL_ANNOTATION, expected.seal),
   ]
   if (operations.length === 0 || current !== undefined) return operations
   return [...createAnnotations(object), ...operations]
@@ -67,13 +67,13 @@ function createAnnotations(object: JsonObject): JsonPatchOperation[] {
 function setOrRemove(
   current: JsonObject,
   key: string,
-  wanted: string | undefined,
+  expected: string | undefined,
 ): JsonPatchOperation[] {
   const path = `/metadata/annotations/${escapePointer(key)}`
   const found = getOwn(current, key)
-  if (found === wanted) return []
-  if (wanted === undefined) return [{ op: 'remove', path }]
-  return [{ op: found === undefined ? 'add' : 'replace', path, value: wanted }]
+  if (found === expected) return []
+  if (expected === undefined) return [{ op: 'remove', path }]
+  return [{ op: found === undefined ? 'add' : 'replace', path, value: expected }]
 }
 
 function fitting(current: JsonObject, { outcomes, seal }: OutcomeAnnotations): OutcomeAnnotations {

@@ -1,5 +1,5 @@
 import type { AdmissionRequest } from '../admission/types.ts'
-import { annotationOf, SEAL_ANNOTATION } from './annotation.ts'
+import { getAnnotation, SEAL_ANNOTATION } from './annotation.ts'
 import { sealContext } from './context.ts'
 import { FactSet } from './facts.ts'
 import { openSeal } from './seal.ts'
@@ -37,7 +37,7 @@ export async function openIncomingSeal(
   { cluster, signal }: { cluster: string; signal: AbortSignal },
   { keyRing, now }: { keyRing?: KeyRing; now: () => number },
 ): Promise<IncomingSeal> {
-  const text = annotationOf(request.object, SEAL_ANNOTATION)
+  const text = getAnnotation(request.object, SEAL_ANNOTATION)
   if (keyRing === undefined || text === undefined) {
     return emptySeal(text === undefined ? 'absent' : 'unused')
   }

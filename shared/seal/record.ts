@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { sha256, toHex, utf8 } from '../bytes.ts'
 import { goJson, goJsonString, type JsonValue, parseJson } from '../json.ts'
 import { MAX_OUTCOMES_BYTES } from '../limits/seal.ts'
-import { annotationOf, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from './annotation.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from './annotation.ts'
 import type { IncomingSeal } from './incoming.ts'
 import type { OutcomeRecord } from './types.ts'
 
@@ -97,7 +97,7 @@ export async function withRecords(
   seal: IncomingSeal,
   { object }: AdmissionRequest,
 ): Promise<IncomingSeal> {
-  const text = annotationOf(object, OUTCOMES_ANNOTATION)
+  const text = getAnnotation(object, OUTCOMES_ANNOTATION)
   const hash = seal.opened?.record
   const isOurs = text !== undefined && hash !== undefined && hash === (await recordHash(text))
   return isOurs ? { ...seal, records: readOutcomes(text) } : seal
@@ -111,6 +111,6 @@ export async function withEarlierWebhooks(
   seal: IncomingSeal,
   request: AdmissionRequest,
 ): Promise<IncomingSeal> {
-  const isOld = seal.opened?.text === annotationOf(request.oldObject, SEAL_ANNOTATION)
+  const isOld = seal.opened?.text === getAnnotation(request.oldObject, SEAL_ANNOTATION)
   return isOld ? seal : withRecords(seal, request)
 }

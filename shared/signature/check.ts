@@ -69,9 +69,9 @@ async function checkByKey(
   const byKey = await checkWith(key, content, hashAlgorithm)
   if (byKey.kind !== 'verified') return byKey
   const signer = 'kms' in source ? `${source.kms} (${byKey.signer})` : byKey.signer
-  const wanted = { key, ...(hashAlgorithm === undefined ? {} : { hashAlgorithm }) }
+  const required = { key, ...(hashAlgorithm === undefined ? {} : { hashAlgorithm }) }
   const result: SignatureVerdict =
-    trust === undefined ? byKey : await checkBySigstore(content, attestor, wanted, sources)
+    trust === undefined ? byKey : await checkBySigstore(content, attestor, required, sources)
   if (result.kind !== 'verified') return result
   const { algorithm } = byKey
   if (!('kms' in source) || (await kms.confirm(source.kms, { ...content, algorithm }, signal))) {
@@ -156,15 +156,15 @@ function checkAnnotations(
   { annotations = {} }: SignedContent,
   attestor: CosignAttestor,
 ): SignatureVerdict {
-  const wanted = Object.entries(attestor.annotations ?? {})
-  for (const [name, expected] of wanted) {
+  const required = Object.entries(attestor.annotations ?? {})
+  for (const [name, expected] of required) {
     const found = Object.hasOwn(annotations, name) ? annotations[name] : undefined
     if (found === expected) continue
     const what = `signed annotation ${JSON.stringify(name)}`
     return failed(result, 'annotations', `${what} is ${quote(found)}, expected ${quote(expected)}`)
   }
-  if (wanted.length === 0) return result
-  const detail = `signed with ${wanted.map(([name]) => name).join(', ')}`
+  if (required.length === 0) return result
+  const detail = `signed with ${required.map(([name]) => name).join(', ')}`
   const passed = { check: 'annotations', passed: true, detail }
   return { ...result, steps: [...(result.steps ?? []), passed] }
 }

@@ -15,7 +15,7 @@ export interface Subject {
 }
 
 /** The repository that holds the signatures of the image. */
-export function storeOf({ repository, store }: Subject): Repository {
+export function getStore({ repository, store }: Subject): Repository {
   return store ?? repository
 }
 

@@ -29,7 +29,7 @@ export interface Statement {
 export function readStatement(
   payload: Bytes,
   digest: string,
-  wanted: readonly string[],
+  required: readonly string[],
 ): Statement {
   const statement = readWithoutPredicate(payload)
   const type = dig(statement, '_type')
@@ -37,8 +37,8 @@ export function readStatement(
     throw malformed(`statement type is ${quote(type)}, expected an in-toto Statement v0.1 or v1`)
   }
   const predicateType = dig(statement, 'predicateType')
-  if (typeof predicateType !== 'string' || !wanted.includes(predicateType)) {
-    throw unwantedPredicate(predicateType, wanted)
+  if (typeof predicateType !== 'string' || !required.includes(predicateType)) {
+    throw unwantedPredicate(predicateType, required)
   }
   const subjects = dig(statement, 'subject')
   const hex = digestHex(digest)
@@ -73,11 +73,11 @@ export class UnwantedPredicate extends AdmissionError {
 /** An `UnwantedPredicate` whose message names the type found and those expected. */
 export function unwantedPredicate(
   found: JsonValue | undefined,
-  wanted: readonly string[],
+  required: readonly string[],
 ): UnwantedPredicate {
-  const expected = wanted.includes(SIGN_PREDICATE)
+  const expected = required.includes(SIGN_PREDICATE)
     ? 'not an image signature'
-    : `expected ${wanted.join(' or ')}`
+    : `expected ${required.join(' or ')}`
   const named = quote(found)
   return new UnwantedPredicate(named, `an attestation of type ${named}, ${expected}`)
 }

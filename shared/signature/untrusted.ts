@@ -2,7 +2,7 @@ import { type Bytes, digestBytes, equal, fromBase64, toHex } from '../bytes.ts'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_SIGNATURE_BYTES } from '../limits/signature.ts'
-import { maxValuesOf } from '../registry/json-object.ts'
+import { getMaxValues } from '../registry/json-object.ts'
 import type { Descriptor } from '../registry/types.ts'
 
 /**
@@ -30,7 +30,7 @@ export function malformed(reason: string, cause?: unknown): AdmissionError {
 
 /** Parses untrusted JSON. Throws `JSON_INVALID`, also for too many values for its size. */
 export function readJson(bytes: Uint8Array): JsonValue {
-  return decodeJson(bytes, { maxValues: maxValuesOf(bytes) })
+  return decodeJson(bytes, { maxValues: getMaxValues(bytes) })
 }
 
 /** The value under nested own keys, or undefined where the path ends early. */
@@ -94,7 +94,7 @@ export function digestHex(digest: string): string {
  * An RFC 3339 time as epoch milliseconds. Undefined for anything else, and for the zero times that
  * Go and reproducible builds write in place of none.
  */
-export function instantOf(value: JsonValue | undefined): number | undefined {
+export function parseInstant(value: JsonValue | undefined): number | undefined {
   if (typeof value !== 'string') return undefined
   const isTime = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)$/.test(value)
   const at = isTime ? Date.parse(value) : Number.NaN

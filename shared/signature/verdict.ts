@@ -29,7 +29,7 @@ export function conclude(
     const beyond = new AdmissionError('REGISTRY_TOO_LARGE', message)
     return { status: 'inconclusive', error: beyond, candidates }
   }
-  const image = nameOf(subject)
+  const image = describeSubject(subject)
   const others = results.flatMap((result) => result.others)
   const absent =
     others.length === 0
@@ -43,7 +43,7 @@ export function conclude(
 }
 
 /** Says which digest was looked up: a signature of an index does not cover its platform manifests. */
-export function nameOf({ repository, digest }: Subject): string {
+export function describeSubject({ repository, digest }: Subject): string {
   return `${repository.host}/${repository.repository}@${digest}`
 }
 
@@ -66,5 +66,5 @@ export function describeOmitted(omitted: readonly Omission[], subject: Subject):
   const { what, bound } = omitted[0] ?? {}
   const same = omitted.filter((each) => each.what === what && each.bound === bound)
   const count = same.reduce((sum, each) => sum + each.count, 0)
-  return `too many ${what} of ${nameOf(subject)}: at least ${count} over the limit of ${bound} were not checked`
+  return `too many ${what} of ${describeSubject(subject)}: at least ${count} over the limit of ${bound} were not checked`
 }

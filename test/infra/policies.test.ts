@@ -6,7 +6,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { evaluate, matchConditions } from '#shared/policy/evaluate.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { viewOf } from '#shared/policy/request-view.ts'
+import { createView } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 
@@ -67,7 +67,7 @@ describe('the policies that ship', () => {
   ])('$policy with $count signatures: $is.status', async ({ policy, count, is }) => {
     const { policies } = await shipped()
     const prepared = await preparedOf(policies, policy)
-    const subject = viewOf(podRequest(`registry.example.com/shop/api:1@${DIGEST}`))
+    const subject = createView(podRequest(`registry.example.com/shop/api:1@${DIGEST}`))
     expect(matchConditions(prepared, subject)).toEqual({ status: 'matched' })
     expect(evaluate(prepared, subject, () => ({ kind: 'value', value: count }))).toMatchObject(is)
   })
@@ -78,7 +78,7 @@ describe('the policies that ship', () => {
     const object = podOf(`registry.example.com/api:1@${DIGEST}`)
     const volume = `registry.example.com/model:1@${DIGEST}`
     const spec = { ...(object.spec as JsonObject), volumes: [{ image: { reference: volume } }, {}] }
-    const subject = viewOf(podRequest('', { object: { ...object, spec } }))
+    const subject = createView(podRequest('', { object: { ...object, spec } }))
     const host = ({ args }: { args: readonly unknown[] }) => {
       return { kind: 'value', value: args[0] === volume ? 0 : 1 } as const
     }
@@ -94,7 +94,7 @@ describe('the policies that ship', () => {
     const update = (object: JsonObject) =>
       matchConditions(
         prepared,
-        viewOf(podRequest('a:1', { operation: 'UPDATE', object, oldObject: podOf('a:1') })),
+        createView(podRequest('a:1', { operation: 'UPDATE', object, oldObject: podOf('a:1') })),
       )
     expect(update(podOf('a:1', { labels: { a: 'b' } }))).toEqual({
       status: 'unmatched',

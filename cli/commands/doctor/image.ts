@@ -1,9 +1,9 @@
 import { parseReview } from '#shared/admission/review.ts'
 import { recordKey } from '#shared/engine/messages/reporting.ts'
 import { parseJson } from '#shared/json.ts'
-import { imagesOf } from '#shared/policy/images.ts'
+import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
-import { viewOf } from '#shared/policy/request-view.ts'
+import { createView } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { createDryRunReview, createTestPod, getOutcomes } from './pods.ts'
 import { type Diagnosis, skip, warn } from './types.ts'
@@ -42,7 +42,7 @@ export async function checkImageEvaluated(
   const view = viewOf(parseReview(parseJson(createDryRunReview(createTestPod(image)).body)))
   const matching: string[] = []
   for (const policy of policies) {
-    const images = imagesOf(preparePolicy(policy, await loadRuntime(policy)), view)
+    const images = getImages(preparePolicy(policy, await loadRuntime(policy)), view)
     if (images.status === 'error' || images.all.length > 0)
       matching.push(recordKey(policy, policies))
   }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { annotationOf, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { readOutcomes } from '#shared/seal/record.ts'
 
 /** An AdmissionReview as an API server sends it for a dry run of this object. */
@@ -60,7 +60,7 @@ export function getImage(pod: Record<string, unknown>): string | undefined {
 /** What mutate recorded for each policy on a Pod from `createTestPod`. */
 export function getOutcomes(pod: Record<string, unknown>): ReturnType<typeof readOutcomes> {
   // The Pod is JSON.
-  return readOutcomes(annotationOf(pod as JsonObject, OUTCOMES_ANNOTATION) ?? '{}')
+  return readOutcomes(getAnnotation(pod as JsonObject, OUTCOMES_ANNOTATION) ?? '{}')
 }
 
 /** The ImageReview that the API server sends when a Pod with this image is created. */

@@ -5,7 +5,7 @@ import type { Attached } from '#cli/signing/attach.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
-import { identityOf } from '#shared/signature/sigstore/fulcio.ts'
+import { readIdentity } from '#shared/signature/sigstore/fulcio.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
 import type { Expectation } from '#shared/signature/sigstore/types.ts'
 import { certificatesFromPem } from '#shared/signature/x509/pem.ts'
@@ -109,6 +109,6 @@ async function getExpectation({
 }
 
 function identityIn(der: Uint8Array): { subject: string; issuer: string } {
-  const [found] = certificatesFromPem(toPem('CERTIFICATE', der)).map(identityOf)
+  const [found] = certificatesFromPem(toPem('CERTIFICATE', der)).map(readIdentity)
   return { subject: found?.names[0] ?? '', issuer: found?.issuer ?? '' }
 }

@@ -9,11 +9,11 @@ import { parseReference } from '#shared/image/reference.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 import { openClients } from './clients.ts'
-import { type Demands, demandsOf } from './demands.ts'
+import { type Demands, findDemands } from './demands.ts'
 import { examineImage } from './examine.ts'
-import { defined, type SettingOptions, type Settings, settingsOf } from './settings.ts'
-import { attestorOf, namesSigner, withSignerOptions } from './signer-options.ts'
-import { reportText } from './text.ts'
+import { defined, type SettingOptions, type Settings, loadSettings } from './settings.ts'
+import { toAttestor, namesSigner, withSignerOptions } from './signer-options.ts'
+import { formatReport } from './text.ts'
 
 interface VerifyOptions extends SettingOptions {
   attestor?: string
@@ -65,7 +65,7 @@ export function verifyCommand(cli: Cli): Command {
 
 async function verify(io: Io, image: string, options: VerifyOptions): Promise<ExitCode> {
   const reference = parseReference(image)
-  const settings = await settingsOf(options, io.env)
+  const settings = await loadSettings(options, io.env)
   const warn = (note: string) => io.err(`countersign verify: ${note}\n`)
   const demands = await chosenDemands(image, options, settings, warn)
   io.err(listErrors(settings.notes()))
@@ -84,7 +84,7 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
     signal: io.signal,
     warn,
   })
-  print(io, options.output, report, () => reportText(io, report))
+  print(io, options.output, report, () => formatReport(io, report))
   return report.verdict === 'verified' ? 0 : 1
 }
 
@@ -94,7 +94,7 @@ async function chosenDemands(
   { kms, policies: loading, folder }: Settings,
   warn: (note: string) => void,
 ): Promise<Demands> {
-  const attestor = await attestorOf(options, kms, loading)
+  const attestor = await toAttestor(options, kms, loading)
   if (options.policy === undefined && attestor !== undefined) {
     return { checks: [{ attestor }], validations: [] }
   }
@@ -113,7 +113,7 @@ async function chosenDemands(
   const { policies, warnings } = await loadPolicyFolder(where, settings, tell)
   // Warnings without a line are about files that bring no policy. The others are for `lint`.
   for (const note of warnings) if (note.line === 0) tell(note)
-  return demandsOf(policies, { image, where, attestor: options.attestor, warn })
+  return findDemands(policies, { image, where, attestor: options.attestor, warn })
 }
 
 /** What makes an attestor mean something else than it seems to. */

@@ -1,11 +1,11 @@
 import { stat } from 'node:fs/promises'
 import { AdmissionError } from '#shared/errors.ts'
-import { callsOf, type EvidenceCall } from '#shared/policy/analysis/evidence.ts'
+import { findCalls, type EvidenceCall } from '#shared/policy/analysis/evidence.ts'
 import { matchesImage } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, type PolicyAttestor, policyKey } from '#shared/policy/types.ts'
 import type { Attestation, Attestor } from '#shared/signature/types.ts'
-import { podWith, type SplitPolicy, splitValidations } from './validations.ts'
+import { createPodView, type SplitPolicy, splitValidations } from './validations.ts'
 
 /** One verification: an attestor's signature of the image, or its attestation. */
 export interface Check {
@@ -33,24 +33,24 @@ export interface Choice {
 }
 
 /** What the policies that are about the image ask of it. Throws if that is nothing. */
-export async function demandsOf(all: readonly CompiledPolicy[], choice: Choice): Promise<Demands> {
-  const { image, where, attestor: wanted, warn } = choice
+export async function findDemands(all: readonly CompiledPolicy[], choice: Choice): Promise<Demands> {
+  const { image, where, attestor: requested, warn } = choice
   // Autogen variants repeat their policy's attestors.
   const written = all.filter(({ autogen }) => autogen === undefined)
   const named = written.filter(
-    ({ attestors }) => wanted === undefined || attestors.some(({ name }) => name === wanted),
+    ({ attestors }) => requested === undefined || attestors.some(({ name }) => name === requested),
   )
-  if (named.length === 0 && wanted !== undefined) {
+  if (named.length === 0 && requested !== undefined) {
     const names = written.flatMap(({ attestors }) => attestors.map(({ name }) => name))
-    throw invalid(`${where} has no attestor ${wanted}, only ${names.join(', ') || 'none'}`)
+    throw invalid(`${where} has no attestor ${requested}, only ${names.join(', ') || 'none'}`)
   }
   const policies = await aboutImage(named, choice)
-  const checks = policies.flatMap((policy) => checksOf(policy, wanted))
+  const checks = policies.flatMap((policy) => checksOf(policy, requested))
   if (checks.length === 0)
     throw invalid(
       `${where} has no attestor${policies.length < named.length ? ` for ${image}` : ''}`,
     )
-  if (wanted !== undefined) return { checks, validations: [] }
+  if (requested !== undefined) return { checks, validations: [] }
   const split = new Map<CompiledPolicy | undefined, SplitPolicy>()
   for (const policy of policies) split.set(policy, splitValidations(policy, warn))
   return {
@@ -77,7 +77,7 @@ async function aboutImage(
   { image, where, attestor, warn }: Choice,
 ): Promise<readonly CompiledPolicy[]> {
   const matching: CompiledPolicy[] = []
-  const view = podWith(image)
+  const view = createPodView(image)
   for (const policy of policies) {
     const match = matchesImage(preparePolicy(policy, await loadRuntime(policy)), view, image)
     if (match.status === 'error') throw invalid(`policy ${policyKey(policy)}: ${match.message}`)
@@ -92,13 +92,13 @@ async function aboutImage(
   return policies
 }
 
-function checksOf(policy: CompiledPolicy, wanted: string | undefined): Check[] {
-  const calls = callsOf(policy)
-  const attestors = policy.attestors.filter(({ name }) => wanted === undefined || name === wanted)
+function checksOf(policy: CompiledPolicy, requested: string | undefined): Check[] {
+  const calls = findCalls(policy)
+  const attestors = policy.attestors.filter(({ name }) => requested === undefined || name === requested)
   return attestors.flatMap((each) => {
     const own = calls.filter(({ attestor }) => attestor === each.name)
     // An attestor that no expression names is asked only if there is nothing else to ask.
-    const isUnused = own.length === 0 && (wanted !== undefined || calls.length === 0)
+    const isUnused = own.length === 0 && (requested !== undefined || calls.length === 0)
     const asked: readonly Pick<EvidenceCall, 'attestation'>[] = isUnused ? [{}] : own
     return asked.map(({ attestation }) => ({
       policy,

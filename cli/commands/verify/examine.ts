@@ -6,7 +6,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
 import type { Check, Demands } from './demands.ts'
 import { judgeByAny, judgeByPolicies } from './judge.ts'
-import { type ImageReport, toAttestorReport, verdictOf } from './report.ts'
+import { type ImageReport, toAttestorReport, toVerdict } from './report.ts'
 import { evaluateOnImage } from './validations.ts'
 
 export interface ExamineOptions {
@@ -68,7 +68,7 @@ export async function examineImage(
   return {
     image: reference.text,
     digest,
-    ...verdictOf(reports, validations, options.any),
+    ...toVerdict(reports, validations, options.any),
     attestors: reports.filter(({ attestation }) => attestation === undefined),
     ...(attestations.length > 0 && { attestations }),
     ...(validations.length > 0 && { validations }),

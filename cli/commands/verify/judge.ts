@@ -2,7 +2,7 @@ import type { Finding } from '#shared/engine/evaluation.ts'
 import { readsContent } from '#shared/policy/analysis/evidence.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { Check } from './demands.ts'
-import { type AttestorReport, type ValidationReport, verdictOf } from './report.ts'
+import { type AttestorReport, type ValidationReport, toVerdict } from './report.ts'
 
 /** The parts from which the verdict follows. */
 export interface JudgedParts {
@@ -65,7 +65,7 @@ export async function judgeByAny(
   evaluate: (policies: readonly CompiledPolicy[]) => Promise<Finding[]>,
   warn: (note: string) => void,
 ): Promise<JudgedParts> {
-  const isSigned = verdictOf(reports, [], true).verdict === 'verified'
+  const isSigned = toVerdict(reports, [], true).verdict === 'verified'
   const validations: ValidationReport[] = []
   for (const finding of await evaluate(policies.filter((each) => isSigned || readsContent(each)))) {
     const result = toValidationReport(finding)

@@ -76,7 +76,7 @@ export function toAttestorReport(
  * All deciding parts have to verify, in three-valued logic: inconclusive only if that could change the
  * verdict. With `any`, one attestor is enough for the signature, and one for each type of attestation.
  */
-export function verdictOf(
+export function toVerdict(
   reports: readonly AttestorReport[],
   validations: readonly ValidationReport[],
   any: boolean,
@@ -98,7 +98,7 @@ function first<T extends { status: Status }>(
   parts: readonly T[],
   order: readonly Status[],
 ): T | undefined {
-  return order.flatMap((wanted) => parts.filter(({ status }) => status === wanted))[0]
+  return order.flatMap((requested) => parts.filter(({ status }) => status === requested))[0]
 }
 
 function identityOf({ signer, issuer }: Partial<SignerIdentity> = {}): Partial<SignerIdentity> {
@@ -116,11 +116,11 @@ function detailOf(verification: Verification | AttestationVerification): string 
   switch (verification.status) {
     case 'verified': {
       const unread = 'unread' in verification ? verification.unread : undefined
-      const doubt =
+      const caveat =
         unread === undefined
           ? ''
           : `; a newer one may exist but could not be read: ${unread.message}`
-      return `signed by ${verification.signer}${doubt}`
+      return `signed by ${verification.signer}${caveat}`
     }
     case 'rejected':
       return verification.reason

@@ -30,7 +30,7 @@ export interface Settings {
   folder?: string
 }
 
-export async function settingsOf(options: SettingOptions, env: Io['env']): Promise<Settings> {
+export async function loadSettings(options: SettingOptions, env: Io['env']): Promise<Settings> {
   const settings = await configured(options, env)
   // With a policy, ignore the variable, so that the result does not depend on the environment.
   const usual = namesSigner(options) ? env.COUNTERSIGN_TRUSTED_ROOT : undefined

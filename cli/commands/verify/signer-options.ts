@@ -55,7 +55,7 @@ export function withSignerOptions(command: Command): Command {
 }
 
 /** The attestor that the options describe, or undefined when they name no signer. Throws AdmissionError for what is wrong with them. */
-export async function attestorOf(
+export async function toAttestor(
   options: SignerOptions,
   kms: KmsSettings,
   sources: TrustSources,

@@ -3,7 +3,7 @@ import type { Io } from '#cli/common/io.ts'
 import type { AttestorReport, ImageReport, Status } from './report.ts'
 
 /** The report for people. Its first and its last line have the verdict. */
-export function reportText(io: Io, report: ImageReport): string {
+export function formatReport(io: Io, report: ImageReport): string {
   const { bold, dim } = io.colors
   const {
     image,

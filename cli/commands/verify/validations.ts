@@ -4,10 +4,10 @@ import { CallCache } from '#shared/engine/host-calls/call-cache.ts'
 import type { Resolver } from '#shared/engine/host-calls/resolver.ts'
 import { withDecidingReasons } from '#shared/engine/messages/deciding-reasons.ts'
 import { Dependencies } from '#shared/policy/analysis/dependencies.ts'
-import { callsOf, type EvidenceCall } from '#shared/policy/analysis/evidence.ts'
+import { findCalls, type EvidenceCall } from '#shared/policy/analysis/evidence.ts'
 import { findVolumeCoverage, readsOnlyVolumes } from '#shared/policy/analysis/image-volumes.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
-import { type RequestView, viewOf } from '#shared/policy/request-view.ts'
+import { type RequestView, createView } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { FactSet } from '#shared/seal/facts.ts'
 
@@ -60,7 +60,7 @@ export function splitValidations(
   const bare = { matchImageReferences: [], images, auditAnnotations: [], exceptions: [] }
   return {
     ...(validations.length > 0 && { evaluable: { ...policy, ...bare, validations } }),
-    unevaluated: callsOf({ ...policy, variables, validations: others }),
+    unevaluated: findCalls({ ...policy, variables, validations: others }),
   }
 }
 
@@ -74,14 +74,14 @@ export async function evaluateOnImage(
     policies.map(async (each) => preparePolicy(each, await loadRuntime(each))),
   )
   const callCache = new CallCache(new FactSet(), { isSealed: () => false })
-  const [view, exemptions] = [podWith(image), new Map()]
+  const [view, exemptions] = [createPodView(image), new Map()]
   const findings = await evaluateAll(prepared, view, { callCache, resolver, exemptions })
   return withDecidingReasons(findings, { view, callCache, exemptions })
 }
 
 /** The creation of a Pod that has nothing but this image. */
-export function podWith(image: string): RequestView {
-  return viewOf({
+export function createPodView(image: string): RequestView {
+  return createView({
     uid: '',
     kind: { group: '', version: 'v1', kind: 'Pod' },
     resource: { group: '', version: 'v1', resource: 'pods' },

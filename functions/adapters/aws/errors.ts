@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { networkCodeOf } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/registry/fetch.ts'
 
 /** Why a call of the SDK failed. */
 export interface AwsFailure {
@@ -27,7 +27,7 @@ export function describeAwsError(thrown: unknown): AwsFailure {
   const status = getStatus(thrown)
   if (name === 'EndpointError') return { kind: 'config', reason: NO_ENDPOINT }
   if (status === undefined) {
-    const cause = networkCodeOf(thrown)
+    const cause = describeNetworkCode(thrown)
     const reason = thrown instanceof TypeError ? `connection failed${cause}` : `failed (${name})`
     return { kind: 'unavailable', reason }
   }

@@ -59,7 +59,7 @@ export function describeKmsError(thrown: unknown, isSent = true): KmsFailure {
     return unavailable(named(`HTTP ${status}`), true)
   }
   if (status !== undefined && status >= 400) return refused(named(`HTTP ${status}`))
-  const network = networkCodeOf(thrown) || (thrown instanceof TypeError ? ' (TypeError)' : '')
+  const network = describeNetworkCode(thrown) || (thrown instanceof TypeError ? ' (TypeError)' : '')
   if (network !== '') return unavailable(`the connection failed${network}`, true)
   switch (name) {
     case 'CredentialsProviderError':

@@ -3,9 +3,9 @@ import { getPodTemplate } from '../../image/extract.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../../json.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
-import { imagesOf } from '../../policy/images.ts'
+import { getImages } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import { type RequestView, createView } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
@@ -35,14 +35,14 @@ export async function selectJudgingPodImages(
 ): Promise<readonly PreparedPolicy[]> {
   const pods = await matchPods(view, run)
   return policies.filter((prepared) => {
-    const wanted = imagesOf(prepared, view)
+    const requested = getImages(prepared, view)
     return pods.every((pod) => {
       const forPods = pod.matching.get(policyKey(prepared.policy))
-      const found = forPods && imagesOf(forPods, pod.view)
+      const found = forPods && getImages(forPods, pod.view)
       return (
-        wanted.status === 'ok' &&
+        requested.status === 'ok' &&
         found?.status === 'ok' &&
-        wanted.all.every((image) => found.all.includes(image))
+        requested.all.every((image) => found.all.includes(image))
       )
     })
   })
@@ -68,7 +68,7 @@ async function matchPod(
   { call, instance, resolver }: EngineRun,
 ): Promise<MatchedPod> {
   if (pod === undefined) return { view: workload, matching: new Map() }
-  const view = viewOf(pod, workload)
+  const view = createView(pod, workload)
   const selected = await instance.select(pod, call)
   await learnNamespace(selected, view, resolver, 'match')
   const matching = selected.filter((each) => {

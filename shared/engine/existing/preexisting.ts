@@ -1,6 +1,6 @@
 import { matchConditions, evaluate } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import { type RequestView, createView } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
 import { applyConditions, evaluateAll, type Finding } from '../evaluation.ts'
@@ -9,7 +9,7 @@ import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
 import type { Host } from '../../cel/types.ts'
 import { COUNTS } from '../../policy/image-library.ts'
-import { imagesOf } from '../../policy/images.ts'
+import { getImages } from '../../policy/images.ts'
 import { addedTo } from '../../policy/update/new-images.ts'
 
 /**
@@ -73,7 +73,7 @@ async function judgeBefore(
   unchanged: RequestView,
   { callCache, resolver, now, enabled }: PreexistingOptions,
 ): Promise<Map<PreparedPolicy, Finding>> {
-  const created = viewOf({ ...unchanged.request, operation: 'CREATE', oldObject: null }, unchanged)
+  const created = createView({ ...unchanged.request, operation: 'CREATE', oldObject: null }, unchanged)
   const applied = policies
     .filter(({ policy }) => matchesObject(policy.matchConstraints.objectSelector, created.request))
     .map((each) =>
@@ -113,7 +113,7 @@ function mayBringUnlisted(
   unchanged: RequestView,
 ): boolean {
   if (prepared.policy.attestors.length === 0 || !changesVerdict(prepared, view)) return false
-  const listed = imagesOf(prepared, view)
+  const listed = getImages(prepared, view)
   // Without any list, each field that the policy reads may be an image.
   if (listed.status === 'error' || Object.keys(listed.map).length === 0) return true
   const added = addedTo(askedAbout(prepared, unchanged), askedAbout(prepared, view))

@@ -2,7 +2,7 @@ import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types
 import type { ImagePlace } from '../../image/types.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import { type RequestView, createView } from '../../policy/request-view.ts'
 import { findOldImage, findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
@@ -42,7 +42,7 @@ const TAG_CHECK_TIMEOUT_MS = 1000
  */
 export async function keepDigests(view: RequestView, run: EngineRun): Promise<KeptDigest[]> {
   if (view.update === undefined) return []
-  const created = viewOf({ ...view.request, operation: 'CREATE', oldObject: null }, view)
+  const created = createView({ ...view.request, operation: 'CREATE', oldObject: null }, view)
   const found = new Map<string, { kept: KeptDigest; claims: Claim[] }>()
   for (const each of [view, created]) {
     for (const prepared of await ofAllWebhooks(each.request, run)) {

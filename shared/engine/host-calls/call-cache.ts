@@ -4,31 +4,31 @@ import type { JsonValue } from '../../json.ts'
 import { TAG_CALL } from '../../policy/image-library.ts'
 import type { Attestation } from '../../signature/types.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
-import { type CompiledPolicy, draftOf } from '../../policy/types.ts'
+import { type CompiledPolicy, getDraft } from '../../policy/types.ts'
 import type { FactSet } from '../../seal/facts.ts'
 import {
   type AnswerState,
   type AttestorArgument,
-  attestorOf,
-  attestorsOf,
+  parseAttestor,
+  parseAttestors,
   findAttestation,
   valueKey,
   type CallTarget,
   failure,
   IMAGE_CALLS,
-  inconclusiveOf,
+  findInconclusive,
   isGood,
   isUncovered,
-  keyOf,
+  verificationKey,
   passKey,
   TOO_MANY,
-  uncovered,
-  unusableOf,
+  describeUncovered,
+  findUnusable,
 } from './call-parts.ts'
-import { describeInconclusive, unread } from './inconclusive.ts'
+import { describeInconclusive, toInconclusive } from './inconclusive.ts'
 import { getPayload, readPayload, unverified } from './payload.ts'
 import {
-  type Asked,
+  type VerificationQuery,
   type AttestorInputs,
   type Learned,
   type Settled,
@@ -77,8 +77,8 @@ export class CallCache {
     this.#inputs.set(JSON.stringify(texts), { texts, hash })
   }
 
-  settle(asked: Asked, result: Exclude<Settled, { status: 'sealed' | 'uncovered' }>): void {
-    this.#settled.set(asked, result)
+  settle(query: VerificationQuery, result: Exclude<Settled, { status: 'sealed' | 'uncovered' }>): void {
+    this.#settled.set(query, result)
   }
 
   settleValue(question: ValueQuestion, result: JsonValue | AdmissionError): void {
@@ -155,8 +155,8 @@ export class CallCache {
     const attestation = findAttestation(policy, name)
     if (attestation === undefined) return failure(`attestation not found in policy: ${name}`)
     const isNotary = (each: JsonValue) => {
-      const found = attestorOf(policy, each)
-      return found !== undefined && draftOf(found.known).kind === 'notary'
+      const found = parseAttestor(policy, each)
+      return found !== undefined && getDraft(found.known).kind === 'notary'
     }
     if ('intoto' in attestation && Array.isArray(attestors) && attestors.some(isNotary)) {
       return failure('notary verifier only supports oci 1.1 referrers as attestations')
@@ -179,31 +179,31 @@ export class CallCache {
     const attestation = findAttestation(policy, name)
     if (attestation === undefined) return failure(`attestation not found in policy: ${name}`)
     const about = { policy, image, attestation: attestation.name }
-    const asked = [...(pass.asked.get(passKey(image, attestation.name))?.values() ?? [])]
-    const found = asked.map((who) => this.#lookUp({ ...about, ...who }))
+    const query = [...(pass.query.get(passKey(image, attestation.name))?.values() ?? [])]
+    const found = query.map((who) => this.#lookUp({ ...about, ...who }))
     if (found.includes('too many')) return TOO_MANY
     if (found.includes('pending')) return { kind: 'pending' }
-    const unusable = unusableOf(asked, found)
+    const unusable = findUnusable(query, found)
     if (unusable !== undefined) return unusable
-    const unknown = [...inconclusiveOf(about, asked, found), ...pass.seen]
+    const unknown = [...findInconclusive(about, query, found), ...pass.seen]
     if (unknown.length > 0) return failure(`could not verify ${describeInconclusive(unknown)}`)
     const first = found.findIndex(isGood)
-    const [who, good] = [asked[first], found[first]]
+    const [who, good] = [query[first], found[first]]
     if (who === undefined || typeof good !== 'object') return unverified(attestation)
     return this.#verifiedPayload({ ...about, ...who }, good, attestation)
   }
 
   #verifiedPayload(
-    asked: Asked & { attestation: string },
+    query: VerificationQuery & { attestation: string },
     good: Settled,
     attestation: Attestation,
   ): HostAnswer {
     if ('unread' in good && good.unread !== undefined) {
-      return failure(`could not verify ${describeInconclusive([unread(asked, good.unread)])}`)
+      return failure(`could not verify ${describeInconclusive([toInconclusive(query, good.unread)])}`)
     }
     const { blob, bytes } = getPayload(good)
     if (blob === undefined) return unverified(attestation)
-    const question = { kind: 'payload', ...asked, blob } as const
+    const question = { kind: 'payload', ...query, blob } as const
     if (bytes !== undefined && !this.#values.has(valueKey(question))) {
       this.settleValue(question, readPayload(bytes, attestation.name))
     }
@@ -218,7 +218,7 @@ export class CallCache {
     if (known !== undefined) return { kind: 'value', value: known }
     const needsRegistry = question.kind === 'data' || question.kind === 'tag'
     if (needsRegistry && this.#options.isSealed(question.image)) {
-      return failure(uncovered(question.image))
+      return failure(describeUncovered(question.image))
     }
     return this.#ask(key, question) === 'pending' ? { kind: 'pending' } : TOO_MANY
   }
@@ -230,7 +230,7 @@ export class CallCache {
     pass: Pass,
   ): HostAnswer {
     const { policy, image, attestation } = about
-    const named = attestorsOf(policy, attestors)
+    const named = parseAttestors(policy, attestors)
     if (named === undefined) return failure(`${name}: the attestors are not a list of attestors`)
     const known = named.map((each) => this.#identify(each))
     const who = known.filter((each) => typeof each === 'object')
@@ -249,12 +249,12 @@ export class CallCache {
     if (found.includes('pending')) return { kind: 'pending' }
     this.#record(image, found)
     if (found.every(isGood)) return { kind: 'value', value: found.length }
-    const unusable = unusableOf(who, found)
+    const unusable = findUnusable(who, found)
     if (unusable !== undefined) return unusable
     const count = found.filter(isGood).length
     const isLenient = policy.moreNeverHurts
-    if (found.some(isUncovered) && !isLenient) return failure(uncovered(image))
-    const unknown = inconclusiveOf(about, who, found)
+    if (found.some(isUncovered) && !isLenient) return failure(describeUncovered(image))
+    const unknown = findInconclusive(about, who, found)
     if (unknown.length === 0) return { kind: 'value', value: count }
     if (count === 0 || !isLenient)
       return failure(`could not verify ${describeInconclusive(unknown)}`)
@@ -271,24 +271,24 @@ export class CallCache {
     return { attestor, inputs }
   }
 
-  #lookUp(asked: Asked): AnswerState {
-    const known = this.#settled.get(asked)
+  #lookUp(query: VerificationQuery): AnswerState {
+    const known = this.#settled.get(query)
     if (known !== undefined) return known
-    const sealed = this.#sealed(asked)
+    const sealed = this.#sealed(query)
     if (sealed !== undefined) {
-      this.#settled.set(asked, sealed)
+      this.#settled.set(query, sealed)
       return sealed
     }
-    const { attestation } = asked
+    const { attestation } = query
     return this.#ask(
-      keyOf(asked),
+      verificationKey(query),
       attestation === undefined
-        ? { kind: 'signature', ...asked }
-        : { kind: 'attestation', ...asked, attestation },
+        ? { kind: 'signature', ...query }
+        : { kind: 'attestation', ...query, attestation },
     )
   }
 
-  #sealed({ policy, image, attestor, attestation, inputs }: Asked): Settled | undefined {
+  #sealed({ policy, image, attestor, attestation, inputs }: VerificationQuery): Settled | undefined {
     const fact = this.#facts.find({
       policyHash: policy.hash,
       function: attestation === undefined ? 'verifyImageSignatures' : 'verifyAttestationSignatures',
@@ -326,15 +326,15 @@ export class CallCache {
   }
 }
 
-export function newPass(bound: Bound): Pass {
-  return { bound, seen: [], asked: new Map() }
+export function createPass(bound: Bound): Pass {
+  return { bound, seen: [], query: new Map() }
 }
 
 function noteAsked(pass: Pass, image: string, attestation: string, who: readonly CallAttestor[]) {
   const key = passKey(image, attestation)
-  const all = pass.asked.get(key) ?? new Map<string, CallAttestor>()
+  const all = pass.query.get(key) ?? new Map<string, CallAttestor>()
   for (const each of who) {
     all.set(JSON.stringify([each.attestor, each.inputs?.hash ?? null]), each)
   }
-  pass.asked.set(key, all)
+  pass.query.set(key, all)
 }

@@ -5,8 +5,8 @@ import type { Attestation } from '../../signature/types.ts'
 import type { CallAttestor, ValueQuestion } from './types.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
 import type { CompiledPolicy, PolicyAttestor } from '../../policy/types.ts'
-import { type Inconclusive, unread } from './inconclusive.ts'
-import type { Asked, Settled } from './settled.ts'
+import { type Inconclusive, toInconclusive } from './inconclusive.ts'
+import type { VerificationQuery, Settled } from './settled.ts'
 
 /** Host calls whose first argument is an image. All others are context calls. */
 export const IMAGE_CALLS: ReadonlySet<string> = new Set([
@@ -18,7 +18,7 @@ export const IMAGE_CALLS: ReadonlySet<string> = new Set([
 ])
 
 /** The policy, image and attestation of a call. */
-export type CallTarget = Omit<Asked, keyof CallAttestor>
+export type CallTarget = Omit<VerificationQuery, keyof CallAttestor>
 /** The state of one question; `too many` is past `MAX_HOST_CALLS`. */
 export type AnswerState = Settled | 'pending' | 'too many'
 
@@ -31,7 +31,7 @@ export function failure(message: string): HostAnswer {
 export const TOO_MANY = failure(`more than ${MAX_HOST_CALLS} image checks in one request`)
 
 /** The message for an image that the seal does not cover under `onMissing: deny`. */
-export function uncovered(image: string): string {
+export function describeUncovered(image: string): string {
   return `image ${image} is not covered by the sealed outcomes of the mutate phase`
 }
 
@@ -49,7 +49,7 @@ export function isUncovered(found: AnswerState): boolean {
  * The error for the first attestor whose computed key or certificate is invalid. That is an error of
  * the policy, not a missing signature.
  */
-export function unusableOf(
+export function findUnusable(
   who: readonly CallAttestor[],
   found: readonly AnswerState[],
 ): HostAnswer | undefined {
@@ -61,7 +61,7 @@ export function unusableOf(
 }
 
 /** The inconclusive verifications of a call. */
-export function inconclusiveOf(
+export function findInconclusive(
   { image, attestation }: CallTarget,
   who: readonly CallAttestor[],
   found: readonly AnswerState[],
@@ -69,7 +69,7 @@ export function inconclusiveOf(
   return found.flatMap((settled, index) => {
     if (typeof settled !== 'object' || settled.status !== 'inconclusive') return []
     const attestor = who[index]?.attestor ?? ''
-    return [unread({ image, attestor, ...(attestation && { attestation }) }, settled.error)]
+    return [toInconclusive({ image, attestor, ...(attestation && { attestation }) }, settled.error)]
   })
 }
 
@@ -80,28 +80,28 @@ export interface AttestorArgument {
 }
 
 /** The attestors in a call's list, or undefined if an element is not an attestor of the policy. */
-export function attestorsOf(
+export function parseAttestors(
   policy: CompiledPolicy,
   list: JsonValue | undefined,
 ): AttestorArgument[] | undefined {
   if (!Array.isArray(list)) return undefined
-  const named = list.map((each) => attestorOf(policy, each)?.named)
+  const named = list.map((each) => parseAttestor(policy, each)?.named)
   return named.every((each) => each !== undefined) ? named : undefined
 }
 
 /** Reads `name`, or `[name, text, …]` if and only if the attestor has expressions. */
-export function attestorOf(
+export function parseAttestor(
   { attestors }: CompiledPolicy,
   each: JsonValue,
 ): { known: PolicyAttestor; named: AttestorArgument } | undefined {
   const [attestor, ...texts] = Array.isArray(each) ? each : [each]
   const known = attestors.find(({ name }) => name === attestor)
   const strings = texts.filter((text) => typeof text === 'string')
-  const wanted = known?.kind === 'unresolved' ? known.expressions.length : undefined
-  if (known === undefined || Array.isArray(each) !== (wanted !== undefined)) return undefined
+  const requested = known?.kind === 'unresolved' ? known.expressions.length : undefined
+  if (known === undefined || Array.isArray(each) !== (requested !== undefined)) return undefined
   const named = { attestor: known.name }
-  if (wanted === undefined) return { known, named }
-  return strings.length === wanted ? { known, named: { ...named, texts: strings } } : undefined
+  if (requested === undefined) return { known, named }
+  return strings.length === requested ? { known, named: { ...named, texts: strings } } : undefined
 }
 
 export function findAttestation(
@@ -129,7 +129,7 @@ export function valueKey(question: ValueQuestion): string {
 }
 
 /** The map key of a verification. */
-export function keyOf({ policy, image, attestor, attestation, inputs }: Asked): string {
+export function verificationKey({ policy, image, attestor, attestation, inputs }: VerificationQuery): string {
   const whose = inputs === undefined ? attestor : [attestor, inputs.hash]
   return JSON.stringify([policy.hash, image, whose, attestation ?? null])
 }

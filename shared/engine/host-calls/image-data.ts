@@ -2,7 +2,7 @@ import { isDigest } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
-import { maxValuesOf } from '../../registry/json-object.ts'
+import { getMaxValues } from '../../registry/json-object.ts'
 import type { Descriptor, Manifest, RegistrySession, ResolvedImage } from '../../registry/types.ts'
 
 /**
@@ -10,7 +10,7 @@ import type { Descriptor, Manifest, RegistrySession, ResolvedImage } from '../..
  * index if there is one, and the image's manifest and config. Throws AdmissionError when a part
  * cannot be read.
  */
-export async function imageData(
+export async function readImageData(
   image: ResolvedImage,
   registry: RegistrySession,
 ): Promise<{ [key: string]: JsonValue }> {
@@ -29,7 +29,7 @@ export async function imageData(
     digest: descriptor.digest,
     imageIndex: platform === undefined ? null : root.json,
     manifest: manifest.json,
-    config: decodeJson(config, { maxValues: maxValuesOf(config) }),
+    config: decodeJson(config, { maxValues: getMaxValues(config) }),
   }
 }
 

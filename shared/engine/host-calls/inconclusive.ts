@@ -12,7 +12,7 @@ export interface Inconclusive {
 const MAX_DESCRIBED = 3
 
 /** An Inconclusive without any other member of its argument. */
-export function unread(
+export function toInconclusive(
   { image, attestor, attestation }: Omit<Inconclusive, 'error'>,
   error: AdmissionError,
 ): Inconclusive {

@@ -6,7 +6,7 @@ import type { Attestor } from '../../signature/types.ts'
 import type { AttestorInputs } from './settled.ts'
 
 /** SHA-256 hex of the list as JSON, which keeps `['ab']` and `['a', 'b']` apart. */
-export async function hashOfTexts(texts: readonly string[]): Promise<string> {
+export async function hashTexts(texts: readonly string[]): Promise<string> {
   return toHex(await sha256(utf8(JSON.stringify(texts))))
 }
 

@@ -18,7 +18,7 @@ import type {
 } from '../../signature/types.ts'
 import type { CallCache } from './call-cache.ts'
 import { readPayload } from './payload.ts'
-import type { Asked, Settled } from './settled.ts'
+import type { VerificationQuery, Settled } from './settled.ts'
 import type { Live, Question, ResolverOptions, ValueQuestion } from './types.ts'
 
 const loadAttestors = lazy(() => import('./resolve-attestor.ts'))
@@ -47,7 +47,7 @@ export class Resolver {
 
   /** Repositories and registries that did not answer this request. */
   get silent(): readonly UnresponsiveTarget[] {
-    const targets = this.#session?.context.silence?.targets
+    const targets = this.#session?.context.breaker?.targets
     return targets === undefined ? this.#unresponsiveInSeal : [...targets]
   }
 
@@ -109,8 +109,8 @@ export class Resolver {
     await Promise.all(
       questions.map(async (question) => {
         if (question.kind === 'inputs') {
-          const { hashOfTexts } = await loadAttestors()
-          callCache.settleInputs(question.texts, await hashOfTexts(question.texts))
+          const { hashTexts } = await loadAttestors()
+          callCache.settleInputs(question.texts, await hashTexts(question.texts))
         } else if (question.kind === 'signature' || question.kind === 'attestation') {
           const settled = await this.#verify(question)
           if (settled.status === 'inconclusive') this.#noteError(settled.error)
@@ -136,18 +136,18 @@ export class Resolver {
   }
 
   /** Identical verifications within one scope run once, whichever policy asks. */
-  async #verify(asked: Asked): Promise<Exclude<Settled, { status: 'sealed' | 'uncovered' }>> {
-    const { policy, image } = asked
+  async #verify(query: VerificationQuery): Promise<Exclude<Settled, { status: 'sealed' | 'uncovered' }>> {
+    const { policy, image } = query
     let attestor: Attestor
     try {
-      attestor = await this.#loadAttestor(asked)
+      attestor = await this.#loadAttestor(query)
     } catch (thrown) {
       return { status: 'unusable', error: toAdmissionError(thrown, 'reading an attestor') }
     }
     try {
-      const attestation = requireAttestation(asked)
-      const wanted = attestation && { ...attestation, name: '' }
-      const id = JSON.stringify([this.#getScope(policy), image, attestor.hash, wanted ?? null])
+      const attestation = requireAttestation(query)
+      const requested = attestation && { ...attestation, name: '' }
+      const id = JSON.stringify([this.#getScope(policy), image, attestor.hash, requested ?? null])
       const found = this.#found.get(id) ?? this.#verifyOnce(policy, image, attestor, attestation)
       this.#found.set(id, found)
       return await found
@@ -214,8 +214,8 @@ export class Resolver {
 
   async #data({ image, policy }: Question & { kind: 'data' }): Promise<JsonValue | AdmissionError> {
     try {
-      const { imageData } = await import('./image-data.ts')
-      return await imageData(await this.resolve(image, policy), await this.#open(policy))
+      const { readImageData } = await import('./image-data.ts')
+      return await readImageData(await this.resolve(image, policy), await this.#open(policy))
     } catch (thrown) {
       return toAdmissionError(thrown, `reading the data of ${image}`)
     }
@@ -270,7 +270,7 @@ export class Resolver {
     }
   }
 
-  async #loadAttestor({ policy, attestor: name, inputs }: Asked): Promise<Attestor> {
+  async #loadAttestor({ policy, attestor: name, inputs }: VerificationQuery): Promise<Attestor> {
     const known = policy.attestors.find((attestor) => attestor.name === name)
     if (known === undefined) throw new TypeError(`policy ${policy.name} has no attestor ${name}`)
     if (known.kind !== 'unresolved') return known
@@ -307,7 +307,7 @@ export class Resolver {
 }
 
 /** The attestation that a question names, if it names one. */
-function requireAttestation({ policy, attestation: name }: Asked): Attestation | undefined {
+function requireAttestation({ policy, attestation: name }: VerificationQuery): Attestation | undefined {
   const attestation = policy.attestations.find((each) => each.name === name)
   if (name === attestation?.name) return attestation
   throw new TypeError(`policy ${policy.name} has no attestation ${name}`)

@@ -25,7 +25,7 @@ export interface AttestorInputs {
  * A verification to make: an image's signature, or one of the policy's attestations, by one
  * attestor.
  */
-export interface Asked {
+export interface VerificationQuery {
   policy: CompiledPolicy
   image: string
   attestor: string
@@ -36,7 +36,7 @@ export interface Asked {
 
 /** A verification with its answer. */
 export interface Learned {
-  asked: Asked
+  query: VerificationQuery
   settled: Settled
 }
 
@@ -47,17 +47,17 @@ export interface Learned {
 export class SettledCalls {
   readonly #all = new Map<string, Map<string, Map<string, Learned>>>()
 
-  get(asked: Asked): Settled | undefined {
-    return this.#all.get(asked.policy.hash)?.get(asked.image)?.get(keyOf(asked))?.settled
+  get(query: VerificationQuery): Settled | undefined {
+    return this.#all.get(query.policy.hash)?.get(query.image)?.get(keyOf(query))?.settled
   }
 
-  set(asked: Asked, settled: Settled): void {
-    const { policy, image } = asked
+  set(query: VerificationQuery, settled: Settled): void {
+    const { policy, image } = query
     const images = this.#all.get(policy.hash) ?? new Map<string, Map<string, Learned>>()
     this.#all.set(policy.hash, images)
     const known = images.get(image) ?? new Map<string, Learned>()
     images.set(image, known)
-    known.set(keyOf(asked), { asked, settled })
+    known.set(keyOf(query), { query, settled })
   }
 
   /**
@@ -68,15 +68,15 @@ export class SettledCalls {
     const known = this.#all.get(policy.hash)?.get(image)
     if (known === undefined) return []
     const found = [...known.values()].map((each) =>
-      each.asked.policy === policy
+      each.query.policy === policy
         ? each
-        : { asked: { ...each.asked, policy }, settled: each.settled },
+        : { query: { ...each.query, policy }, settled: each.settled },
     )
-    return found.length < 2 ? found : found.sort((a, b) => compare(policy, a.asked, b.asked))
+    return found.length < 2 ? found : found.sort((a, b) => compare(policy, a.query, b.query))
   }
 }
 
-function keyOf({ attestor, attestation, inputs }: Asked): string {
+function keyOf({ attestor, attestation, inputs }: VerificationQuery): string {
   // The bare name is a safe key unless it could be taken for the JSON below.
   if (attestation === undefined && inputs === undefined && !attestor.startsWith('[')) {
     return attestor
@@ -84,9 +84,9 @@ function keyOf({ attestor, attestation, inputs }: Asked): string {
   return JSON.stringify([attestor, attestation ?? null, inputs?.hash ?? null])
 }
 
-function compare({ attestors, attestations }: CompiledPolicy, a: Asked, b: Asked): number {
-  const place = (list: readonly { name: string }[], wanted: string | undefined) =>
-    list.findIndex(({ name }) => name === wanted)
+function compare({ attestors, attestations }: CompiledPolicy, a: VerificationQuery, b: VerificationQuery): number {
+  const place = (list: readonly { name: string }[], requested: string | undefined) =>
+    list.findIndex(({ name }) => name === requested)
   const [left, right] = [a.inputs?.hash ?? '', b.inputs?.hash ?? '']
   return (
     place(attestations, a.attestation) - place(attestations, b.attestation) ||

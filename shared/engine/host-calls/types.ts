@@ -5,7 +5,7 @@ import type { CompiledPolicy } from '../../policy/types.ts'
 import type { RegistryClient } from '../../registry/types.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
 import type { Inconclusive } from './inconclusive.ts'
-import type { Asked } from './settled.ts'
+import type { VerificationQuery } from './settled.ts'
 
 /** The parts that talk to the outside. Loaded when the first question needs them: a covering seal needs neither. */
 export interface Live {
@@ -31,9 +31,9 @@ export interface ResolverOptions {
  * inputs.
  */
 export type Question =
-  | ({ kind: 'signature' } & Asked)
-  | ({ kind: 'attestation'; attestation: string } & Asked)
-  | ({ kind: 'payload'; attestation: string; blob: AttestedBlob } & Asked)
+  | ({ kind: 'signature' } & VerificationQuery)
+  | ({ kind: 'attestation'; attestation: string } & VerificationQuery)
+  | ({ kind: 'payload'; attestation: string; blob: AttestedBlob } & VerificationQuery)
   | { kind: 'data'; policy: CompiledPolicy; image: string }
   | { kind: 'tag'; policy: CompiledPolicy; image: string }
   | { kind: 'context'; policy: CompiledPolicy; call: HostCall }
@@ -46,7 +46,7 @@ export type ValueQuestion = Extract<Question, { kind: 'payload' | 'data' | 'tag'
 export type Bound = 'low' | 'high'
 
 /** The attestor of a call, with its inputs if expressions compute them. */
-export type CallAttestor = Pick<Asked, 'attestor' | 'inputs'>
+export type CallAttestor = Pick<VerificationQuery, 'attestor' | 'inputs'>
 
 /** One evaluation of a policy from its beginning. */
 export interface Pass {
@@ -54,5 +54,5 @@ export interface Pass {
   /** The inconclusive verifications that this pass counted according to its bound. */
   seen: Inconclusive[]
   /** Attestors asked so far, by image and attestation, in their order: only what they attest may be extracted. */
-  asked: Map<string, Map<string, CallAttestor>>
+  query: Map<string, Map<string, CallAttestor>>
 }

@@ -4,7 +4,7 @@ import type { PartialExemption } from '../../policy/exemption.ts'
 import { COUNTS } from '../../policy/image-library.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { Exemptions, Finding, Reason } from '../evaluation.ts'
-import { type CallCache, newPass } from '../host-calls/call-cache.ts'
+import { type CallCache, createPass } from '../host-calls/call-cache.ts'
 
 /**
  * Images for which a failed policy is evaluated again, to tell which of them are at fault: more than
@@ -43,7 +43,7 @@ function decidingReasons(finding: Finding, evaluated: Evaluated): readonly Reaso
   const verified = new Set(
     (finding.learned ?? [])
       .filter(({ settled }) => settled.status === 'verified' || settled.status === 'sealed')
-      .map(({ asked }) => keyOf(asked)),
+      .map(({ query }) => keyOf(query)),
   )
   const isMissing = (reason: Reason) => !verified.has(keyOf(reason))
   if (byImage.size === 1 && reasons.every(isMissing)) return reasons
@@ -71,7 +71,7 @@ function decidingReasons(finding: Finding, evaluated: Evaluated): readonly Reaso
 function retrial({ prepared }: Finding, image: string, { view, callCache, exemptions }: Evaluated) {
   const alone = onlyImage(image, exemptions.get(prepared))
   return (isAssumed: (evidence: Evidence) => boolean): string => {
-    const pass = newPass('low')
+    const pass = createPass('low')
     const host: Host = (call) => {
       const answer = callCache.peek(prepared.policy, call, pass)
       const attestors = call.args.at(-1)

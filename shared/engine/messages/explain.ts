@@ -1,14 +1,14 @@
 import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { toAdmissionError, toPublicError } from '../../errors.ts'
-import { annotationOf, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
 import type { Finding } from '../evaluation.ts'
 import type { EngineOptions, EngineRun } from '../instance.ts'
 import type { PinningFailure } from '../pinning.ts'
 import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
-import { NO_SEALING_KEY, unpinnedText } from './outage.ts'
+import { NO_SEALING_KEY, describeUnpinned } from './outage.ts'
 import { recordKey } from './reporting.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
@@ -101,7 +101,7 @@ async function whyUnsealed({
   call,
 }: Circumstances): Promise<string | undefined> {
   if (use.startsWith('unavailable')) return `the key service is ${use}`
-  if (!annotationOf(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY)) return undefined
+  if (!getAnnotation(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY)) return undefined
   try {
     await options.keyRing?.current(options.now(), call.signal)
     return NO_SEALING_KEY
@@ -129,7 +129,7 @@ async function whyUnpinned(
   }
   const isUnsealed =
     /^(absent|unavailable)/.test(seal.use) &&
-    annotationOf(request.object, OUTCOMES_ANNOTATION) !== undefined
+    getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined
   if (!isUnsealed && !request.subResource) return finding
   try {
     await resolver.resolve(image, policy)
@@ -137,6 +137,6 @@ async function whyUnpinned(
   } catch (thrown) {
     const error = toAdmissionError(thrown, 'resolving')
     if (error.code === 'INTERNAL') return finding
-    return { ...finding, status: 'error', message: unpinnedText([{ image, error }]) }
+    return { ...finding, status: 'error', message: describeUnpinned([{ image, error }]) }
   }
 }

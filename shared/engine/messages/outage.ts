@@ -22,7 +22,7 @@ export function outage({ code, message }: AdmissionError, image: string): string
 }
 
 /** Why these images could not be pinned: the outage prefix, then Kyverno's message. */
-export function unpinnedText(
+export function describeUnpinned(
   failures: readonly { image: string; error: AdmissionError }[],
 ): string {
   const outages = new Set(failures.map(({ image, error }) => outage(error, image)))

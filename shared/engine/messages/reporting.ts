@@ -30,7 +30,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
 }
 
 /** The rule name that Kyverno reports for such a finding. */
-export function ruleOf({ prepared, status, message, exempt }: Finding): string {
+export function getRuleName({ prepared, status, message, exempt }: Finding): string {
   if (exempt) return 'exception'
   if (status !== 'error') return prepared.policy.name
   return message.startsWith('failed to execute matching: ') ? 'match' : 'evaluation'
@@ -83,7 +83,7 @@ export function unpinnedWarnings(
  * says what it requires, not what was found. The reason comes first because long warnings are
  * truncated. Exceptions that could not be judged come before them. Audit-only policies give none.
  */
-export function warningsOf(findings: readonly Finding[]): string[] {
+export function toWarnings(findings: readonly Finding[]): string[] {
   const failures = findings.filter(({ status, prepared }) => {
     return (
       (status === 'fail' || status === 'error') &&

@@ -15,7 +15,7 @@ export interface EvidenceCall {
  * The verifications that a policy's variables and validations may ask for, each once. Where the
  * text does not say which attestor or attestation a call gets, it may be any.
  */
-export function callsOf(policy: CompiledPolicy): EvidenceCall[] {
+export function findCalls(policy: CompiledPolicy): EvidenceCall[] {
   const found = new Map<string, EvidenceCall>()
   for (const { call, whole } of callsIn(policy)) {
     if (!COUNTS.has(call.fn)) continue

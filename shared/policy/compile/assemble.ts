@@ -1,6 +1,6 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { moreNeverHurts } from '../analysis/signature-counts.ts'
-import { attestationsOf } from '../document/attestations.ts'
+import { toAttestations } from '../document/attestations.ts'
 import { credentialNames } from '../document/credentials.ts'
 import type { PolicyDocument } from '../document/schema.ts'
 import { formatPath, type Path } from '../document/shape.ts'
@@ -57,7 +57,7 @@ export function assemble(
     images: named('images'),
     variables,
     attestors: parts.attestors,
-    attestations: attestationsOf(spec.attestations),
+    attestations: toAttestations(spec.attestations),
     validations,
     auditAnnotations: spec.auditAnnotations.map(({ key }, i) => ({
       key,

@@ -2,7 +2,7 @@ import type { CheckedExpression } from '../../cel/types.ts'
 import { expiryNote } from '../../signature/sigstore/attestor.ts'
 import { Dependencies } from '../analysis/dependencies.ts'
 import { type CosignSpec, isGiven } from '../document/attestors.ts'
-import { expressionsOf } from '../document/expressions.ts'
+import { listExpressions } from '../document/expressions.ts'
 import type { PolicySpec } from '../document/schema.ts'
 import { addNote, type Diagnostics, formatPath, type Path } from '../document/shape.ts'
 import type { CompiledPolicy } from '../types.ts'
@@ -51,7 +51,7 @@ function addRequesterControlNotes(
   notes: Diagnostics,
 ): void {
   const dependencies = new Dependencies(REQUESTER_CONTROLLED)
-  for (const { role, name, path: where } of expressionsOf(spec, path)) {
+  for (const { role, name, path: where } of listExpressions(spec, path)) {
     const ast = compiled.get(formatPath(where))?.ast
     if (ast === undefined) continue
     if (name !== undefined) dependencies.variable(name, ast)

@@ -13,7 +13,7 @@ import { checkSecrets } from '../document/credentials.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { PolicySpec } from '../document/schema.ts'
 import { type Diagnostics, formatPath, type Path } from '../document/shape.ts'
-import { type AttestorExpression, draftOf, type PolicyAttestor } from '../types.ts'
+import { type AttestorExpression, getDraft, type PolicyAttestor } from '../types.ts'
 import { type CosignDraft, checkedCosign, cosignDraft, FieldDiagnostic } from './cosign.ts'
 
 /** Part of every policy hash. Increment it when the meaning of an unchanged document changes. */
@@ -32,7 +32,7 @@ export interface AttestorContext {
  * Compiles the attestors of a policy. Literal keys are validated here, so that a bad one fails at
  * load time; the results of expressions are validated at request time.
  */
-export async function attestorsOf(
+export async function compileAttestors(
   spec: PolicySpec,
   path: Path,
   context: AttestorContext,
@@ -64,7 +64,7 @@ export async function policyHash(
   options: LoadOptions,
 ): Promise<string> {
   const keys = attestors.map((attestor) => {
-    const draft = draftOf(attestor)
+    const draft = getDraft(attestor)
     const kms = draft.kind === 'cosign-key' && 'kms' in draft.key ? draft.key.kms : undefined
     const resolved = kms === undefined ? null : { ...resolveKey(kms, options) }
     return { name: attestor.name, hash: attestor.hash, resolved }

@@ -3,7 +3,7 @@ import type { MacroTable } from '../../cel/compile/parse/parse.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
 import { rewritePrefix } from '../../cel/compile/rewrite.ts'
 import { isRecord } from '../../json.ts'
-import { expressionsOf } from '../document/expressions.ts'
+import { listExpressions } from '../document/expressions.ts'
 import { own, type Path } from '../document/shape.ts'
 import type { AutogenConfig } from '../types.ts'
 
@@ -54,9 +54,9 @@ export const POD_CONTROLLERS: readonly string[] = Object.values(CONTROLLERS)
 export function autogenVariants(spec: unknown, macros: MacroTable): readonly AutogenVariant[] {
   const operations = podOperations(spec)
   if (operations === undefined || !isRecord(spec)) return []
-  const wanted = wantedControllers(spec)
+  const requested = wantedControllers(spec)
   return (['defaults', 'cronjobs'] as const).flatMap((config) => {
-    const targets = CONTROLLERS[config].filter(({ resource }) => wanted(resource))
+    const targets = CONTROLLERS[config].filter(({ resource }) => requested(resource))
     if (targets.length === 0) return []
     return [{ config, targets, spec: specFor(spec, { config, targets, operations }, macros) }]
   })
@@ -108,7 +108,7 @@ function specFor(
     ...(selector === undefined ? {} : { namespaceSelector: structuredClone(selector) }),
     resourceRules: rulesFor(targets, operations),
   }
-  for (const { path, source } of expressionsOf(spec, [])) {
+  for (const { path, source } of listExpressions(spec, [])) {
     setAt(copy, path, rewriteForPods(source, config, macros))
   }
   return copy

@@ -10,11 +10,11 @@ import { isRecord } from '../../json.ts'
 import { Dependencies } from '../analysis/dependencies.ts'
 import {
   type ExpressionRole,
-  expressionsOf,
+  listExpressions,
   type SourceExpression,
 } from '../document/expressions.ts'
 import { type Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
-import { NAMESPACE_NEED, planOptions, runtimeFor } from '../prepare.ts'
+import { NAMESPACE_NEED, planOptions, createRuntime } from '../prepare.ts'
 import type { PolicyError } from '../types.ts'
 import {
   fileEnvironment,
@@ -55,7 +55,7 @@ export async function compileExpressions(
   const attestors = namesOf(spec, 'attestors')
   const attestations = namesOf(spec, 'attestations')
   const dependencies = new Dependencies(['attestors'])
-  const expressions = expressionsOf(spec, path)
+  const expressions = listExpressions(spec, path)
   const order = new VariableOrder(expressions)
   for (const expression of expressions) {
     const environment = environments.for(expression.role)
@@ -161,7 +161,7 @@ async function compileOne(
     return undefined
   }
   const { checked } = result
-  const planned = planWith(checked, planOptions(await runtimeFor([checked])))
+  const planned = planWith(checked, planOptions(await createRuntime([checked])))
   if (planned.ok) return withNamespaceNeed(checked)
   return errors.add(path, planned.message, 'CEL_PROGRAM')
 }

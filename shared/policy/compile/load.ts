@@ -1,9 +1,9 @@
-import { kindOf } from '../document/kinds.ts'
+import { readKind } from '../document/kinds.ts'
 import { nameOf } from '../document/metadata.ts'
 import type { LoadOptions, PolicyFile } from '../document/options.ts'
 import {
   type FileError,
-  objectsOf,
+  listObjects,
   placeOf,
   readDocuments,
   readLookalikes,
@@ -109,7 +109,7 @@ class Loader {
     for (const error of errors) this.#errors.push(fileError(name, error))
     for (const document of documents) {
       const found = new Diagnostics()
-      for (const object of objectsOf(document, found)) await this.#object(name, object)
+      for (const object of listObjects(document, found)) await this.#object(name, object)
       this.#report(name, document, found.found)
     }
   }
@@ -117,7 +117,7 @@ class Loader {
   async #object(file: string, object: SourceObject): Promise<void> {
     const { document, path, value } = object
     const found = { errors: new Diagnostics(), notes: new Diagnostics() }
-    const kind = kindOf(value, path, this.#options.ignoreOtherKinds ?? false, found)
+    const kind = readKind(value, path, this.#options.ignoreOtherKinds ?? false, found)
     const source = `${file}:${document.place(path).line}`
     if (kind === 'PolicyException') await this.#exception(file, object, source, found)
     else if (kind !== undefined) await this.#policy(kind, object, source, found)

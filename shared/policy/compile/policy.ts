@@ -1,6 +1,6 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { checkCredentials } from '../document/credentials.ts'
-import { expressionsOf } from '../document/expressions.ts'
+import { listExpressions } from '../document/expressions.ts'
 import type { LoadOptions } from '../document/options.ts'
 import { signaturePredicates } from '../document/annotations.ts'
 import type { SourceObject } from '../document/read.ts'
@@ -11,7 +11,7 @@ import { addUnmatchableErrors } from '../document/unmatchable.ts'
 import type { CompiledPolicy, PolicyKind } from '../types.ts'
 import { assemble } from './assemble.ts'
 import { addAttestorNotes, addExpiryNotes } from './attestor-notes.ts'
-import { type AttestorContext, attestorsOf, policyHash } from './attestors.ts'
+import { type AttestorContext, compileAttestors, policyHash } from './attestors.ts'
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions, type ExpressionOptions } from './expressions.ts'
@@ -67,7 +67,7 @@ export async function compilePolicy(
   addMigrationNotes(policy, specPath, notes)
   addAutogenNotes(spec, variants.length > 0, specPath, notes)
   if (variants.length > 0) {
-    const written = expressionsOf(own(value, 'spec'), specPath).flatMap(({ path: at }) => {
+    const written = listExpressions(own(value, 'spec'), specPath).flatMap(({ path: at }) => {
       const expression = compiled.get(formatPath(at))
       return expression === undefined ? [] : [[at, expression] as const]
     })
@@ -123,7 +123,7 @@ async function build(
   { source, specPath, shared, options, errors }: Builder,
 ): Promise<CompiledPolicy | undefined> {
   const { spec } = document
-  const attestors = await attestorsOf(spec, specPath, { ...shared, compiled }, options, errors)
+  const attestors = await compileAttestors(spec, specPath, { ...shared, compiled }, options, errors)
   if (errors.count > 0) return undefined
   const hash = await policyHash(spec, attestors, options)
   return assemble(document, { source, hash, attestors, compiled, specPath })
@@ -147,7 +147,7 @@ async function compileVariant(
       : await build(document, compiled, { ...builder, errors: found })
   const controllers = variant.targets.map(({ resource }) => resource).join(', ')
   const sources = new Map(
-    expressionsOf(variant.spec, specPath).map((each) => [formatPath(each.path), each.source]),
+    listExpressions(variant.spec, specPath).map((each) => [formatPath(each.path), each.source]),
   )
   for (const error of found.found) {
     const source = sources.get(formatPath(error.path))

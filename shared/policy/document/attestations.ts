@@ -46,7 +46,7 @@ export interface AttestationFields {
 }
 
 /** The attestations of a spec, with predicate type aliases expanded. */
-export function attestationsOf(fields: readonly AttestationFields[] = []): Attestation[] {
+export function toAttestations(fields: readonly AttestationFields[] = []): Attestation[] {
   return fields.flatMap(({ name, intoto, referrer }): Attestation[] => {
     if (intoto !== undefined) return [{ name, intoto: fullName(intoto.type) }]
     return referrer === undefined ? [] : [{ name, referrer: referrer.type }]

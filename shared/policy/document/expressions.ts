@@ -39,7 +39,7 @@ const PLACES: readonly [ExpressionRole, string, string?][] = [
  * Every expression of a spec, in compile order. Reads the unvalidated document, so that a misspelt
  * field does not hide a misspelt expression.
  */
-export function expressionsOf(spec: unknown, path: Path): SourceExpression[] {
+export function listExpressions(spec: unknown, path: Path): SourceExpression[] {
   if (!isRecord(spec)) return []
   return PLACES.flatMap(([role, list, field]) => {
     const items = own(spec, list)

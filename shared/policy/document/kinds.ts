@@ -25,7 +25,7 @@ const OLD_GROUP = 'kyverno.io'
  * The kind of a loadable object. Any other object yields undefined and an error, or a warning with
  * `ignoreOthers`. A misspelt kind is always an error, so that a typo cannot drop a policy.
  */
-export function kindOf(
+export function readKind(
   value: Record<string, unknown>,
   path: Path,
   ignoreOthers: boolean,

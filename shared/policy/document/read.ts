@@ -94,19 +94,19 @@ function readDocument(
     into.errors.push({ message, place: source.place(offset) })
   }
   if (problems.length > 0 || document.contents === null) return
-  const { value, outline, errors } = readNodes(document, maxValues)
+  const { value, outline: root, errors } = readNodes(document, maxValues)
   for (const { message, node } of errors) {
     into.errors.push({ message, place: source.place(node.range?.[0] ?? 0) })
   }
   if (errors.length > 0 || value === null) return
-  into.documents.push(sourceDocument(source, outline))
+  into.documents.push(sourceDocument(source, root))
 }
 
-export function sourceDocument(source: Source, outline: SourceNode): SourceDocument<JsonValue> {
+export function sourceDocument(source: Source, root: SourceNode): SourceDocument<JsonValue> {
   return {
-    value: outline.value,
-    place: (path, at) => source.placeOf(outline, path, at),
-    placeInText: (path, offset) => source.placeInText(outline, path, offset),
+    value: root.value,
+    place: (path, at) => source.placeOf(root, path, at),
+    placeInText: (path, offset) => source.placeInText(root, path, offset),
   }
 }
 
@@ -142,7 +142,7 @@ const LIST_KINDS: ReadonlySet<unknown> = new Set([
 /**
  * The objects of a document, with Lists expanded recursively. Non-objects are added to `errors`.
  */
-export function objectsOf(document: SourceDocument, errors: Diagnostics): SourceObject[] {
+export function listObjects(document: SourceDocument, errors: Diagnostics): SourceObject[] {
   if (isRecord(document.value)) return expanded(document.value, document, [], errors)
   errors.add([], 'a document must be an object with apiVersion and kind')
   return []

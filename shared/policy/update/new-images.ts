@@ -1,4 +1,4 @@
-import { imagesOf, remember } from '../images.ts'
+import { getImages, remember } from '../images.ts'
 import type { PreparedPolicy } from '../prepare.ts'
 import type { RequestView } from '../request-view.ts'
 
@@ -35,9 +35,9 @@ function extracted(prepared: PreparedPolicy, view: RequestView): ReadonlySet<str
   const { extractors } = prepared
   if (extractors.length === 0) return NONE
   return remember(prepared, view, 'new images', () => {
-    const found = imagesOf(prepared, view)
+    const found = getImages(prepared, view)
     if (found.status === 'error') return undefined
-    const before = view.update && imagesOf(prepared, view.update.unchanged)
+    const before = view.update && getImages(prepared, view.update.unchanged)
     const known = before?.status === 'ok' ? before.map : {}
     return new Set(
       extractors.flatMap(({ name }) => addedTo(known[name] ?? [], found.map[name] ?? [])),

@@ -1,5 +1,5 @@
 import { evaluateAll, type Finding } from '../../engine/evaluation.ts'
-import { attestorsOf } from '../../engine/host-calls/call-parts.ts'
+import { parseAttestors } from '../../engine/host-calls/call-parts.ts'
 import { withoutDigests } from '../../engine/messages/reporting.ts'
 import type { PartialExemption } from '../../policy/exemption.ts'
 import { hasDigest } from '../../policy/images.ts'
@@ -194,7 +194,7 @@ function formatReasons({ value, calls }: Watched<Finding>, images: readonly stri
     calls.some(
       ({ call: { args } }) =>
         attestation === (args.length > 2 ? args[1] : undefined) &&
-        attestorsOf(value.prepared.policy, args.at(-1))?.some((each) => each.attestor === attestor),
+        parseAttestors(value.prepared.policy, args.at(-1))?.some((each) => each.attestor === attestor),
     )
   const texts = value.reasons
     .filter((each) => images.includes(each.image) && wasCalled(each))

@@ -1,5 +1,5 @@
 import type { InputObject } from '../../apiserver/source.ts'
-import { policiesFor } from '../../engine/selection.ts'
+import { createPolicySelector } from '../../engine/selection.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '../../policy/types.ts'
 import { describePolicy } from '../describe.ts'
 import type { ImageJudge, PolicyJudgement } from '../ports.ts'
@@ -26,7 +26,7 @@ export async function createImageJudge(
   const deployment = {
     settings,
     webhooks: await getWebhooks(deployed, settings.cluster),
-    select: policiesFor(deployed),
+    select: createPolicySelector(deployed),
   }
   return {
     policies: [...written].map(([name, input]) => ({ ...describePolicy(input), name })),

@@ -2,9 +2,9 @@ import { isPatchable } from '../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { applyPolicies } from '../../engine/apply-policies.ts'
 import { keepDigests, ofAllWebhooks, restoreDigests } from '../../engine/existing/unchanged.ts'
-import { unpinnedText } from '../../engine/messages/outage.ts'
+import { describeUnpinned } from '../../engine/messages/outage.ts'
 import {
-  digestOf,
+  findDigest,
   groupByTag,
   type Pin,
   patchView,
@@ -18,7 +18,7 @@ import { toAdmissionError } from '../../errors.ts'
 import { pinPatches } from '../../image/pin.ts'
 import { withDigest } from '../../image/reference.ts'
 import { hasDigest } from '../../policy/images.ts'
-import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import { type RequestView, createView } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
@@ -45,7 +45,7 @@ export interface PinnedRequest {
 /** The request as the mutating webhooks leave it, apart from their annotations. */
 export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<PinnedRequest> {
   if (!isPatchable(sent)) return notPinned(sent)
-  const asSent = viewOf(sent)
+  const asSent = createView(sent)
   const view = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
   const { request } = view
   const pins = await getPins(view, run)
@@ -61,10 +61,10 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
     if (hasDigest(view, image) !== false) return
     if (run.settings.services === undefined) return standIn(image, NO_REGISTRY)
     try {
-      digests.set(image, await digestOf(image, by, run.resolver))
+      digests.set(image, await findDigest(image, by, run.resolver))
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'resolving')
-      if (error.code === 'REGISTRY_NOT_FOUND') missing.set(image, unpinnedText([{ image, error }]))
+      if (error.code === 'REGISTRY_NOT_FOUND') missing.set(image, describeUnpinned([{ image, error }]))
       else standIn(image, `could not resolve ${image}: ${error.message}`)
     }
   }

@@ -2,7 +2,7 @@ import { findAllChains } from '../../cel/chains.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import type { Finding } from '../../engine/evaluation.ts'
 import { type JsonValue, stringifyJson } from '../../json.ts'
-import { imagesOf } from '../../policy/images.ts'
+import { getImages } from '../../policy/images.ts'
 import type { RequestView } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 
@@ -37,7 +37,7 @@ export function findImagesRead(
   { prepared, images }: Finding,
   view: RequestView,
 ): readonly string[] {
-  const found = imagesOf(prepared, view)
+  const found = getImages(prepared, view)
   if (found.status === 'error' || !/image/i.test(source)) return []
   const words = new Set(source.match(/[\w-]+/g))
   const named = new Set(

@@ -4,7 +4,7 @@ import { CallCache } from '../../engine/host-calls/call-cache.ts'
 import { IMAGE_CALLS } from '../../engine/host-calls/call-parts.ts'
 import type { Pass } from '../../engine/host-calls/types.ts'
 import { COUNTS, TAG_CALL } from '../../policy/image-library.ts'
-import { type RequestView, viewOf } from '../../policy/request-view.ts'
+import { type RequestView, createView } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { FactSet } from '../../seal/facts.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
@@ -66,7 +66,7 @@ export class ScanCallCache extends CallCache {
    * Returns a view that records an unknown reason when a placeholder or unknown Namespace is read.
    */
   viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
-    const view = viewOf(request, before)
+    const view = createView(request, before)
     const activation = { ...view.activation, ...this.#watched(view) }
     const { namespaceObject } = activation
     activation.namespaceObject = () => {

@@ -72,7 +72,7 @@ export async function findNewest<Content>(
 ): Promise<Examined<Content>> {
   const search = new Search(place)
   const result = await examineLayout(search.layout(), thorough)
-  const error = result.error ?? search.doubt
+  const error = result.error ?? search.error
   return { result: { ...result, ...(error && { error }) }, newest: search.newest }
 }
 
@@ -129,7 +129,7 @@ class Search<Content> {
   }
 
   /** Why `newest` may not be the newest. */
-  get doubt(): AdmissionError | undefined {
+  get error(): AdmissionError | undefined {
     const { newest } = this
     if (newest === undefined) return undefined
     const mayBeNewer = (lost: Listing) =>

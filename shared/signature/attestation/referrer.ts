@@ -13,7 +13,7 @@ import { notaryLayout } from '../notary/image.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { AttestationVerification, NotaryAttestor } from '../types.ts'
-import { dig, instantOf, malformed, quote, readDescriptor } from '../untrusted.ts'
+import { dig, parseInstant, malformed, quote, readDescriptor } from '../untrusted.ts'
 import { describeOmitted } from '../verdict.ts'
 import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
@@ -89,7 +89,7 @@ async function findReferrers(
     .map(({ digest, size, annotations }) => {
       const read = () => readReferrer(digest, subject, artifactType, registry)
       const created = async () =>
-        instantOf(annotations?.[CREATED_ANNOTATION]) ?? (await read()).createdAt
+        parseInstant(annotations?.[CREATED_ANNOTATION]) ?? (await read()).createdAt
       return { location: digest, read, created, screen: async () => size }
     })
   const others = listing.descriptors.filter(isOther).map((each) => quote(each.artifactType))
@@ -114,7 +114,7 @@ async function readReferrer(
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('invalid referrer descriptor, must have only one layer')
   }
-  const createdAt = instantOf(dig(json, 'annotations', CREATED_ANNOTATION))
+  const createdAt = parseInstant(dig(json, 'annotations', CREATED_ANNOTATION))
   return { artifact: descriptor, layer: readDescriptor(layers[0]), createdAt }
 }
 

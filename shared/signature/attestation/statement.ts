@@ -8,7 +8,7 @@ import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { valueAt, plainString } from '../json-span.ts'
-import { dig, instantOf } from '../untrusted.ts'
+import { dig, parseInstant } from '../untrusted.ts'
 
 export interface StatementSources {
   finder: Finder
@@ -48,7 +48,7 @@ export async function examineStatements(
   { finder, check, maxBytes, thorough }: StatementSources,
 ): Promise<AttestationVerification> {
   const { digest, tagPrefix } = subject
-  const wanted = [predicateType]
+  const expected = [predicateType]
   const examine = (
     source: Candidate['source'],
     where: string,
@@ -66,9 +66,9 @@ export async function examineStatements(
       thorough,
     )
   const examined = await Promise.all([
-    examine('bundle', `referrers of ${digest}`, () => finder.amongReferrers(subject, wanted)),
+    examine('bundle', `referrers of ${digest}`, () => finder.amongReferrers(subject, expected)),
     examine('tag', attestationTag(digest, tagPrefix), () =>
-      finder.underAttestationTag(subject, wanted),
+      finder.underAttestationTag(subject, expected),
     ),
   ])
   return conclude(
@@ -100,7 +100,7 @@ function statementsOf(found: FoundSignatures): FoundSignatures<Attested> {
  * The attestation payload in a blob: a referrer's layer as it is, or the statement in a DSSE
  * envelope or Sigstore bundle. Verifies nothing. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`.
  */
-export function payloadIn(blob: Bytes, attestation: Attestation): Bytes {
+export function extractPayload(blob: Bytes, attestation: Attestation): Bytes {
   if ('referrer' in attestation) return blob
   const isBundle = valueAt(blob, ['dsseEnvelope']) !== undefined
   const { json, encoded } = readEnveloping(blob, isBundle ? 'bundle' : 'envelope')
@@ -116,7 +116,7 @@ export function statementTime(
   const [, fields = []] = Object.entries(TIME_FIELDS).find(([name]) => type.startsWith(name)) ?? []
   for (const field of fields) {
     const text = plainString(valueAt(statement, ['predicate', ...field.split('.')]))
-    const at = text && instantOf(new TextDecoder().decode(text.subarray(0, MAX_TIME_BYTES)))
+    const at = text && parseInstant(new TextDecoder().decode(text.subarray(0, MAX_TIME_BYTES)))
     if (at !== undefined) return { at, field: `predicate.${field}` }
   }
   return undefined

@@ -2,7 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import type { Subject } from '../content.ts'
 import type { LayoutResult } from '../layouts/examine.ts'
 import type { AttestationVerification, Candidate, VerifiedPayload } from '../types.ts'
-import { describeCandidates, describeOmitted, describeTypes, nameOf } from '../verdict.ts'
+import { describeCandidates, describeOmitted, describeTypes, describeSubject } from '../verdict.ts'
 import { byAge, type Examined } from './newest.ts'
 
 /** The requested attestation, for the rejection message. */
@@ -18,7 +18,7 @@ export interface Wanted {
  */
 export async function conclude<Content>(
   examined: readonly Examined<Content>[],
-  wanted: Wanted,
+  expected: Wanted,
   payloadOf: (content: Content) => Promise<VerifiedPayload>,
 ): Promise<AttestationVerification> {
   const results = examined.map(({ result }) => result)
@@ -26,7 +26,7 @@ export async function conclude<Content>(
   const [unread] = examined.flatMap(({ result, newest }) => {
     // The layers that a bound leaves out of a tag are the oldest.
     const isComplete = newest !== undefined && result.source === 'tag'
-    return result.error ?? (isComplete ? [] : beyond(result, wanted))
+    return result.error ?? (isComplete ? [] : beyond(result, expected))
   })
   const [newest] = examined.flatMap((each) => each.newest ?? []).sort(byAge)
   if (newest !== undefined) {
@@ -35,7 +35,7 @@ export async function conclude<Content>(
     return { status: 'verified', signer, location, payload, candidates, ...(unread && { unread }) }
   }
   return unread === undefined
-    ? { status: 'rejected', reason: explain(candidates, results, wanted), candidates }
+    ? { status: 'rejected', reason: explain(candidates, results, expected), candidates }
     : { status: 'inconclusive', error: unread, candidates }
 }
 
@@ -55,7 +55,7 @@ function explain(
 ): string {
   if (candidates.length === 0) {
     const found = describeTypes(results.flatMap(({ others }) => others))
-    return `required ${type} not found, found [${found}] for ${nameOf(subject)}`
+    return `required ${type} not found, found [${found}] for ${describeSubject(subject)}`
   }
-  return `no valid attestation of ${type} for ${nameOf(subject)} (${candidates.length} checked): ${describeCandidates(candidates)}`
+  return `no valid attestation of ${type} for ${describeSubject(subject)} (${candidates.length} checked): ${describeCandidates(candidates)}`
 }

@@ -1,12 +1,12 @@
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { FACT_TTL_MS, REJECTION_TTL_MS, MAX_CACHE_ENTRIES } from '../../limits/cache.ts'
 import { MAX_CACHED_CANDIDATES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits/signature.ts'
-import { repositoryOf } from '../../registry/session.ts'
+import { toRepository } from '../../registry/session.ts'
 import type { Repository, ResolvedImage } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'
-import { storeOf, toSubject } from '../content.ts'
+import { getStore, toSubject } from '../content.ts'
 import type { Finders } from '../layouts/discover.ts'
-import { sourceSession, subjectOf } from '../layouts/source.ts'
+import { sourceSession, toSubject } from '../layouts/source.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { Attestation, AttestationVerification, Attestor, VerificationContext, Verifier } from '../types.ts'
 import { Cache } from '../../cache.ts'
@@ -40,7 +40,7 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
     recallAttestation(reference, attestation, attestor, cluster) {
       const { digest } = reference
       if (digest === undefined) return undefined
-      const id = cacheKey(repositoryOf(reference), digest, attestation, attestor, cluster)
+      const id = cacheKey(toRepository(reference), digest, attestation, attestor, cluster)
       return verdicts.get(id, now())
     },
     async verifyAttestation(image, attestation, attestor, context) {
@@ -56,12 +56,12 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
       return cached() ?? context.registry.afterOthers?.(id, verify, cached) ?? verify()
     },
     async readPayload(reference, attestation, attestor, blob, registry) {
-      const { payloadIn } = await import('./statement.ts')
-      const about = { repository: repositoryOf(reference), digest: reference.digest ?? '' }
-      const store = storeOf(subjectOf(about, attestor))
+      const { extractPayload } = await import('./statement.ts')
+      const about = { repository: toRepository(reference), digest: reference.digest ?? '' }
+      const store = getStore(toSubject(about, attestor))
       const descriptor = { ...blob, mediaType: '' }
       const session = sourceSession(registry, attestor)
-      return payloadIn(await session.attestation(store, descriptor), attestation)
+      return extractPayload(await session.attestation(store, descriptor), attestation)
     },
   }
 }
@@ -73,8 +73,8 @@ function cacheKey(
   attestor: Attestor,
   cluster: string,
 ): string {
-  const wanted = 'intoto' in attestation ? ['i', attestation.intoto] : ['r', attestation.referrer]
-  return JSON.stringify([cluster, attestor.hash, host, repository, digest, ...wanted])
+  const expected = 'intoto' in attestation ? ['i', attestation.intoto] : ['r', attestation.referrer]
+  return JSON.stringify([cluster, attestor.hash, host, repository, digest, ...expected])
 }
 
 /**
@@ -104,7 +104,7 @@ async function examine(
   { registry, signal }: VerificationContext,
   sources: Sources,
 ): Promise<AttestationVerification> {
-  const subject = subjectOf(toSubject(image), attestor)
+  const subject = toSubject(toSubject(image), attestor)
   if ('referrer' in attestation) {
     if (attestor.kind !== 'notary') {
       return { status: 'rejected', reason: COSIGN_NEEDS_IN_TOTO, candidates: [] }

@@ -48,7 +48,7 @@ export const SIGSTORE_HASHES: Readonly<Record<string, HashAlgorithm>> = {
 }
 
 /** The digest of the bytes. */
-export async function digestOf(hash: HashAlgorithm, bytes: Bytes): Promise<Bytes> {
+export async function computeDigest(hash: HashAlgorithm, bytes: Bytes): Promise<Bytes> {
   if (hash === 'sha256') return sha256(bytes)
   return new Uint8Array(await crypto.subtle.digest(HASHES[hash].name, bytes))
 }

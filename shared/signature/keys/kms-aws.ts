@@ -2,7 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import { MAX_KMS_MESSAGE_BYTES } from '../../limits/kms.ts'
 import type { KmsKey, KmsPort, KmsPublicKey, KmsVerification } from '../../ports.ts'
 import type { HashAlgorithm } from '../types.ts'
-import { digestOf, importVerifyingKey, type Scheme, type VerifyingKey } from './key.ts'
+import { computeDigest, importVerifyingKey, type Scheme, type VerifyingKey } from './key.ts'
 import type { ConfirmCall, FetchedKey } from './kms-service.ts'
 
 const RSA = ['RSASSA_PKCS1_V1_5', 'RSASSA_PSS'].flatMap((scheme) =>
@@ -38,7 +38,7 @@ async function toVerification(
   { keyId }: KmsKey,
 ): Promise<KmsVerification> {
   if (hash !== undefined) {
-    const digest = await digestOf(hash, message)
+    const digest = await computeDigest(hash, message)
     return { digest, signature, algorithm: `${scheme}_${hash.replace('sha', 'SHA_')}` }
   }
   if (message.length <= MAX_KMS_MESSAGE_BYTES) {
@@ -103,13 +103,13 @@ function schemesOf(algorithms: readonly string[]): readonly Scheme[] {
 function hashFor(
   scheme: Scheme,
   algorithms: readonly string[],
-  wanted: HashAlgorithm | undefined,
+  expected: HashAlgorithm | undefined,
 ): HashAlgorithm | undefined {
   if (scheme === 'ED25519') return 'sha512'
   const hashes = (['sha256', 'sha384', 'sha512'] as const).filter((hash) =>
     algorithms.includes(`${scheme}_${hash.replace('sha', 'SHA_')}`),
   )
-  return wanted === undefined ? hashes[0] : hashes.find((hash) => hash === wanted)
+  return expected === undefined ? hashes[0] : hashes.find((hash) => hash === expected)
 }
 
 function unfit(target: KmsKey, reason: string): AdmissionError {

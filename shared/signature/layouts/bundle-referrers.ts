@@ -3,9 +3,9 @@ import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { BUNDLE_START_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
-import { type FoundSignature, type FoundSignatures, type SignedContent, type Subject, storeOf } from '../content.ts'
+import { type FoundSignature, type FoundSignatures, type SignedContent, type Subject, getStore } from '../content.ts'
 import { SIGN_PREDICATE, unwantedPredicate } from '../statement.ts'
-import { dig, equalsDigest, instantOf, malformed, quote, readDescriptor } from '../untrusted.ts'
+import { dig, equalsDigest, parseInstant, malformed, quote, readDescriptor } from '../untrusted.ts'
 import { BUNDLE_PREFIX, isSignatureOnly, readBundleContent } from './bundle.ts'
 import { OCI11_SIGNATURE, payloadsIn } from './cosign.ts'
 import { assertSubject, CREATED_ANNOTATION, EMPTY_TYPE, listedType, statedType, unlisted } from './referrer.ts'
@@ -23,10 +23,10 @@ const PREDICATE_ANNOTATION = 'dev.sigstore.bundle.predicateType'
 export async function findBundles(
   subject: Subject,
   registry: RegistrySession,
-  wanted: readonly string[] = [SIGN_PREDICATE],
+  expected: readonly string[] = [SIGN_PREDICATE],
 ): Promise<FoundSignatures> {
-  const listing = await registry.referrers(storeOf(subject), subject.digest)
-  const isForSignatures = wanted.includes(SIGN_PREDICATE)
+  const listing = await registry.referrers(getStore(subject), subject.digest)
+  const isForSignatures = expected.includes(SIGN_PREDICATE)
   const signatures: FoundSignature[] = []
   const others: string[] = []
   for (const descriptor of listing.descriptors) {
@@ -34,26 +34,26 @@ export async function findBundles(
     if (!isBundleType(type) && !(isForSignatures && type === OCI11_SIGNATURE)) continue
     const { digest, annotations = {} } = descriptor
     const predicateType = annotations[PREDICATE_ANNOTATION]
-    if (isUnwanted(predicateType, wanted)) {
+    if (isUnwanted(predicateType, expected)) {
       others.push(quote(predicateType))
       continue
     }
-    const manifest = () => bundleManifest(digest, subject, registry, wanted)
-    const layer = once(async () => screenedLayer(await manifest(), subject, registry, wanted))
+    const manifest = () => bundleManifest(digest, subject, registry, expected)
+    const layer = once(async () => screenedLayer(await manifest(), subject, registry, expected))
     signatures.push({
       location: digest,
       // The fallback index that cosign writes has no annotations.
       created: async () =>
-        (predicateType && instantOf(annotations[CREATED_ANNOTATION])) ||
-        instantOf(dig(await manifest(), 'annotations', CREATED_ANNOTATION)),
+        (predicateType && parseInstant(annotations[CREATED_ANNOTATION])) ||
+        parseInstant(dig(await manifest(), 'annotations', CREATED_ANNOTATION)),
       async screen() {
         const found = await layer()
         // A small one is fetched whole in place of its start.
         if (found && found.size <= BUNDLE_START_BYTES)
-          await download(found, subject, registry, wanted)
+          await download(found, subject, registry, expected)
         return found?.size ?? 0
       },
-      read: async () => readReferrer(await layer(), subject, registry, wanted),
+      read: async () => readReferrer(await layer(), subject, registry, expected),
       ...(isForSignatures && { nested: () => readPayloads(descriptor, subject, registry) }),
     })
   }
@@ -70,7 +70,7 @@ async function readPayloads(
   registry: RegistrySession,
 ): Promise<FoundSignatures | undefined> {
   if ((listedType(descriptor) ?? OCI11_SIGNATURE) !== OCI11_SIGNATURE) return undefined
-  const manifest = await registry.manifest(storeOf(subject), descriptor.digest)
+  const manifest = await registry.manifest(getStore(subject), descriptor.digest)
   if (manifest === undefined || statedType(manifest.json) !== OCI11_SIGNATURE) return undefined
   assertSubject(manifest.json, subject.digest)
   return payloadsIn(manifest, subject, registry)
@@ -81,13 +81,13 @@ async function bundleManifest(
   digest: string,
   subject: Subject,
   registry: RegistrySession,
-  wanted: readonly string[],
+  expected: readonly string[],
 ): Promise<JsonValue | undefined> {
-  const manifest = await registry.manifest(storeOf(subject), digest)
+  const manifest = await registry.manifest(getStore(subject), digest)
   if (manifest === undefined) throw malformed('the referrer is listed but does not exist')
   if (!isBundleManifest(manifest.json)) return undefined
   const stated = dig(manifest.json, 'annotations', PREDICATE_ANNOTATION)
-  if (isUnwanted(stated, wanted)) throw unwantedPredicate(stated, wanted)
+  if (isUnwanted(stated, expected)) throw unwantedPredicate(stated, expected)
   return manifest.json
 }
 
@@ -95,8 +95,8 @@ async function bundleManifest(
  * True when the annotation rules a bundle out. With a signing config, as by default in cosign 3,
  * `cosign attest` 2.6 to 3.0 annotates every attestation as a signature.
  */
-function isUnwanted(stated: JsonValue | undefined, wanted: readonly string[]): boolean {
-  return typeof stated === 'string' && stated !== SIGN_PREDICATE && !wanted.includes(stated)
+function isUnwanted(stated: JsonValue | undefined, expected: readonly string[]): boolean {
+  return typeof stated === 'string' && stated !== SIGN_PREDICATE && !expected.includes(stated)
 }
 
 /** The bundle's layer. Of a large one whose annotation tells nothing, the start may show an unwanted type. */
@@ -104,15 +104,15 @@ async function screenedLayer(
   manifest: JsonValue | undefined,
   subject: Subject,
   registry: RegistrySession,
-  wanted: readonly string[],
+  expected: readonly string[],
 ): Promise<Descriptor | undefined> {
   if (manifest === undefined) return undefined
   const layer = readBundleLayer(manifest, subject.digest)
   const stated = dig(manifest, 'annotations', PREDICATE_ANNOTATION) ?? SIGN_PREDICATE
   if (stated !== SIGN_PREDICATE || layer.size <= BUNDLE_START_BYTES) return layer
-  const start = await registry.blobStart(storeOf(subject), layer.digest, BUNDLE_START_BYTES)
+  const start = await registry.blobStart(getStore(subject), layer.digest, BUNDLE_START_BYTES)
   const type = start && predicateTypeIn(start)
-  if (type !== undefined && !wanted.includes(type)) throw unwantedPredicate(type, wanted)
+  if (type !== undefined && !expected.includes(type)) throw unwantedPredicate(type, expected)
   return layer
 }
 
@@ -120,23 +120,23 @@ function download(
   layer: Descriptor,
   subject: Subject,
   registry: RegistrySession,
-  wanted: readonly string[],
+  expected: readonly string[],
 ): Promise<Bytes> {
-  return isSignatureOnly(wanted)
-    ? registry.blob(storeOf(subject), layer, MAX_BLOB_BYTES)
-    : registry.attestation(storeOf(subject), layer)
+  return isSignatureOnly(expected)
+    ? registry.blob(getStore(subject), layer, MAX_BLOB_BYTES)
+    : registry.attestation(getStore(subject), layer)
 }
 
 async function readReferrer(
   layer: Descriptor | undefined,
   subject: Subject,
   registry: RegistrySession,
-  wanted: readonly string[],
+  expected: readonly string[],
 ): Promise<SignedContent | undefined> {
   if (layer === undefined) return undefined
-  const bytes = await download(layer, subject, registry, wanted)
+  const bytes = await download(layer, subject, registry, expected)
   const manifestBytes = () => imageManifestBytes(subject, registry)
-  return { ...(await readBundleContent(bytes, subject.digest, manifestBytes, wanted)), blob: layer }
+  return { ...(await readBundleContent(bytes, subject.digest, manifestBytes, expected)), blob: layer }
 }
 
 /** By its artifact type where it has one, else by the media type of a layer. */

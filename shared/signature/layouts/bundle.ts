@@ -3,7 +3,7 @@ import type { JsonValue } from '../../json.ts'
 import { MAX_ATTESTATION_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import type { SignedContent } from '../content.ts'
 import { type Envelope, IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
-import { digestOf, SIGSTORE_HASHES } from '../keys/key.ts'
+import { computeDigest, SIGSTORE_HASHES } from '../keys/key.ts'
 import { readStatement, SIGN_PREDICATE } from '../statement.ts'
 import { dig, digestHex, malformed, quote, readSignature } from '../untrusted.ts'
 
@@ -30,7 +30,7 @@ export async function readBundleContent(
   bytes: Bytes,
   digest: string,
   manifest: () => Promise<Bytes>,
-  wanted: readonly string[] = [SIGN_PREDICATE],
+  expected: readonly string[] = [SIGN_PREDICATE],
 ): Promise<SignedContent> {
   const { json: bundle, encoded } = readEnveloping(bytes, 'bundle')
   const mediaType = dig(bundle, 'mediaType')
@@ -42,12 +42,12 @@ export async function readBundleContent(
   if (envelope !== undefined && messageSignature === undefined) {
     const value = fromHex(digestHex(digest)) ?? new Uint8Array()
     const artifact = { digest: { algorithm: 'sha256' as const, value } }
-    const opened = openEnvelope(envelope, maxPayloadBytes(wanted), IN_TOTO, encoded)
-    const content = readDsse(opened, digest, wanted)
+    const opened = openEnvelope(envelope, maxPayloadBytes(expected), IN_TOTO, encoded)
+    const content = readDsse(opened, digest, expected)
     return { ...content, bundle: { json: bundle, envelope: opened, artifact } }
   }
   if (envelope === undefined && messageSignature !== undefined) {
-    if (!wanted.includes(SIGN_PREDICATE)) throw malformed('a message signature, not an attestation')
+    if (!expected.includes(SIGN_PREDICATE)) throw malformed('a message signature, not an attestation')
     const content = await readMessageSignature(messageSignature, await manifest())
     return { ...content, bundle: { json: bundle, artifact: { bytes: content.message } } }
   }
@@ -56,20 +56,20 @@ export async function readBundleContent(
 }
 
 /** A signature's statement is small; attestations may be large. */
-function maxPayloadBytes(wanted: readonly string[]): number {
-  return isSignatureOnly(wanted) ? MAX_PAYLOAD_BYTES : MAX_ATTESTATION_BYTES
+function maxPayloadBytes(expected: readonly string[]): number {
+  return isSignatureOnly(expected) ? MAX_PAYLOAD_BYTES : MAX_ATTESTATION_BYTES
 }
 
-export function isSignatureOnly(wanted: readonly string[]): boolean {
-  return wanted.every((type) => type === SIGN_PREDICATE)
+export function isSignatureOnly(expected: readonly string[]): boolean {
+  return expected.every((type) => type === SIGN_PREDICATE)
 }
 
 function readDsse(
   { payload, message, signature }: Envelope,
   digest: string,
-  wanted: readonly string[],
+  expected: readonly string[],
 ): SignedContent {
-  const { annotations } = readStatement(payload, digest, wanted)
+  const { annotations } = readStatement(payload, digest, expected)
   return { message, signature, statement: payload, annotations }
 }
 
@@ -82,7 +82,7 @@ async function readMessageSignature(value: JsonValue, manifest: Bytes): Promise<
   const claimed = dig(value, 'messageDigest', 'digest')
   const short = typeof claimed === 'string' && claimed.length <= MAX_DIGEST_CHARS
   const claimedBytes = short ? fromBase64(claimed) : undefined
-  const actual = await digestOf(hash, manifest)
+  const actual = await computeDigest(hash, manifest)
   if (claimedBytes === undefined || !equal(claimedBytes, actual)) {
     throw malformed('message digest is not the digest of the image manifest')
   }

@@ -8,7 +8,7 @@ import {
   type Omission,
   type SignedContent,
   type Subject,
-  storeOf,
+  getStore,
 } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { readStatement, stringMembers } from '../statement.ts'
@@ -66,7 +66,7 @@ export async function findTagSignatures(
   registry: RegistrySession,
 ): Promise<FoundSignatures> {
   const tag = signatureTag(subject.digest, subject.tagPrefix)
-  const manifest = await registry.manifest(storeOf(subject), tag)
+  const manifest = await registry.manifest(getStore(subject), tag)
   return manifest === undefined ? NONE : payloadsIn(manifest, subject, registry, 'tag')
 }
 
@@ -78,17 +78,17 @@ export async function findTagSignatures(
 export async function findTagAttestations(
   subject: Subject,
   registry: RegistrySession,
-  wanted: readonly string[],
+  expected: readonly string[],
 ): Promise<FoundSignatures> {
   const tag = attestationTag(subject.digest, subject.tagPrefix)
-  const manifest = await registry.manifest(storeOf(subject), tag)
+  const manifest = await registry.manifest(getStore(subject), tag)
   if (manifest === undefined) return NONE
   const others: string[] = []
   const all = layersOf(manifest).flatMap(({ layer, location }) => {
     const stated = dig(layer, 'annotations', 'predicateType')
-    if (typeof stated !== 'string' || wanted.includes(stated)) {
+    if (typeof stated !== 'string' || expected.includes(stated)) {
       const screen = async () => readDescriptor(layer).size
-      return [{ location, screen, read: () => readEnvelopeLayer(layer, subject, registry, wanted) }]
+      return [{ location, screen, read: () => readEnvelopeLayer(layer, subject, registry, expected) }]
     }
     others.push(quote(stated))
     return []
@@ -139,7 +139,7 @@ async function readPayloadLayer(
   if (descriptor.size > MAX_PAYLOAD_BYTES) {
     throw malformed(`payload of ${descriptor.size} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}`)
   }
-  const message = await registry.blob(storeOf(subject), descriptor, MAX_PAYLOAD_BYTES)
+  const message = await registry.blob(getStore(subject), descriptor, MAX_PAYLOAD_BYTES)
   const annotations = dig(layer, 'annotations')
   const signature = readSignatureAnnotation(dig(annotations, SIGNATURE_ANNOTATION))
   const optional = readPayload(message, subject.digest)
@@ -156,13 +156,13 @@ async function readEnvelopeLayer(
   layer: JsonValue,
   subject: Subject,
   registry: RegistrySession,
-  wanted: readonly string[],
+  expected: readonly string[],
 ): Promise<SignedContent> {
   const blob = descriptorOf(layer, DSSE_ENVELOPE)
-  const bytes = await registry.attestation(storeOf(subject), blob)
+  const bytes = await registry.attestation(getStore(subject), blob)
   const { json, encoded } = readEnveloping(bytes, 'envelope')
   const { payload, message, signature } = openEnvelope(json, bytes.length, IN_TOTO, encoded)
-  const statement = readStatement(payload, subject.digest, wanted)
+  const statement = readStatement(payload, subject.digest, expected)
   return {
     message,
     signature,

@@ -9,12 +9,12 @@ export interface Finder {
   /** Under the `.sig` tag. */
   underTag(subject: Subject): Promise<FoundSignatures>
   /** Under the `.att` tag: statements of one of these types. */
-  underAttestationTag(subject: Subject, wanted: readonly string[]): Promise<FoundSignatures>
+  underAttestationTag(subject: Subject, expected: readonly string[]): Promise<FoundSignatures>
   /**
    * Among the referrers: Sigstore bundles with a statement of one of these types, or a signature of
    * the manifest.
    */
-  amongReferrers(subject: Subject, wanted: readonly string[]): Promise<FoundSignatures>
+  amongReferrers(subject: Subject, expected: readonly string[]): Promise<FoundSignatures>
 }
 
 /** One `Finder` per registry session, collected with the session. */
@@ -37,10 +37,10 @@ export class Finders {
     }
     const finder: Finder = {
       underTag: (subject) => findOnce(subject, [], () => findTagSignatures(subject, registry)),
-      underAttestationTag: (subject, wanted) =>
-        findOnce(subject, [wanted], () => findTagAttestations(subject, registry, wanted)),
-      amongReferrers: (subject, wanted) =>
-        findOnce(subject, wanted, () => findBundles(subject, registry, wanted)),
+      underAttestationTag: (subject, expected) =>
+        findOnce(subject, [expected], () => findTagAttestations(subject, registry, expected)),
+      amongReferrers: (subject, expected) =>
+        findOnce(subject, expected, () => findBundles(subject, registry, expected)),
     }
     this.#finders.set(registry, finder)
     return finder

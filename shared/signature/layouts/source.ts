@@ -1,11 +1,11 @@
 import { parseReference } from '../../image/reference.ts'
-import { repositoryOf } from '../../registry/session.ts'
+import { toRepository } from '../../registry/session.ts'
 import type { RegistrySession } from '../../registry/types.ts'
 import type { Subject } from '../content.ts'
 import type { Attestor } from '../types.ts'
 
 /** The subject with the attestor's `cosign.source` applied: signature repository and tag prefix. */
-export function subjectOf(
+export function toSubject(
   about: Pick<Subject, 'repository' | 'digest'>,
   attestor: Attestor,
 ): Subject {
@@ -13,7 +13,7 @@ export function subjectOf(
   const { repository, tagPrefix } = attestor.source
   return {
     ...about,
-    ...(repository === undefined ? {} : { store: repositoryOf(parseReference(repository)) }),
+    ...(repository === undefined ? {} : { store: toRepository(parseReference(repository)) }),
     ...(tagPrefix === undefined ? {} : { tagPrefix }),
   }
 }

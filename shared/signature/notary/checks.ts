@@ -93,8 +93,8 @@ export async function checkAuthenticity({
   if (failure !== undefined) return { failure }
   const [leaf] = envelope.certificates
   return leaf !== undefined && isTrustedIdentity(leaf.subject, policy.trustedIdentities)
-    ? { passed: `${signerOf(envelope)} is trusted` }
-    : { failure: `${signerOf(envelope)} is not a trusted identity` }
+    ? { passed: `${describeSigner(envelope)} is trusted` }
+    : { failure: `${describeSigner(envelope)} is not a trusted identity` }
 }
 
 /** The chain was valid at a trusted time: the signing authority's, a timestamp's, or now. */
@@ -164,14 +164,14 @@ export async function checkRevocation({
     statusOf(revocation, envelope.certificates, stamped?.at),
     ...(stamped ? [statusOf(revocation, stamped.chain)] : []),
   ])
-  const by = (wanted: RevocationStatus['status']) =>
-    statuses.find(({ status }) => status === wanted)?.detail
+  const by = (expected: RevocationStatus['status']) =>
+    statuses.find(({ status }) => status === expected)?.detail
   const revoked = by('revoked')
   if (revoked !== undefined) return { failure: revoked }
   const cutShort = statuses.find((each) => each.status === 'unknown' && each.isCutShort)
-  const doubt = cutShort?.detail ?? by('unknown')
-  if (doubt === undefined) return { passed: by('good') ?? '' }
-  const detail = `revocation status is unknown: ${doubt}`
+  const unknownReason = cutShort?.detail ?? by('unknown')
+  if (unknownReason === undefined) return { passed: by('good') ?? '' }
+  const detail = `revocation status is unknown: ${unknownReason}`
   if (revocation.mode === 'strict' || cutShort !== undefined) {
     throw new AdmissionError('REVOCATION_UNKNOWN', detail)
   }
@@ -193,7 +193,7 @@ async function statusOf(
 }
 
 /** The subject of the signing certificate, for display. */
-export function signerOf({ certificates: [leaf] }: NotaryEnvelope): string {
+export function describeSigner({ certificates: [leaf] }: NotaryEnvelope): string {
   return leaf === undefined ? 'nobody' : printName(leaf.subject)
 }
 

@@ -3,16 +3,16 @@ import { locateElement, TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { distributionPointUrls, distributionUrls, readExtensions } from '../x509/extensions.ts'
-import { booleanValue, DerReader, dottedOid, timeOf } from '../x509/reader.ts'
+import { booleanValue, DerReader, dottedOid, readTime } from '../x509/reader.ts'
 import {
   asUnknown,
   INVALIDITY_DATE,
-  invalidityOf,
+  readInvalidityDate,
   isHeld,
   isSignedBy,
   REASON_CODE,
-  reasonOf,
-  signatureOf,
+  readReason,
+  readSignature,
   unknown,
   unsupported,
   whyNotCurrent,
@@ -110,7 +110,7 @@ async function openList(
 ) {
   const outer = DerReader.only(bytes, 'CRL')
   const tbs = outer.next(TAG.sequence)
-  const signed = signatureOf(outer)
+  const signed = readSignature(outer)
   outer.end()
   if (issuer.keyUsage?.usages.has('cRLSign') === false)
     return 'is from an issuer that may not sign CRLs'
@@ -158,7 +158,7 @@ function parseList(content: Bytes) {
 
 /** A required time. ASN.1 makes `nextUpdate` optional, but a CRL without it could be replayed. */
 function nextTime(reader: DerReader): number {
-  return timeOf(reader.optional(TAG.utcTime) ?? reader.next(TAG.generalizedTime), 'a time of a CRL')
+  return readTime(reader.optional(TAG.utcTime) ?? reader.next(TAG.generalizedTime), 'a time of a CRL')
 }
 
 /** Why a list with this IssuingDistributionPoint (RFC 5280 section 5.2.5) leaves this certificate out, or undefined. */
@@ -193,7 +193,7 @@ function whyNotInScope(
  * critical extension.
  */
 function findEntry(entries: Bytes, serial: Bytes): Bytes | undefined {
-  const wanted = withoutZeros(serial)
+  const expected = withoutZeros(serial)
   let found: Bytes | undefined
   for (let at = 0; at < entries.length; ) {
     const entry = locate(entries, at, TAG.sequence)
@@ -201,7 +201,7 @@ function findEntry(entries: Bytes, serial: Bytes): Bytes | undefined {
     const time = locateElement(entries, number.end)
     if (time === undefined || time.end > entry.end) throw broken()
     if (time.end < entry.end) assertSupportedExtensions(entries, time.end, entry.end)
-    if (equal(withoutZeros(entries.subarray(number.start, number.end)), wanted)) {
+    if (equal(withoutZeros(entries.subarray(number.start, number.end)), expected)) {
       found ??= entries.subarray(entry.start, entry.end)
     }
     at = entry.end
@@ -240,8 +240,8 @@ function parseEntry(content: Bytes, until: number) {
   reader.end()
   const extensions = field ? readExtensions(new DerReader(field.content, 'CRL entry')) : []
   const code = extensions.find(({ oid }) => oid === REASON_CODE)
-  const reason = code ? reasonOf(new DerReader(code.value, 'CRL entry')) : 'unspecified'
-  return { status: 'revoked' as const, reason, ...invalidityOf(extensions), until }
+  const reason = code ? readReason(new DerReader(code.value, 'CRL entry')) : 'unspecified'
+  return { status: 'revoked' as const, reason, ...readInvalidityDate(extensions), until }
 }
 
 function withoutZeros(number: Bytes): Bytes {

@@ -97,17 +97,17 @@ class ReviewSource implements RevocationSource {
         return { result, name: printName(certificate.subject) }
       }),
     )
-    let doubt: RevocationStatus | undefined
+    let firstUnknown: RevocationStatus | undefined
     for (const { result, name } of results) {
-      if (result.status === 'unknown' && (doubt === undefined || result.isCutShort)) {
-        doubt = { ...result, detail: `${name}: ${result.detail}` }
+      if (result.status === 'unknown' && (firstUnknown === undefined || result.isCutShort)) {
+        firstUnknown = { ...result, detail: `${name}: ${result.detail}` }
       }
       if (result.status !== 'revoked') continue
       const { invalidFrom, reason } = result
       if (signedAt !== undefined && invalidFrom !== undefined && signedAt < invalidFrom) continue
       return { status: 'revoked', detail: `${name} is revoked (${reason})` }
     }
-    if (doubt !== undefined) return doubt
+    if (firstUnknown !== undefined) return firstUnknown
     const detail =
       named.length === 0 ? 'no certificate has an OCSP or CRL URL' : 'no certificate is revoked'
     return { status: 'good', detail }
@@ -134,7 +134,7 @@ class ReviewSource implements RevocationSource {
       ...httpUrls(ocspUrls).map((url) => () => this.#askOcsp(url, certificate, issuer)),
       ...httpUrls(crlUrls).map((url) => () => this.#askCrl(url, certificate, issuer)),
     ]
-    const doubts: string[] = []
+    const reasons: string[] = []
     const since = this.#now()
     for (const attempt of attempts) {
       const result = await attempt().catch(asUnknown)
@@ -142,13 +142,13 @@ class ReviewSource implements RevocationSource {
         this.#known.set(id, result, Math.min(result.until, this.#now() + maxTtlOf(result)))
         return result
       }
-      doubts.push(result.detail)
+      reasons.push(result.detail)
     }
-    if (doubts.length === 0) return unknown('it has no usable OCSP or CRL URL')
+    if (reasons.length === 0) return unknown('it has no usable OCSP or CRL URL')
     // Whoever writes a Pod can use up its review. A responder that hangs is still to blame.
     const wasLate = this.#review.signal.aborted && this.#now() - since < UNRESPONSIVE_AFTER_MS
     const isCutShort = wasLate || this.#isBudgetSpent
-    return { status: 'unknown', detail: doubts.join('; '), ...(isCutShort && { isCutShort }) }
+    return { status: 'unknown', detail: reasons.join('; '), ...(isCutShort && { isCutShort }) }
   }
 
   async #askOcsp(

@@ -3,19 +3,19 @@ import { MAX_CERTIFICATES } from '../../limits/signature.ts'
 import { encodeDer, TAG } from '../der.ts'
 import { HASHES } from '../keys/key.ts'
 import { malformed } from '../untrusted.ts'
-import { hashOf, parseAlgorithm } from '../x509/algorithm.ts'
+import { readHash, parseAlgorithm } from '../x509/algorithm.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
 import { areValidAt, isIssuedBy } from '../x509/chain.ts'
 import { readExtensions } from '../x509/extensions.ts'
-import { DerReader, dottedOid, smallInteger, timeOf } from '../x509/reader.ts'
+import { DerReader, dottedOid, smallInteger, readTime } from '../x509/reader.ts'
 import {
   ENUMERATED,
   INVALIDITY_DATE,
-  invalidityOf,
+  readInvalidityDate,
   isSignedBy,
   REASON_CODE,
-  reasonOf,
-  signatureOf,
+  readReason,
+  readSignature,
   unknown,
   unsupported,
   whyNotCurrent,
@@ -87,7 +87,7 @@ export async function readOcsp(bytes: Bytes, query: OcspQuery): Promise<Certific
   const response = DerReader.only(inner.next(TAG.octetString).content, 'OCSP response')
   inner.end()
   const data = response.next(TAG.sequence)
-  const signed = signatureOf(response)
+  const signed = readSignature(response)
   const certificates = response.optional(0xa0)
   response.end()
   const parsed = parseData(data.content)
@@ -113,7 +113,7 @@ function parseData(content: Bytes) {
     ? { name: id.next(TAG.sequence).whole }
     : { keyHash: id.next(TAG.octetString).content }
   id.end()
-  timeOf(reader.next(TAG.generalizedTime), 'producedAt')
+  readTime(reader.next(TAG.generalizedTime), 'producedAt')
   const responses = reader.enter().rest()
   const field = reader.optional(0xa1)
   reader.end()
@@ -193,7 +193,7 @@ async function statusOf(
     if (stale !== undefined) return unknown(`the OCSP response ${stale}`)
     if (single.status === 'good') return { status: 'good', until }
     if (reason === undefined) return unknown('the responder does not know the certificate')
-    return { status: 'revoked', reason, ...invalidityOf(single.extensions), until }
+    return { status: 'revoked', reason, ...readInvalidityDate(single.extensions), until }
   }
   return unknown('the OCSP response does not cover this certificate')
 }
@@ -204,7 +204,7 @@ function parseSingle(reader: DerReader) {
   const revoked = good ? undefined : reader.optional(0xa1)
   const empty = good ?? (revoked ? undefined : reader.next(0x82))
   if (empty !== undefined && empty.content.length > 0) throw malformed('an OCSP status is broken')
-  const from = timeOf(reader.next(TAG.generalizedTime), 'thisUpdate')
+  const from = readTime(reader.next(TAG.generalizedTime), 'thisUpdate')
   const end = reader.optional(0xa0)
   const field = reader.optional(0xa1)
   reader.end()
@@ -220,14 +220,14 @@ function parseSingle(reader: DerReader) {
 /** RevokedInfo. */
 function revocationReason(content: Bytes): string {
   const reader = new DerReader(content, 'OCSP status')
-  timeOf(reader.next(TAG.generalizedTime), 'revocationTime')
+  readTime(reader.next(TAG.generalizedTime), 'revocationTime')
   const field = reader.optional(0xa0)
   reader.end()
-  return field ? reasonOf(new DerReader(field.content, 'OCSP status')) : 'unspecified'
+  return field ? readReason(new DerReader(field.content, 'OCSP status')) : 'unspecified'
 }
 
 function readTime(reader: DerReader): number {
-  const time = timeOf(reader.next(TAG.generalizedTime), 'nextUpdate')
+  const time = readTime(reader.next(TAG.generalizedTime), 'nextUpdate')
   reader.end()
   return time
 }
@@ -255,7 +255,7 @@ async function isAbout(
  */
 function hashNameOf(algorithm: Bytes): string | undefined {
   if (parseAlgorithm(algorithm, 'CertID').oid === SHA1) return 'SHA-1'
-  const hash = hashOf(algorithm, 'CertID')
+  const hash = readHash(algorithm, 'CertID')
   return hash && HASHES[hash].name
 }
 

@@ -2,10 +2,10 @@ import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
-import { signatureAlgorithmOf } from '../x509/algorithm.ts'
+import { readSignatureAlgorithm } from '../x509/algorithm.ts'
 import { verifyUnder } from '../x509/chain.ts'
 import type { Extension } from '../x509/extensions.ts'
-import { DerReader, smallInteger, timeOf } from '../x509/reader.ts'
+import { DerReader, smallInteger, readTime } from '../x509/reader.ts'
 import type { CertificateStatus } from './types.ts'
 
 /** How far the beginning of an OCSP response or a CRL may lie ahead, milliseconds: the difference between two clocks. */
@@ -50,7 +50,7 @@ export function isHeld(result: CertificateStatus): boolean {
 }
 
 /** The name of the reason in an ENUMERATED. Throws `SIGNATURE_MALFORMED` for one that does not exist. */
-export function reasonOf(reader: DerReader): (typeof REASONS)[number] {
+export function readReason(reader: DerReader): (typeof REASONS)[number] {
   const reason = REASONS[smallInteger(reader.next(ENUMERATED).content, 'revocation reason')]
   reader.end()
   if (reason === undefined || reason === 'reserved') throw malformed('unknown revocation reason')
@@ -58,12 +58,12 @@ export function reasonOf(reader: DerReader): (typeof REASONS)[number] {
 }
 
 /** The `invalidityDate` extension as `invalidFrom`, if present. */
-export function invalidityOf(extensions: readonly Extension[]): { invalidFrom?: number } {
+export function readInvalidityDate(extensions: readonly Extension[]): { invalidFrom?: number } {
   const date = extensions.find(({ oid }) => oid === INVALIDITY_DATE)
   if (date === undefined) return {}
   const [element, ...more] = new DerReader(date.value, 'invalidityDate').rest()
   if (element === undefined || more.length > 0) throw malformed('invalidityDate is not a time')
-  return { invalidFrom: timeOf(element, 'invalidityDate') }
+  return { invalidFrom: readTime(element, 'invalidityDate') }
 }
 
 /** The OID of the first unsupported critical extension, which makes its container unusable. */
@@ -85,7 +85,7 @@ export function whyNotCurrent(thisUpdate: number, nextUpdate: number, now: numbe
 }
 
 /** The end of a signed structure: its AlgorithmIdentifier's content and the signature. */
-export function signatureOf(reader: DerReader): { algorithm: Bytes; signature: Bytes } {
+export function readSignature(reader: DerReader): { algorithm: Bytes; signature: Bytes } {
   const algorithm = reader.next(TAG.sequence).content
   const bits = reader.next(TAG.bitString).content
   if (bits[0] !== 0) throw malformed('a signature is not whole bytes')
@@ -98,6 +98,6 @@ export async function isSignedBy(
   message: Bytes,
   { algorithm, signature }: { algorithm: Bytes; signature: Bytes },
 ): Promise<boolean> {
-  const named = signatureAlgorithmOf(algorithm, 'signature algorithm')
+  const named = readSignatureAlgorithm(algorithm, 'signature algorithm')
   return named !== undefined && verifyUnder(spki, named, message, signature)
 }

@@ -1,7 +1,7 @@
 import { type CosignOptions, withHash } from '../attestor.ts'
 import type { Attestor, CosignAttestor, CosignCertificateAttestor, CosignKeylessAttestor, Identity, SigstoreTrust, CheckStep } from '../types.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
-import { lapseOf } from './certificate.ts'
+import { describeLapse } from './certificate.ts'
 import { createIdentityMatcher } from './identity.ts'
 import { createCertificateSigner, createTrust } from './trust.ts'
 import type { SigstoreSigner, Trust, BundleVerdict } from './types.ts'
@@ -62,7 +62,7 @@ export async function loadSignerAndTrust(
 export function expiryNote(attestor: Attestor, now: number): string | undefined {
   if (attestor.kind !== 'cosign-certificate' || !attestor.certificate) return undefined
   const [leaf] = certificatesFromPem(attestor.certificate)
-  const lapse = leaf && lapseOf(leaf, now)
+  const lapse = leaf && describeLapse(leaf, now)
   if (lapse === undefined) return undefined
   return attestor.chain
     ? `the certificate ${lapse}: only signatures with a trusted time within its validity are accepted`
@@ -92,11 +92,11 @@ export async function checkSigstore(
   note?: (step: CheckStep) => void,
 ): Promise<BundleVerdict> {
   const { bundle, layer } = content
-  const wanted = { trust, signer, now, note }
+  const expected = { trust, signer, now, note }
   if (bundle !== undefined) {
-    return verifyBundle(bundle, { artifact: bundle.artifact, ...wanted })
+    return verifyBundle(bundle, { artifact: bundle.artifact, ...expected })
   }
-  if (layer !== undefined) return verifyLayer(content, layer, wanted)
+  if (layer !== undefined) return verifyLayer(content, layer, expected)
   const error = new AdmissionError('INTERNAL', 'a signature without verification material')
   return { status: 'inconclusive', error }
 }

@@ -6,7 +6,7 @@ import {
   areValidAt,
   buildChain,
   isIssuedBy,
-  keyOf,
+  getKey,
   whyNotAuthority,
 } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
@@ -38,7 +38,7 @@ export interface Issuer extends Validity {
  * must be signed by the next. Those that may not issue code-signing certificates, or depend on an
  * unsupported key, are left out.
  */
-export async function issuersOf(
+export async function findIssuers(
   certificates: readonly Certificate[],
   validity: Validity,
 ): Promise<readonly Issuer[]> {
@@ -67,7 +67,7 @@ async function isSignedBy(certificate: Certificate, issuer: Certificate): Promis
 
 /** Importing the key also caches it for later verifications. */
 async function hasUsableKey({ spki }: Certificate): Promise<boolean> {
-  return (await unlessUnsupportedKey(keyOf(spki))) !== undefined
+  return (await unlessUnsupportedKey(getKey(spki))) !== undefined
 }
 
 /** The promise's value, or undefined when it rejects with `KEY_INVALID`. */
@@ -86,7 +86,7 @@ export async function unlessUnsupportedKey<T>(settling: Promise<T>): Promise<T |
  * not suffice. Throws `SIGNATURE_MALFORMED` when chain building exceeds its limit, and
  * `KEY_INVALID` for an unsupported key.
  */
-export async function chainOf(
+export async function findChain(
   leaf: Certificate,
   { issuers, authorities }: { issuers: readonly Issuer[]; authorities: readonly Certificate[] },
   { signing, untrusted }: { signing: SigningTimes; untrusted: readonly Certificate[] },

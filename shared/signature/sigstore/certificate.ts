@@ -3,8 +3,8 @@ import type { Certificate } from '../x509/certificate.ts'
 import { allows, areValidAt, buildChain, isSelfIssued } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 import { printName } from '../x509/name.ts'
-import { chainOf, whyUnchained } from './authority.ts'
-import { identityOf } from './fulcio.ts'
+import { findChain, whyUnchained } from './authority.ts'
+import { readIdentity } from './fulcio.ts'
 import { Refusal } from './refusal.ts'
 import { sctError } from './sct.ts'
 import { refuseUnsupportedKey } from './signer.ts'
@@ -24,7 +24,7 @@ export async function verifyCertificateChain(
 ): Promise<readonly Certificate[]> {
   const error = profileError(certificate, 'identity' in expected.signer)
   if (error !== undefined) throw new Refusal(`certificate ${error}`)
-  const lapse = signing.times.map((at) => lapseOf(certificate, at)).find(Boolean)
+  const lapse = signing.times.map((at) => describeLapse(certificate, at)).find(Boolean)
   if (lapse !== undefined) {
     const { unwitnessed } = signing
     throw new Refusal(
@@ -39,7 +39,7 @@ export async function verifyCertificateChain(
 }
 
 /** Why the certificate is not valid at this instant, as the rest of a sentence; undefined if it is. */
-export function lapseOf({ notBefore, notAfter }: Certificate, at: number): string | undefined {
+export function describeLapse({ notBefore, notAfter }: Certificate, at: number): string | undefined {
   if (at > notAfter) return `expired at ${new Date(notAfter).toISOString()}`
   return at < notBefore ? `is not valid before ${new Date(notBefore).toISOString()}` : undefined
 }
@@ -63,7 +63,7 @@ export function verifyIdentity(
   certificate: Certificate,
   signer: SigstoreSigner,
 ): Required<SignerIdentity> {
-  const identity = identityOf(certificate)
+  const identity = readIdentity(certificate)
   const { issuer, names } = identity
   if (!('identity' in signer)) {
     const subject = [printName(certificate.subject), ...names].filter(Boolean).join(', ')
@@ -100,7 +100,7 @@ async function trustedChain(
   { signer, trust }: Expectation,
 ): Promise<readonly Certificate[] | string> {
   if (!('certificate' in signer)) {
-    return chainOf(certificate, trust, { signing, untrusted })
+    return findChain(certificate, trust, { signing, untrusted })
   }
   const { anchors, chain: known } = signer.certificate
   const intermediates = [...signer.certificate.intermediates, ...untrusted]

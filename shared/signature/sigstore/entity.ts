@@ -1,7 +1,7 @@
 import { type Bytes, equal, fromHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { LayerEvidence, SignedContent } from '../content.ts'
-import { digestOf } from '../keys/key.ts'
+import { computeDigest } from '../keys/key.ts'
 import { whyNotVerified } from '../keys/mismatch.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { type Evidence, parseSigstoreBundle, type SigstoreBundle } from './bundle.ts'
@@ -77,16 +77,16 @@ async function verifyContent(
   artifact: Artifact,
 ): Promise<ExpectedEntry> {
   const { verifiers } = signerKey
-  const digestOf = digesterOf(artifact)
+  const computeDigest = digesterOf(artifact)
   if ('envelope' in content) {
     const { payload, message, signature } = content.envelope
     await verifySignature(signerKey, message, signature)
-    const error = await subjectError(payload, digestOf)
+    const error = await subjectError(payload, computeDigest)
     if (error !== undefined) throw new Refusal(error)
     return { signature, verifiers, messageDigest: hasher(message), payloadDigest: hasher(payload) }
   }
   const { signature, digest } = content.message
-  const actual = await digestOf(digest.algorithm)
+  const actual = await computeDigest(digest.algorithm)
   if (actual === undefined) {
     throw new AdmissionError(
       'INTERNAL',
@@ -99,7 +99,7 @@ async function verifyContent(
   } else {
     verifyDigestSignature(signerKey, artifact, digest.algorithm, signature)
   }
-  return { signature, verifiers, messageDigest: digestOf }
+  return { signature, verifiers, messageDigest: computeDigest }
 }
 
 async function verifySignature(
@@ -141,7 +141,7 @@ function digesterOf(artifact: Artifact): ExpectedEntry['messageDigest'] {
 function hasher(bytes: Bytes): (algorithm: HashAlgorithm) => Promise<Bytes> {
   const made = new Map<HashAlgorithm, Bytes>()
   return async (algorithm) => {
-    const digest = made.get(algorithm) ?? (await digestOf(algorithm, bytes))
+    const digest = made.get(algorithm) ?? (await computeDigest(algorithm, bytes))
     made.set(algorithm, digest)
     return digest
   }
@@ -153,7 +153,7 @@ function hasher(bytes: Bytes): (algorithm: HashAlgorithm) => Promise<Bytes> {
  */
 async function subjectError(
   payload: Bytes,
-  digestOf: (algorithm: HashAlgorithm) => Promise<Bytes | undefined>,
+  computeDigest: (algorithm: HashAlgorithm) => Promise<Bytes | undefined>,
 ): Promise<string | undefined> {
   const json = readWithoutPredicate(payload)
   const type = dig(json, '_type')
@@ -164,7 +164,7 @@ async function subjectError(
   if (!Array.isArray(subjects)) return 'statement has no subjects'
   const known: [HashAlgorithm, Bytes][] = []
   for (const algorithm of ALGORITHMS) {
-    const digest = await digestOf(algorithm)
+    const digest = await computeDigest(algorithm)
     if (digest !== undefined) known.push([algorithm, digest])
   }
   for (const subject of subjects) {

@@ -41,7 +41,7 @@ export function extensionId(name: string): string | undefined {
  * The certificate's identity. Throws `SIGNATURE_MALFORMED` for broken extensions, and for two
  * issuers that differ.
  */
-export function identityOf({ subjectAltNames = [], values }: Certificate): CertificateIdentity {
+export function readIdentity({ subjectAltNames = [], values }: Certificate): CertificateIdentity {
   const extension = (oid: string) => {
     const value = values.get(oid)
     if (value === undefined) return undefined

@@ -37,9 +37,9 @@ export async function sctError(
   certificate: Certificate,
   issuer: Certificate,
   logs: readonly CertificateLog[],
-  wanted: number,
+  expected: number,
 ): Promise<string | undefined> {
-  if (wanted === 0) return undefined
+  if (expected === 0) return undefined
   const seen = new Set<string>()
   let error = ''
   const list = certificate.values.get(SCT_LIST)
@@ -55,9 +55,9 @@ export async function sctError(
       } else seen.add(toHex(log.id))
     }
   }
-  return seen.size >= wanted
+  return seen.size >= expected
     ? undefined
-    : `seen by ${seen.size} known certificate logs, expected ${wanted}${error}`
+    : `seen by ${seen.size} known certificate logs, expected ${expected}${error}`
 }
 
 /** The entry that CT logs sign: the issuer's key hash and the TBSCertificate without its SCTs. */

@@ -3,7 +3,7 @@ import { AdmissionError } from '../../errors.ts'
 import type { VerifyingKey } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { keyOf } from '../x509/chain.ts'
+import { getKey } from '../x509/chain.ts'
 import type { Evidence } from './bundle.ts'
 import { Refusal } from './refusal.ts'
 import type { SigstoreSigner } from './types.ts'
@@ -24,7 +24,7 @@ export interface SignerKey {
  * The configured key, else that of the pinned certificate, else that of the certificate in the
  * evidence. Throws `Refusal`.
  */
-export async function signerKeyOf(signer: SigstoreSigner, evidence: Evidence): Promise<SignerKey> {
+export async function getSignerKey(signer: SigstoreSigner, evidence: Evidence): Promise<SignerKey> {
   if ('key' in signer) return { ...signer, verifiers: [signer.spki], certificate: undefined }
   const pinned = 'certificate' in signer ? signer.certificate.leaf : undefined
   const certificate = pinned ?? evidence.certificate
@@ -32,7 +32,7 @@ export async function signerKeyOf(signer: SigstoreSigner, evidence: Evidence): P
     throw new Refusal('signature has no signing certificate')
   }
   const { der, spki } = certificate
-  const key = await keyOf(spki).catch(refuseUnsupportedKey)
+  const key = await getKey(spki).catch(refuseUnsupportedKey)
   // The signer may have logged either the pinned certificate or its bare key.
   const verifiers = pinned === undefined ? [der] : [der, spki]
   const isKeyAlone = 'certificate' in signer && signer.certificate.anchors.length === 0

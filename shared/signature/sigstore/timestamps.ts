@@ -29,15 +29,15 @@ export async function verifyTimestamps(
     if ('time' in timestamp) note(timestamp.witness, timestamp.time)
     else refused = timestamp.refused
   }
-  const wanted = trust.thresholds.times
+  const expected = trust.thresholds.times
   // A plain key never expires and needs no time, unless no log is required either: then timestamps
   // are the only independent evidence.
   const isRequired = certificate !== undefined || trust.thresholds.logs === 0
   const unwitnessed = times.size === 0 ? whyUnwitnessed(evidence, refused, trust) : undefined
-  if (isRequired && witnesses.size < wanted) {
+  if (isRequired && witnesses.size < expected) {
     const why = refused === undefined ? '' : ` (${refused})`
     throw new Refusal(
-      unwitnessed ?? `timestamps from ${witnesses.size} trusted sources, expected ${wanted}${why}`,
+      unwitnessed ?? `timestamps from ${witnesses.size} trusted sources, expected ${expected}${why}`,
     )
   }
   const signing = unwitnessed === undefined ? { times: [...times] } : { times: [now], unwitnessed }

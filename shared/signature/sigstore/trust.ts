@@ -5,10 +5,10 @@ import { importVerifyingKey } from '../keys/key.ts'
 import { publicKeyFromPem } from '../keys/pem.ts'
 import type { SigstoreTrust } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
-import { buildChain, isSelfIssued, keyOf } from '../x509/chain.ts'
+import { buildChain, isSelfIssued, getKey } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
-import { ALWAYS, type Issuer, issuersOf } from './authority.ts'
+import { ALWAYS, type Issuer, findIssuers } from './authority.ts'
 import { loadTrustedRoot } from './trusted-root.ts'
 import { createTimestampAuthority, type TimestampAuthority } from './tsa.ts'
 import type { CertificateSigner, Thresholds, TransparencyLog, Trust } from './types.ts'
@@ -39,7 +39,7 @@ export async function createTrust(
     const found = 'set a trusted root or a certificate log key, or ignore the log'
     throw invalid('keyless.roots', found)
   }
-  const wanted = {
+  const expected = {
     logs: rekorPubKey ? 1 : root.thresholds.logs,
     times: rekorPubKey || tsaCertChain ? 1 : root.thresholds.times,
     certificateLogs: ctLogPubKey ? 1 : root.thresholds.certificateLogs,
@@ -61,7 +61,7 @@ export async function createTrust(
         ? [await logOf('ctlog.ctLogPubKey', ctLogPubKey)]
         : root.certificateLogs,
     timestampAuthorities: tsaCertChain ? [await tsaOf(tsaCertChain)] : root.timestampAuthorities,
-    thresholds: wanted,
+    thresholds: expected,
   }
 }
 
@@ -117,7 +117,7 @@ async function pin(
   pool: Pick<CertificateSigner, 'anchors' | 'intermediates'>,
 ): Promise<Pick<CertificateSigner, 'leaf' | 'chain'>> {
   try {
-    await keyOf(leaf.spki)
+    await getKey(leaf.spki)
     if (pool.anchors.length === 0) return { leaf }
     const chain = await buildChain(leaf, { ...pool, purpose: CODE_SIGNING })
     if (chain !== undefined) return { leaf, chain }
@@ -131,7 +131,7 @@ async function pin(
 
 async function rootsOf(pem: string): Promise<readonly Issuer[]> {
   const certificates = readPem('keyless.roots', pem)
-  const issuers = await Promise.all(certificates.map((each) => issuersOf([each], ALWAYS)))
+  const issuers = await Promise.all(certificates.map((each) => findIssuers([each], ALWAYS)))
   if (issuers.some((each) => each.length === 0)) {
     throw invalid('keyless.roots', 'a certificate that is not a CA for code signing')
   }

@@ -35,7 +35,7 @@ export function parseAlgorithm(
 }
 
 /** The hash an AlgorithmIdentifier names, or undefined for others: SHA-1 and MD5 among them. */
-export function hashOf(content: Bytes, what: string): HashAlgorithm | undefined {
+export function readHash(content: Bytes, what: string): HashAlgorithm | undefined {
   const { oid, parameters } = parseAlgorithm(content, what)
   return Object.hasOwn(HASH_OIDS, oid) && isNullOrAbsent(parameters) ? HASH_OIDS[oid] : undefined
 }
@@ -45,7 +45,7 @@ export function hashOf(content: Bytes, what: string): HashAlgorithm | undefined 
  * unequal hashes or another salt length than the hash's. `messageHash` is CMS's digest algorithm, which plain `rsaEncryption`
  * leaves the hash to.
  */
-export function signatureAlgorithmOf(
+export function readSignatureAlgorithm(
   content: Bytes,
   what: string,
   messageHash?: HashAlgorithm,
@@ -74,13 +74,13 @@ function pssOf(parameters: readonly DerElement[], what: string): SignatureAlgori
   const saltField = reader.optional(0xa2)
   // An absent field means SHA-1 or its salt length; a trailer field is never written.
   if (!hashField || !maskField || !saltField || !reader.done) return undefined
-  const hash = hashOf(new DerReader(hashField.content, what).next(TAG.sequence).content, what)
+  const hash = readHash(new DerReader(hashField.content, what).next(TAG.sequence).content, what)
   const maskContent = new DerReader(maskField.content, what).next(TAG.sequence).content
   const { oid, parameters: inner } = parseAlgorithm(maskContent, what)
   const [maskHash] = inner
   const salt = smallInteger(new DerReader(saltField.content, what).next(TAG.integer).content, what)
   if (hash === undefined || oid !== MGF1 || maskHash?.tag !== TAG.sequence) return undefined
-  const equal = hashOf(maskHash.content, what) === hash && salt === HASHES[hash].bytes
+  const equal = readHash(maskHash.content, what) === hash && salt === HASHES[hash].bytes
   return equal ? { scheme: 'RSASSA_PSS', hash } : undefined
 }
 

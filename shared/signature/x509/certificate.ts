@@ -4,7 +4,7 @@ import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { type Extensions, parseExtensions } from './extensions.ts'
 import { type Name, parseName } from './name.ts'
-import { DerReader, smallInteger, timeOf } from './reader.ts'
+import { DerReader, smallInteger, readTime } from './reader.ts'
 
 /** A parsed certificate. Nothing about it is verified. */
 export interface Certificate extends Extensions {
@@ -86,8 +86,8 @@ function parseTbs(reader: DerReader) {
     issuer,
     subject,
     spki,
-    notBefore: timeOf(from, 'notBefore'),
-    notAfter: timeOf(to, 'notAfter'),
+    notBefore: readTime(from, 'notBefore'),
+    notAfter: readTime(to, 'notAfter'),
     ...(field
       ? parseExtensions(DerReader.only(field.content, 'extensions'))
       : { unhandled: [], values: new Map() }),

@@ -2,7 +2,7 @@ import { type Bytes, equal } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { MAX_CERTIFICATES } from '../../limits/signature.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from '../keys/key.ts'
-import { signatureAlgorithmOf } from './algorithm.ts'
+import { readSignatureAlgorithm } from './algorithm.ts'
 import type { Certificate } from './certificate.ts'
 import { printName } from './name.ts'
 
@@ -19,7 +19,7 @@ export async function verifyUnder(
   message: Bytes,
   signature: Bytes,
 ): Promise<boolean> {
-  const key = await keyOf(spki, scheme === 'RSASSA_PSS' ? scheme : 'RSASSA_PKCS1_V1_5')
+  const key = await getKey(spki, scheme === 'RSASSA_PSS' ? scheme : 'RSASSA_PKCS1_V1_5')
   const verified = await key.verify(message, signature, hash)
   return verified?.scheme === scheme && verified.hash === hash
 }
@@ -31,7 +31,7 @@ const imported = {
 }
 
 /** The key of a parsed certificate, imported once. Throws `KEY_INVALID` for one outside the algorithm table. */
-export async function keyOf(
+export async function getKey(
   spki: Bytes,
   rsa: keyof typeof imported = 'RSASSA_PKCS1_V1_5',
 ): Promise<VerifyingKey> {
@@ -48,7 +48,7 @@ export async function keyOf(
  */
 export async function isIssuedBy(certificate: Certificate, issuer: Certificate): Promise<boolean> {
   if (!equal(certificate.issuer.der, issuer.subject.der)) return false
-  const algorithm = signatureAlgorithmOf(certificate.algorithm, 'signature algorithm')
+  const algorithm = readSignatureAlgorithm(certificate.algorithm, 'signature algorithm')
   if (algorithm === undefined) return false
   return verifyUnder(issuer.spki, algorithm, certificate.tbs, certificate.signature)
 }

@@ -5,10 +5,10 @@ import {
   MAX_TIMESTAMP_BYTES,
 } from '../../limits/signature.ts'
 import { type DerElement, TAG } from '../der.ts'
-import { digestOf } from '../keys/key.ts'
+import { computeDigest } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { malformed } from '../untrusted.ts'
-import { hashOf, signatureAlgorithmOf } from './algorithm.ts'
+import { readHash, readSignatureAlgorithm } from './algorithm.ts'
 import { type Certificate, parseCertificate } from './certificate.ts'
 import { verifyUnder } from './chain.ts'
 import { type Name, parseName } from './name.ts'
@@ -105,7 +105,7 @@ export async function checkSignedData(
   const digest = attributes.get(MESSAGE_DIGEST)
   if (
     digest?.tag !== TAG.octetString ||
-    !equal(digest.content, await digestOf(hash, data.content))
+    !equal(digest.content, await computeDigest(hash, data.content))
   ) {
     return no('its message digest is not that of its content')
   }
@@ -114,7 +114,7 @@ export async function checkSignedData(
   if (!isCertain && !(await namesCertificate(named, certificate))) {
     return no('its signed attributes do not name the certificate of its signer')
   }
-  const algorithm = signatureAlgorithmOf(signer.algorithm, 'CMS signature algorithm', hash)
+  const algorithm = readSignatureAlgorithm(signer.algorithm, 'CMS signature algorithm', hash)
   if (algorithm === undefined || (algorithm.hash !== undefined && algorithm.hash !== hash)) {
     return no('its signature algorithm is not supported')
   }
@@ -137,7 +137,7 @@ function parseSigner(content: Bytes): SignerInfo {
   const reader = new DerReader(content, 'SignerInfo')
   reader.next(TAG.integer)
   const id = parseSignerId(reader)
-  const hash = hashOf(reader.next(TAG.sequence).content, 'digest algorithm')
+  const hash = readHash(reader.next(TAG.sequence).content, 'digest algorithm')
   const signed = reader.next(0xa0)
   const algorithm = reader.next(TAG.sequence).content
   const signature = reader.next(TAG.octetString).content
@@ -201,8 +201,8 @@ async function namesCertificate(
   const certHash = id.next(TAG.octetString).content
   const issuerSerial = id.optional(TAG.sequence)
   id.end()
-  const hash = algorithm === undefined ? 'sha256' : hashOf(algorithm.content, 'certificate hash')
-  if (hash === undefined || !equal(certHash, await digestOf(hash, certificate.der))) return false
+  const hash = algorithm === undefined ? 'sha256' : readHash(algorithm.content, 'certificate hash')
+  if (hash === undefined || !equal(certHash, await computeDigest(hash, certificate.der))) return false
   if (issuerSerial === undefined) return true
   const reader = new DerReader(issuerSerial.content, 'issuerSerial')
   const names = reader.enter()

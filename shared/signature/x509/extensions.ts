@@ -113,8 +113,8 @@ const PARSERS: Readonly<Record<string, (value: Bytes, critical: boolean, out: Mu
       const reader = new DerReader(content, 'authorityInfoAccess')
       return { method: dottedOid(reader.next(TAG.oid).content), urls: urlsIn(reader) }
     })
-    const urlsBy = (wanted: string) =>
-      places.flatMap(({ method, urls }) => (method === wanted ? urls : []))
+    const urlsBy = (expected: string) =>
+      places.flatMap(({ method, urls }) => (method === expected ? urls : []))
     out.ocspUrls = urlsBy('1.3.6.1.5.5.7.48.1')
     out.issuerUrls = urlsBy('1.3.6.1.5.5.7.48.2')
   },

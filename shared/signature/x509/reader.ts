@@ -104,7 +104,7 @@ export function booleanValue(content: Bytes, what: string): boolean {
 }
 
 /** Milliseconds since the epoch of a UTCTime or GeneralizedTime in the one form RFC 5280 allows: seconds, no fraction, `Z`. */
-export function timeOf(element: DerElement, what: string): number {
+export function readTime(element: DerElement, what: string): number {
   const text = ascii(element.content)
   if (element.tag === TAG.utcTime && /^\d{12}Z$/.test(text)) {
     return calendarTime(`${Number(text.slice(0, 2)) < 50 ? '20' : '19'}${text}`, what)

@@ -1,9 +1,9 @@
 import { type Bytes, equal } from '../../bytes.ts'
 import { TAG } from '../der.ts'
-import { digestOf } from '../keys/key.ts'
+import { computeDigest } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
 import { malformed } from '../untrusted.ts'
-import { hashOf } from './algorithm.ts'
+import { readHash } from './algorithm.ts'
 import { type Certificate, underNotaryProfile } from './certificate.ts'
 import { areValidAt, buildChain } from './chain.ts'
 import { checkSignedData, parseSignedData, type SignedData, type SignedDataCheck } from './cms.ts'
@@ -88,7 +88,7 @@ export async function checkSigner(
 ): Promise<SignedDataCheck> {
   const no = (reason: string): SignedDataCheck => ({ valid: false, reason })
   if (hash === undefined) return no('its imprint is not SHA-256, SHA-384 or SHA-512')
-  if (!equal(imprint, await digestOf(hash, message)))
+  if (!equal(imprint, await computeDigest(hash, message)))
     return no('its imprint does not match the signature')
   const signed = await checkSignedData(data, pinned)
   if (!signed.valid) return signed
@@ -110,7 +110,7 @@ function parseInfo(data: SignedData): TimestampToken {
   }
   const policy = dottedOid(reader.next(TAG.oid).content)
   const imprint = reader.enter()
-  const hash = hashOf(imprint.next(TAG.sequence).content, 'message imprint')
+  const hash = readHash(imprint.next(TAG.sequence).content, 'message imprint')
   const digest = imprint.next(TAG.octetString).content
   imprint.end()
   reader.next(TAG.integer)

@@ -8,7 +8,7 @@ import {
 import { pushReferrer } from '#cli/emulators/publish/push.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import type { ClusterClient, JsonRecord } from '#shared/cluster/types.ts'
-import { hashOfTexts } from '#shared/engine/host-calls/resolve-attestor.ts'
+import { hashTexts } from '#shared/engine/host-calls/resolve-attestor.ts'
 import type { EngineOptions } from '#shared/engine/instance.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -257,7 +257,7 @@ describe('what the mutate phase sealed', () => {
         ['a', 'b'],
         ['\ud800'],
         ['\ufffd'],
-      ].map(hashOfTexts),
+      ].map(hashTexts),
     )
     expect(new Set(hashes).size).toBe(hashes.length)
   })

@@ -3,9 +3,9 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { CEL_PER_CALL_COST } from '#shared/cel/run/frame.ts'
 import type { Host, HostAnswer, HostCall } from '#shared/cel/types.ts'
 import { type EvaluationResult, evaluate, matchConditions } from '#shared/policy/evaluate.ts'
-import { imagesOf } from '#shared/policy/images.ts'
+import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { viewOf } from '#shared/policy/request-view.ts'
+import { createView } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { compiledPolicy, keyAttestor } from './documents.ts'
 import { pod, review } from './review.ts'
@@ -42,7 +42,7 @@ async function run(
   request: Partial<AdmissionRequest> = {},
   host: Host = nobody,
 ): Promise<EvaluationResult> {
-  return evaluate(await prepared({ ...TAGS, ...spec }), viewOf(review(request)), host)
+  return evaluate(await prepared({ ...TAGS, ...spec }), createView(review(request)), host)
 }
 
 const SIGNED = {
@@ -112,7 +112,7 @@ describe('matchConditions', () => {
     },
   ])('$name', async ({ conditions, failurePolicy = 'Fail', is }) => {
     const policy = await prepared({ matchConditions: conditions, failurePolicy })
-    expect(matchConditions(policy, viewOf(review()))).toEqual(is)
+    expect(matchConditions(policy, createView(review()))).toEqual(is)
   })
 
   test('conditions that cost too much together are an error', async () => {
@@ -120,7 +120,7 @@ describe('matchConditions', () => {
     const conditions = Array.from({ length: 10 }, (_, i) => ({ name: `c${i}`, expression }))
     const policy = await prepared({ matchConditions: conditions })
     const object = { list: Array.from({ length: 10_000 }, () => 1) }
-    const result = matchConditions(policy, viewOf(review({ object })))
+    const result = matchConditions(policy, createView(review({ object })))
     expect(result.status).toBe('error')
     expect('message' in result && result.message).toContain('cost budget')
   })
@@ -222,7 +222,7 @@ describe('the variables of an expression', () => {
 
 describe('imagesOf', () => {
   async function images(spec: object, ...found: string[]) {
-    return imagesOf(await prepared(spec), viewOf(review({ object: pod(...found) })))
+    return getImages(await prepared(spec), createView(review({ object: pod(...found) })))
   }
   const refs = (...matchImageReferences: object[]) => ({ matchImageReferences })
 
@@ -672,7 +672,7 @@ describe('host calls', () => {
 
   test('the host is asked again in every pass, nothing is remembered between them', async () => {
     const policy = await prepared({ ...TAGS, ...SIGNED })
-    const subject = viewOf(review({ object: pod('a.test/xx:1') }))
+    const subject = createView(review({ object: pod('a.test/xx:1') }))
     expect(evaluate(policy, subject, hostOf({}).host)).toEqual({ status: 'pending' })
     expect(evaluate(policy, subject, hostOf({ 'a.test/xx:1': 1 }).host)).toMatchObject({
       status: 'pass',

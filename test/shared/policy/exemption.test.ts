@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Host } from '#shared/cel/types.ts'
 import { type PartialExemption, prepareExceptions } from '#shared/policy/exemption.ts'
-import { viewOf } from '#shared/policy/request-view.ts'
+import { createView } from '#shared/policy/request-view.ts'
 import type { CompiledException } from '#shared/policy/types.ts'
 import { review } from './review.ts'
 
@@ -23,7 +23,7 @@ function about(exceptions: readonly CompiledException[], now = 0) {
   const plan = () => {
     throw new TypeError('there is no expression')
   }
-  return prepareExceptions(policy, plan).about(viewOf(review()), now)
+  return prepareExceptions(policy, plan).about(createView(review()), now)
 }
 
 /** Says that every tag means what its image is pinned to, or that none does, and what it was asked. */

@@ -10,7 +10,7 @@ import {
 import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '#shared/limits/signature.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { repositoryOf } from '#shared/registry/session.ts'
+import { toRepository } from '#shared/registry/session.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { app, client, codeOf, never, paths, reference, start, target } from './setup.ts'
@@ -100,7 +100,7 @@ describe('resolving an image', () => {
       host: 'index.docker.io.evil.example',
     },
   ])('$name', ({ registry, host }) => {
-    expect(repositoryOf({ text: '', registry, repository: 'a/b', tag: 'x' })).toEqual({
+    expect(toRepository({ text: '', registry, repository: 'a/b', tag: 'x' })).toEqual({
       host,
       repository: 'a/b',
     })

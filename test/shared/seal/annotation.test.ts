@@ -4,7 +4,7 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import {
-  annotationOf,
+  getAnnotation,
   annotationPatch,
   hasAnnotations,
   OUTCOMES_ANNOTATION,
@@ -179,8 +179,8 @@ describe('annotationPatch', () => {
       fc.property(metadata, fc.record({ outcomes: value, seal: value }), (meta, values) => {
         const before = pod(meta)
         const after = applyPatch(before, annotationPatch(before, values))
-        expect(annotationOf(after, OUTCOMES_ANNOTATION)).toBe(values.outcomes)
-        expect(annotationOf(after, SEAL_ANNOTATION)).toBe(values.seal)
+        expect(getAnnotation(after, OUTCOMES_ANNOTATION)).toBe(values.outcomes)
+        expect(getAnnotation(after, SEAL_ANNOTATION)).toBe(values.seal)
         const others = (object: JsonObject) => {
           const all = (object.metadata as JsonObject).annotations ?? {}
           const { [OUTCOMES_ANNOTATION]: _, [SEAL_ANNOTATION]: __, ...rest } = all as JsonObject

@@ -5,7 +5,7 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { type ConditionsResult, matchConditions } from '#shared/policy/evaluate.ts'
 import { matchesConstraints } from '#shared/policy/match.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { viewOf } from '#shared/policy/request-view.ts'
+import { createView } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
 import { findGaps } from '#shared/webhook/gaps.ts'
@@ -224,7 +224,7 @@ async function matching(policies: readonly CompiledPolicy[], one: Asked, form: F
   for (const policy of policies) {
     if (policy.namespace !== undefined && policy.namespace !== request.namespace) continue
     if (!matchesConstraints(policy.matchConstraints, request)) continue
-    const subject = viewOf(request)
+    const subject = createView(request)
     const object = { metadata: { name: one.namespace, labels: namespaceLabels(one) } }
     if (subject.namespace.state.status === 'unasked') {
       subject.namespace.state = { status: 'known', object }

@@ -1,7 +1,7 @@
 import { Cache } from '#shared/cache.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { MAX_REMEMBERED_BYTES } from '#shared/limits/scan.ts'
-import { repositoryOf } from '#shared/registry/session.ts'
+import { toRepository } from '#shared/registry/session.ts'
 import type { CredentialNames, RegistrySession } from '#shared/registry/types.ts'
 import type { Verifier } from '#shared/signature/types.ts'
 
@@ -26,7 +26,7 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
 
   const shared = (session: RegistrySession, credentials?: CredentialNames): RegistrySession => ({
     async resolve(reference) {
-      const repository = repositoryOf(reference)
+      const repository = toRepository(reference)
       const descriptor = await descriptors(
         [credentials, repository, reference.digest ?? reference.tag],
         async () => (await session.resolve(reference)).descriptor,

@@ -12,8 +12,8 @@ import type { ImageReference } from '#shared/image/types.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
-import { descriptorsOf } from '#shared/registry/manifest.ts'
-import { repositoryOf } from '#shared/registry/session.ts'
+import { readDescriptors } from '#shared/registry/manifest.ts'
+import { toRepository } from '#shared/registry/session.ts'
 import type { Descriptor, RegistrySession } from '#shared/registry/types.ts'
 import { createRecordedFetch } from '../images/recorded.ts'
 import type { ScanImageOptions } from '../options.ts'
@@ -36,7 +36,7 @@ export async function pullLibrary(
 ): Promise<LibraryContents> {
   if (!namesRegistry(text)) throw badInput('a reference starts with the host of its registry')
   const reference = parseReference(text)
-  const { host } = repositoryOf(reference)
+  const { host } = toRepository(reference)
   let notes: readonly string[] = []
   const client = createRegistryClient({
     fetch:
@@ -76,7 +76,7 @@ async function pull(
 ): Promise<LibraryContents> {
   const { digest, text } = reference
   if (digest === undefined) throw await unpinned(reference, session)
-  const repository = repositoryOf(reference)
+  const repository = toRepository(reference)
   const manifest = await readThroughCache(env, digest, async () => {
     const found = await session.manifest(repository, digest)
     if (found === undefined) throw badInput('the registry has no such artifact')
@@ -109,7 +109,7 @@ function getLayers(manifest: Bytes): readonly Descriptor[] {
   if (!Array.isArray(layers)) throw badInput('this is an index: name one of its manifests')
   if (layers.length > MAX_LIBRARY_LAYERS)
     throw badInput(`a library has at most ${MAX_LIBRARY_LAYERS} layers`)
-  const descriptors = descriptorsOf({ manifests: layers })
+  const descriptors = readDescriptors({ manifests: layers })
   if (descriptors.length < layers.length)
     throw badInput('a layer lacks a media type, a size or a sha256 digest')
   if (descriptors.reduce((sum, { size }) => sum + size, 0) > MAX_LIBRARY_BYTES)

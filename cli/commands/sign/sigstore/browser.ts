@@ -6,7 +6,7 @@ import type { Io } from '#cli/common/io.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
-import { networkCodeOf } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/registry/fetch.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'
@@ -146,7 +146,7 @@ function why(thrown: unknown): string {
   ) {
     return `refused the login (${thrown.error})`
   }
-  const code = thrown instanceof TypeError ? networkCodeOf(thrown.cause) : ''
+  const code = thrown instanceof TypeError ? describeNetworkCode(thrown.cause) : ''
   if (code !== '') return `connection failed${code}`
   return thrown instanceof Error ? thrown.message : 'the login failed'
 }

@@ -3,7 +3,7 @@ import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_SERVICE_BYTES, SIGNING_CALL_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
-import { createGuardedFetch, networkCodeOf } from '#shared/registry/fetch.ts'
+import { createGuardedFetch, describeNetworkCode } from '#shared/registry/fetch.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 
 /** Time and tries for the calls that `@sigstore/sign` makes. */
@@ -66,7 +66,7 @@ export function describeLibraryError(thrown: unknown): string {
   }
   const { type } = Object(cause) as { type?: unknown }
   if (type === 'request-timeout') return `no answer in ${SIGNING_CALL_MS} ms`
-  const code = type === 'invalid-json' ? '' : networkCodeOf(cause)
+  const code = type === 'invalid-json' ? '' : describeNetworkCode(cause)
   return code === '' ? 'its answer cannot be read' : `connection failed${code}`
 }
 

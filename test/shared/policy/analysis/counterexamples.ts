@@ -6,7 +6,7 @@ import { moreNeverHurts } from '#shared/policy/analysis/signature-counts.ts'
 import { policyEnvironment } from '#shared/policy/compile/environment.ts'
 import { evaluate, matchConditions } from '#shared/policy/evaluate.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '#shared/policy/prepare.ts'
-import { type RequestView, viewOf } from '#shared/policy/request-view.ts'
+import { type RequestView, createView } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { compiledPolicy, POD_RULE } from '../documents.ts'
 import { CORE, IMAGES, KEY, PITFALLS, POD, POD_PITFALLS, SIGNATURES } from './grammar.ts'
@@ -49,7 +49,7 @@ function pod(lists: Lists, annotations?: Record<string, string>) {
     metadata: { namespace: 'shop', ...(annotations && { annotations }) },
     spec: { containers: [], ...Object.fromEntries(spec) },
   }
-  return { real: viewOf({ ...review, object }), review: viewOf(review) }
+  return { real: createView({ ...review, object }), review: createView(review) }
 }
 
 const FEW = [[], ['a'], ['b:1']]

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { callsOf } from '#shared/policy/analysis/evidence.ts'
+import { findCalls } from '#shared/policy/analysis/evidence.ts'
 import { compiledPolicy, PEM } from '../documents.ts'
 
 const cosign = { key: { data: PEM }, ctlog: { insecureIgnoreTlog: true } }
@@ -42,7 +42,7 @@ test.each([
     ],
     validations: [{ expression }],
   })
-  const named = callsOf(policy).map(({ attestor, attestation }) =>
+  const named = findCalls(policy).map(({ attestor, attestation }) =>
     `${attestor} ${attestation?.name ?? ''}`.trim(),
   )
   expect(named).toEqual(calls)

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
-import { imagesOf } from '#shared/policy/images.ts'
+import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
-import { viewOf } from '#shared/policy/request-view.ts'
+import { createView } from '#shared/policy/request-view.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 import { compiledPolicy, load, policyDocument } from '../documents.ts'
 
@@ -127,8 +127,8 @@ describe('the extractor that the warning offers', () => {
     // The extractor goes by the object alone, and this kind needs no containers.
     const kind = { group: 'example.com', version: 'v1', kind: 'Gadget' }
     const resource = { group: 'example.com', version: 'v1', resource: 'gadgets' }
-    const view = viewOf(sampleRequest({ kind, resource, requestResource: resource, object }))
-    const found = imagesOf(await preparePolicy(policy, await loadRuntime(policy)), view)
+    const view = createView(sampleRequest({ kind, resource, requestResource: resource, object }))
+    const found = getImages(await preparePolicy(policy, await loadRuntime(policy)), view)
     expect(found).toMatchObject({ status: 'ok', all: listed })
   })
 })

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { HostCall } from '#shared/cel/types.ts'
 import { evaluate } from '#shared/policy/evaluate.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
-import { viewOf } from '#shared/policy/request-view.ts'
+import { createView } from '#shared/policy/request-view.ts'
 import type { UnresolvedAttestor } from '#shared/policy/types.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { ISSUER, SigstoreWorld } from '#test/fakes/sigstore.ts'
@@ -425,7 +425,7 @@ describe('in one evaluation', () => {
     const shipped = JSON.parse(JSON.stringify(await compiledPolicy(SPEC)))
     const prepared = preparePolicy(shipped, await loadRuntime(shipped))
     const made: HostCall[] = []
-    const subject = viewOf(review({ object: pod('r.test/a', 'r.test/b') }))
+    const subject = createView(review({ object: pod('r.test/a', 'r.test/b') }))
     const { status } = evaluate(prepared, subject, (call) => {
       made.push(call)
       if (call.name !== 'getImageData') return { kind: 'value', value: 1 }

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import type { LayoutResult } from '#shared/signature/layouts/examine.ts'
-import { LAYOUT_HEAD_START_MS, LayoutHabits } from '#shared/signature/verify.ts'
+import { LAYOUT_HEAD_START_MS, LayoutHints } from '#shared/signature/verify.ts'
 import { admit, createWorld, podWith, policyText, type World } from '#test/fakes/world.ts'
 
 let world: World
@@ -29,7 +29,7 @@ test.each([
 type Found = 'good' | 'none' | 'stalls'
 
 /** Starts a search, and tells which places it has asked. */
-function search(habits: LayoutHabits, signer: string, found: Record<'tag' | 'bundle', Found>) {
+function search(habits: LayoutHints, signer: string, found: Record<'tag' | 'bundle', Found>) {
   const asked: string[] = []
   const layout = (source: 'tag' | 'bundle') => () =>
     new Promise<LayoutResult>((resolve) => {
@@ -48,7 +48,7 @@ test.each<[string, string, Found, Found, number, string[]]>([
   ['both at once for another signer', 'b', 'stalls', 'good', 0, ['tag', 'bundle']],
 ])('a search asks %s', async (_, signer, tag, bundle, ms, expected) => {
   vi.useFakeTimers()
-  const habits = new LayoutHabits()
+  const habits = new LayoutHints()
   await search(habits, 'a', { tag: 'none', bundle: 'good' }).results
   const { asked, results } = search(habits, signer, { tag, bundle })
   vi.advanceTimersByTime(ms)

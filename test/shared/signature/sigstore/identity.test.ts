@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { type Bytes, concat, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { extensionId, identityOf } from '#shared/signature/sigstore/fulcio.ts'
+import { extensionId, readIdentity } from '#shared/signature/sigstore/fulcio.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import type { Identity } from '#shared/signature/types.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
@@ -42,7 +42,7 @@ describe('a certificate names', () => {
       der.contextPrimitive(7, Uint8Array.of(127, 0, 0, 1)),
       uri('https://y.test'),
     )
-    expect(identityOf(certificateWith({ names })).names).toEqual([
+    expect(readIdentity(certificateWith({ names })).names).toEqual([
       'a@b.test',
       'https://x.test',
       'me!z',
@@ -61,7 +61,7 @@ describe('a certificate names', () => {
       expected: ISSUER,
     },
   ])('its issuer: $name', ({ more, expected }) => {
-    expect(identityOf(certificateWith({ oidcIssuer: null, more })).issuer).toBe(expected)
+    expect(readIdentity(certificateWith({ oidcIssuer: null, more })).issuer).toBe(expected)
   })
 
   test.each([
@@ -81,14 +81,14 @@ describe('a certificate names', () => {
       ),
     },
   ])('nobody with $name', (options) => {
-    expect(errorOf(() => identityOf(certificateWith(options)))).toBe('SIGNATURE_MALFORMED')
+    expect(errorOf(() => readIdentity(certificateWith(options)))).toBe('SIGNATURE_MALFORMED')
   })
 
   test('somebody or nobody, whatever is in its names', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (names) =>
         [undefined, 'SIGNATURE_MALFORMED'].includes(
-          errorOf(() => identityOf(certificateWith({ names: names as Bytes }))),
+          errorOf(() => readIdentity(certificateWith({ names: names as Bytes }))),
         ),
       ),
       { numRuns: 200 },
@@ -139,7 +139,7 @@ describe('an identity with extensions', () => {
   })
   const matches = async (extensions: Record<string, string>) => {
     const matcher = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT, extensions }])
-    return matcher(identityOf(certificate))
+    return matcher(readIdentity(certificate))
   }
 
   test.each<[Record<string, string>, boolean]>([
@@ -166,7 +166,7 @@ describe('an identity with extensions', () => {
         extensions: { sourceRepositoryURI: 'https://git.test/shop/api' },
       },
     ])
-    expect(errorOf(() => matcher(identityOf(broken)))).toBe('SIGNATURE_MALFORMED')
+    expect(errorOf(() => matcher(readIdentity(broken)))).toBe('SIGNATURE_MALFORMED')
   })
 
   test.each(['sourceRepository', '1.2.3'])('cannot ask for %j', async (name) => {
