@@ -69,7 +69,8 @@ export async function pushManifest(
  */
 function missesBlob(response: GuardedResponse): boolean {
   return (
-    response.status === 400 && /DIGEST_INVALID|MANIFEST_BLOB_UNKNOWN/.test(describeErrorCode(response))
+    response.status === 400 &&
+    /DIGEST_INVALID|MANIFEST_BLOB_UNKNOWN/.test(describeErrorCode(response))
   )
 }
 

@@ -1,9 +1,19 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../json.ts'
-import { MAX_CACHED_NAMESPACE_BYTES, MAX_CACHED_NAMESPACES, MAX_CLUSTER_ANSWER_BYTES, NAMESPACE_TTL_MS } from '../limits/cluster.ts'
+import {
+  MAX_CACHED_NAMESPACE_BYTES,
+  MAX_CACHED_NAMESPACES,
+  MAX_CLUSTER_ANSWER_BYTES,
+  NAMESPACE_TTL_MS,
+} from '../limits/cluster.ts'
 import type { FetchPort } from '../ports.ts'
-import { type CallContext, createGuardedFetch, type GuardedFetch, type GuardedResponse } from '../registry/fetch.ts'
+import {
+  type CallContext,
+  createGuardedFetch,
+  type GuardedFetch,
+  type GuardedResponse,
+} from '../registry/fetch.ts'
 import { asClusterError, refusal, unusable } from './errors.ts'
 import { withoutRedirects } from './redirects.ts'
 import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './types.ts'

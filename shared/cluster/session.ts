@@ -1,9 +1,17 @@
+import pLimit from 'p-limit'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
 import type { JsonValue } from '../json.ts'
 import { MAX_CLUSTER_REVIEW_BYTES, MAX_HTTP_REVIEW_BYTES } from '../limits/cluster.ts'
-import type { ClusterSession, Collection, ContextPorts, HttpCall, HttpClient, JsonRecord } from './types.ts'
-import pLimit from 'p-limit'
 import type { CallContext } from '../registry/fetch.ts'
+import { compress, decompress } from './gzip.ts'
+import type {
+  ClusterSession,
+  Collection,
+  ContextPorts,
+  HttpCall,
+  HttpClient,
+  JsonRecord,
+} from './types.ts'
 
 /**
  * Requests of one review to its cluster's API server: a policy that needs more is scanning the
@@ -28,13 +36,6 @@ export interface ContextOptions {
   signal: AbortSignal
   /** Epoch milliseconds. */
   now: () => number
-}
-
-/** Modules that few policies need, loaded on first use. */
-const LAZY_MODULES = {
-  random: () => import('./random.ts'),
-  yaml: () => import('./yaml.ts'),
-  gzip: () => import('./gzip.ts'),
 }
 
 /** Requests of one review to its cluster and of its policies that are under way at once, beside those to registries. */
@@ -153,13 +154,13 @@ export class ContextSession {
         case 'time.now':
           return new Date(this.#options.now()).toISOString()
         case 'random':
-          return (await LAZY_MODULES.random()).randomText(argument)
+          return (await import('./random.ts')).randomText(argument)
         case 'yaml.parse':
-          return (await LAZY_MODULES.yaml()).parseText(argument)
+          return (await import('./yaml.ts')).parseText(argument)
         case 'gzip.compress':
-          return await (await LAZY_MODULES.gzip()).compress(argument)
+          return await compress(argument)
         case 'gzip.decompress':
-          return await (await LAZY_MODULES.gzip()).decompress(argument)
+          return await decompress(argument)
         default:
           throw new TypeError('unsupported function')
       }

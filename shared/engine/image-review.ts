@@ -2,7 +2,7 @@ import { type ImageReview, podRequest } from '../admission/image-review.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { type ReviewNeeds, reviewNeeds } from '../policy/analysis/review-needs.ts'
-import { type RequestView, createView } from '../policy/request-view.ts'
+import { createView, type RequestView } from '../policy/request-view.ts'
 import { type CompiledPolicy, policyKey } from '../policy/types.ts'
 import { FactSet } from '../seal/facts.ts'
 import { applyPolicies } from './apply-policies.ts'
@@ -13,7 +13,7 @@ import type { InstanceState } from './instance.ts'
 import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { requireEvidence } from './required.ts'
 import type { EngineCall, EngineDecision } from './types.ts'
-import { unvalidated, toDecision } from './verdict.ts'
+import { toDecision, unvalidated } from './verdict.ts'
 
 /** The caller of an image review, whose route has neither a scope nor policy names. */
 export type ImageReviewCall = Omit<EngineCall, 'scope' | 'policies'>

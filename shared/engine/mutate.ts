@@ -4,10 +4,10 @@ import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admissio
 import { type AdmissionError, toAdmissionError, toPublicError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
 import { decide } from '../policy/decide.ts'
-import { type RequestView, createView } from '../policy/request-view.ts'
+import { createView, type RequestView } from '../policy/request-view.ts'
 import {
-  getAnnotation,
   annotationPatch,
+  getAnnotation,
   OUTCOMES_ANNOTATION,
   type OutcomeAnnotations,
   SEAL_ANNOTATION,
@@ -17,14 +17,13 @@ import { withEarlierWebhooks } from '../seal/record.ts'
 import { applyPolicies } from './apply-policies.ts'
 import { type Applied, evaluateAll, type Finding } from './evaluation.ts'
 import { appliedPolicies } from './event-data.ts'
-import { warnOfMovedTags } from './existing/unchanged.ts'
-import { addsNoImage, keepDigests, restoreDigests } from './existing/unchanged.ts'
+import { addsNoImage, keepDigests, restoreDigests, warnOfMovedTags } from './existing/unchanged.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun, InstanceState } from './instance.ts'
 import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
-import { toRecord, toResults, unpinnedWarnings, toWarnings } from './messages/reporting.ts'
+import { toRecord, toResults, toWarnings, unpinnedWarnings } from './messages/reporting.ts'
 import {
   type Pin,
   type Pinning,
@@ -51,7 +50,11 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
   return async (request, call) => {
     try {
       return request.object !== null && isPatchable(request)
-        ? await mutate(createView(request), { call, instance, resolver: instance.createResolver(call) })
+        ? await mutate(createView(request), {
+            call,
+            instance,
+            resolver: instance.createResolver(call),
+          })
         : admitted()
     } catch (thrown) {
       return unmutated(request, toAdmissionError(thrown, 'mutating'))

@@ -13,10 +13,10 @@ import { sealOutcomes } from '../seal/seal.ts'
 import type { Fact, KeyRing, OutcomeRecord, Outcomes, SealContext } from '../seal/types.ts'
 import type { Finding } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
-import type { VerificationQuery, Settled } from './host-calls/settled.ts'
+import type { Settled, VerificationQuery } from './host-calls/settled.ts'
 import type { EngineOptions } from './instance.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
-import { recordKey, getRuleName } from './messages/reporting.ts'
+import { getRuleName, recordKey } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
 
 /** Silent repositories and registries that one seal names: more than a review has time to wait for. */

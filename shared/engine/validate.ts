@@ -5,7 +5,7 @@ import { toAdmissionError } from '../errors.ts'
 import { lazy } from '../lazy.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
-import { type RequestView, createView } from '../policy/request-view.ts'
+import { createView, type RequestView } from '../policy/request-view.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { applyPolicies } from './apply-policies.ts'
@@ -20,7 +20,7 @@ import {
 } from './on-missing.ts'
 import { lacksEvidence, requireEvidence } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
-import { unvalidated, toDecision } from './verdict.ts'
+import { toDecision, unvalidated } from './verdict.ts'
 
 const loadControlled = lazy(() => import('./existing/controlled.ts'))
 const loadKeptTags = lazy(() => import('./kept-tags.ts'))

@@ -105,7 +105,11 @@ class Compiler {
   #range(open: number): (character: string) => boolean {
     const [low, , high, close] = this.#characters.slice(this.#at, this.#at + 4)
     if (low === undefined || high === undefined || close !== ']') {
-      throw invalidGlob(this.#pattern, 'a set is either one range, "[a-z]", or a list, "[abc]"', open)
+      throw invalidGlob(
+        this.#pattern,
+        'a set is either one range, "[a-z]", or a list, "[abc]"',
+        open,
+      )
     }
     if (codePoint(high) < codePoint(low)) {
       throw invalidGlob(this.#pattern, `range "${low}-${high}" is the wrong way round`, open)

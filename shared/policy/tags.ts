@@ -4,9 +4,9 @@ import { isPinned } from '../image/pin.ts'
 import type { ImagePlace } from '../image/types.ts'
 import { mapStrings } from '../json.ts'
 import { MAX_IMAGES } from '../limits/review.ts'
-import { getImages } from './images.ts'
+import { getImages, remember } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
-import { type RequestView, createView } from './request-view.ts'
+import { createView, type RequestView } from './request-view.ts'
 import { isNewImage } from './update/new-images.ts'
 
 /**
@@ -20,7 +20,10 @@ export function findTags(prepared: PreparedPolicy, view: RequestView): ImagePlac
   if (tags.size === 0) return []
   const containers = view.extraction.found.images.filter(({ image }) => tags.has(image))
   const extracted = prepared.extractors.flatMap(({ name }) => images.map[name] ?? [])
-  return [...containers, ...locateExtracted(prepared, view, extracted)]
+  if (extracted.length === 0) return containers
+  // Locating runs the extractors again, and an update asks more than once.
+  const locate = () => locateExtracted(prepared, view, extracted)
+  return [...containers, ...remember(prepared, view, 'tags', locate)]
 }
 
 /** True if the request writes this image into this place. Pinning any other restarts containers. */

@@ -4,10 +4,16 @@ import { MAX_BLOB_EXCESS_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts
 import type { AddressPolicy } from './address.ts'
 import type { SessionAuth } from './auth.ts'
 import type { BreakerTarget } from './circuit-breaker.ts'
-import { type CallContext, describeErrorCode, type GuardedFetch, type GuardedRequest, type GuardedResponse } from './fetch.ts'
+import {
+  type CallContext,
+  describeErrorCode,
+  type GuardedFetch,
+  type GuardedRequest,
+  type GuardedResponse,
+} from './fetch.ts'
 import { assertIntact } from './intact.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, OCI_INDEX, readManifest } from './manifest.ts'
-import { distinct, toListingError, entriesUnderTag, listReferrers, hasNoApi } from './referrers.ts'
+import { distinct, entriesUnderTag, hasNoApi, listReferrers, toListingError } from './referrers.ts'
 import type { Descriptor, Manifest, Referrers, Repository } from './types.ts'
 
 export interface RegistryApiOptions {

@@ -1,9 +1,9 @@
 import pLimit, { type LimitFunction } from 'p-limit'
 import { AdmissionError } from '../errors.ts'
 import { MAX_CONCURRENT_CALLS, MAX_SESSION_BYTES } from '../limits/registry.ts'
+import { MIB } from '../limits/units.ts'
 import type { CircuitBreaker } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
-import { MIB } from '../limits/units.ts'
 
 interface BudgetOptions {
   signal: AbortSignal

@@ -128,7 +128,7 @@ function pingOnce(url: URL, context: CallContext, options: GuardedFetchOptions):
   })
 }
 
-/** The error code of a registry's error body, such as ` MANIFEST_UNKNOWN`, or nothing. Its prose could hold anything, so it is not passed on. */
+/** The code in an error body, such as ` MANIFEST_UNKNOWN`. Its untrusted text is left out. */
 export function describeErrorCode(response: GuardedResponse): string {
   try {
     const parsed: unknown = JSON.parse(fromUtf8(response.body))
@@ -158,11 +158,8 @@ async function attemptAll(
     const result = await tryOnce(request, context, options, what)
     if ('response' in result) return result.response
     const waitMs = (result.waitMs ?? 0) + options.random() * REGISTRY_RETRY_DELAY_MS
-    if (
-      attempt === (options.tries ?? context.tries ?? MAX_TRIES) ||
-      options.now() + waitMs >= endsAt
-    )
-      throw result.error
+    const isLast = attempt === (options.tries ?? context.tries ?? MAX_TRIES)
+    if (isLast || options.now() + waitMs >= endsAt) throw result.error
     await wait(waitMs, context.signal)
   }
 }
@@ -186,13 +183,8 @@ async function tryOnce(
     return { error, waitMs: retryAfter(response.headers, options.now()) }
   } catch (cause) {
     if (cause instanceof AdmissionError || context.signal.aborted) throw cause
-    const error = new AdmissionError(
-      'REGISTRY_UNREACHABLE',
-      `${what}: connection failed${describeNetworkCode(cause)}`,
-      {
-        cause,
-      },
-    )
+    const message = `${what}: connection failed${describeNetworkCode(cause)}`
+    const error = new AdmissionError('REGISTRY_UNREACHABLE', message, { cause })
     return { error, waitMs: undefined }
   }
 }
@@ -210,8 +202,13 @@ async function followRedirects(
     const response = await options.fetch(url.href, initOf(request, authorization, context.signal))
     if (request.target !== undefined) context.breaker?.heard(request.target)
     const location = getRedirect(response)
+    const { status, headers } = response
     if (location === undefined) {
-      return { url, ...(await readResponse(response, request, context, what)) }
+      const body =
+        status >= 200 && status < 300 && !request.head
+          ? await readResponseBody(response, request.maxBytes, context, what)
+          : await readStart(response, MAX_ERROR_BYTES, context)
+      return { url, status, headers, body }
     }
     discard(response)
     if (redirects === MAX_REDIRECTS)
@@ -224,7 +221,6 @@ async function followRedirects(
     }
     const next = new URL(location, url)
     if (next.origin !== url.origin && request.staysOnOrigin) {
-      const { status, headers } = response
       return { url, status, headers, body: new Uint8Array(), leavesTo: next }
     }
     // Once dropped it stays dropped, also when a later hop comes back.
@@ -261,20 +257,6 @@ function methodOf({ post, head }: GuardedRequest): string {
 export function getRedirect(response: FetchResponse): string | undefined {
   const redirects = [301, 302, 303, 307, 308].includes(response.status)
   return redirects ? (response.headers.get('location') ?? '') : undefined
-}
-
-async function readResponse(
-  response: FetchResponse,
-  request: GuardedRequest,
-  context: CallContext,
-  what: string,
-): Promise<Omit<GuardedResponse, 'url'>> {
-  const { status, headers } = response
-  const body =
-    status >= 200 && status < 300 && !request.head
-      ? await readResponseBody(response, request.maxBytes, context, what)
-      : await readStart(response, MAX_ERROR_BYTES, context)
-  return { status, headers, body }
 }
 
 /** `Retry-After` in milliseconds from now, or undefined. Both forms: seconds and a date. */

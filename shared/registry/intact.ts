@@ -1,7 +1,8 @@
 import { assertDigest, isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
+import { getOwn, type JsonObject } from '../json.ts'
 import type { GuardedResponse } from './fetch.ts'
-import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
+import { parseJsonObject } from './json-object.ts'
 import { getMediaType, isManifestType } from './manifest.ts'
 
 /**
@@ -18,13 +19,13 @@ export async function assertIntact(response: GuardedResponse, what: string): Pro
   const isManifest =
     json !== undefined &&
     (isManifestType(getMediaType(headers.get('content-type'))) ||
-      field(json, 'schemaVersion') !== undefined ||
-      field(json, 'mediaType') !== undefined)
+      getOwn(json, 'schemaVersion') !== undefined ||
+      getOwn(json, 'mediaType') !== undefined)
   if (!isManifest) throw brokenResponse(response, what, 'manifest')
 }
 
 /** The JSON object of an answer, or undefined if it holds none. */
-export function tryParseObject({ body }: GuardedResponse): RegistryObject | undefined {
+export function tryParseObject({ body }: GuardedResponse): JsonObject | undefined {
   try {
     return parseJsonObject(body, 'answer')
   } catch (thrown) {

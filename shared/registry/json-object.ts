@@ -1,6 +1,6 @@
 import { fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import { isJsonObject, type JsonValue } from '../json.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { DOCUMENT_BYTES_PER_VALUE, MAX_DOCUMENT_VALUES } from '../limits/registry.ts'
 
 /** Nesting of a manifest, levels: the specification needs six; readers of it may recurse. */
@@ -12,13 +12,8 @@ const MAX_MANIFEST_DEPTH = 64
  */
 const MIN_DOCUMENT_VALUES = 1000
 
-/** A JSON object from a registry. Read own properties only, with `field`. */
-export interface RegistryObject {
-  [key: string]: JsonValue
-}
-
 /** The object in the bytes; throws `REGISTRY_RESPONSE_INVALID` when they are not strict UTF-8, not JSON, too deep, too many values, or no object. */
-export function parseJsonObject(bytes: Uint8Array, what: string): RegistryObject {
+export function parseJsonObject(bytes: Uint8Array, what: string): JsonObject {
   const value = parse(bytes, what)
   if (isJsonObject(value)) return value
   throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not a JSON object`)
@@ -28,11 +23,6 @@ export function parseJsonObject(bytes: Uint8Array, what: string): RegistryObject
 export function getMaxValues(bytes: Uint8Array): number {
   const byLength = Math.floor(bytes.length / DOCUMENT_BYTES_PER_VALUE)
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
-}
-
-/** An own field of an object: `__proto__`, `constructor` and the like are fields here as any other. */
-export function field(object: RegistryObject, name: string): JsonValue | undefined {
-  return Object.hasOwn(object, name) ? object[name] : undefined
 }
 
 function parse(bytes: Uint8Array, what: string): JsonValue {

@@ -1,9 +1,9 @@
 import { type Bytes, isDigest, sha256Digest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import { isJsonObject, type JsonValue } from '../json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_LAYER_ANNOTATION_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import type { FetchHeaders } from '../ports.ts'
-import { field, parseJsonObject, type RegistryObject } from './json-object.ts'
+import { parseJsonObject } from './json-object.ts'
 import type { Descriptor, Manifest } from './types.ts'
 
 /** The image index of OCI, which referrers and fallback tags use. */
@@ -32,7 +32,7 @@ export async function readManifest(
   const mediaType = mediaTypeOf(json, contentType, what)
   const isIndex = INDEXES.includes(mediaType)
   const [requested, foreign] = isIndex ? ['manifests', 'layers'] : ['layers', 'manifests']
-  if (!Array.isArray(field(json, requested)) || field(json, foreign) !== undefined) {
+  if (!Array.isArray(getOwn(json, requested)) || getOwn(json, foreign) !== undefined) {
     throw invalid(`${what}: ${mediaType} must have ${requested}, and no ${foreign}`)
   }
   return { descriptor: { mediaType, digest, size: bytes.length }, bytes, json }
@@ -55,8 +55,8 @@ export function descriptorInHeaders(headers: FetchHeaders): Descriptor | undefin
  * skipped, since anyone with push access can add one. A missing or odd `artifactType` is tolerated:
  * registries drop and rewrite it.
  */
-export function readDescriptors(index: RegistryObject): readonly Descriptor[] {
-  const entries = field(index, 'manifests')
+export function readDescriptors(index: JsonObject): readonly Descriptor[] {
+  const entries = getOwn(index, 'manifests')
   return Array.isArray(entries) ? entries.flatMap((entry) => parseDescriptor(entry) ?? []) : []
 }
 
@@ -69,7 +69,7 @@ function parseDescriptor(value: JsonValue | undefined): Descriptor | undefined {
     'size',
     'artifactType',
     'annotations',
-  ].map((name) => field(value, name))
+  ].map((name) => getOwn(value, name))
   if (typeof mediaType !== 'string' || mediaType === '') return undefined
   if (typeof digest !== 'string' || !isDigest(digest)) return undefined
   if (typeof size !== 'number' || !Number.isSafeInteger(size) || size < 0) return undefined
@@ -84,9 +84,9 @@ export function getMediaType(contentType: string | null): string {
   return (contentType ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? ''
 }
 
-function mediaTypeOf(json: RegistryObject, contentType: string | null, what: string): string {
+function mediaTypeOf(json: JsonObject, contentType: string | null, what: string): string {
   const sent = getMediaType(contentType)
-  const stated = field(json, 'mediaType') ?? sent
+  const stated = getOwn(json, 'mediaType') ?? sent
   if (typeof stated !== 'string' || !isManifestType(stated)) {
     throw invalid(`${what}: not a manifest or index of OCI or Docker v2`)
   }
@@ -101,7 +101,7 @@ export function isManifestType(mediaType: string): boolean {
 }
 
 /** String annotations within the size limit. Keys are untrusted, so the record has no prototype. */
-function stringsOf(annotations: RegistryObject): Record<string, string> {
+function stringsOf(annotations: JsonObject): Record<string, string> {
   const strings: Record<string, string> = Object.create(null)
   for (const [key, value] of Object.entries(annotations)) {
     if (typeof value === 'string' && value.length <= MAX_LAYER_ANNOTATION_BYTES)

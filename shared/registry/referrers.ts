@@ -1,9 +1,10 @@
 import { AdmissionError } from '../errors.ts'
+import { getOwn } from '../json.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
 import { describeErrorCode, type GuardedResponse } from './fetch.ts'
 import { brokenResponse, tryParseObject } from './intact.ts'
-import { field, parseJsonObject } from './json-object.ts'
-import { readDescriptors, getMediaType, OCI_INDEX } from './manifest.ts'
+import { parseJsonObject } from './json-object.ts'
+import { getMediaType, OCI_INDEX, readDescriptors } from './manifest.ts'
 import type { Descriptor, Referrers } from './types.ts'
 
 /**
@@ -87,7 +88,7 @@ function readPage(response: GuardedResponse, what: string): readonly Descriptor[
   }
   const index = tryParseObject(response)
   // Some registries write an empty list as null.
-  if (index !== undefined && Array.isArray(field(index, 'manifests') ?? []))
+  if (index !== undefined && Array.isArray(getOwn(index, 'manifests') ?? []))
     return readDescriptors(index)
   throw brokenResponse(response, what, 'list')
 }
@@ -98,7 +99,7 @@ function readPage(response: GuardedResponse, what: string): readonly Descriptor[
  */
 export function toListingError(response: GuardedResponse): AdmissionError | undefined {
   if (response.status !== 200 || !hasNoApi(response)) return undefined
-  if (field(tryParseObject(response) ?? {}, 'manifests') !== undefined) return undefined
+  if (getOwn(tryParseObject(response) ?? {}, 'manifests') !== undefined) return undefined
   return brokenResponse(
     response,
     `GET ${response.url.host}${response.url.pathname}`.slice(0, 500),

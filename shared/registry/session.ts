@@ -1,4 +1,5 @@
 import { type Bytes, isDigest } from '../bytes.ts'
+import { Cache } from '../cache.ts'
 import { apiHost } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
 import { notFound, RegistryApi, type RegistryApiOptions } from './api.ts'
@@ -7,8 +8,15 @@ import { SessionBudget } from './budget.ts'
 import type { CircuitBreaker } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
 import type { Share } from './sharing.ts'
-import type { CredentialNames, Descriptor, Manifest, Referrers, RegistrySession, Repository, ResolvedImage } from './types.ts'
-import { Cache } from '../cache.ts'
+import type {
+  CredentialNames,
+  Descriptor,
+  Manifest,
+  Referrers,
+  RegistrySession,
+  Repository,
+  ResolvedImage,
+} from './types.ts'
 
 export interface SessionOptions extends RegistryApiOptions {
   /** `names` is undefined for the default credentials. */

@@ -1,13 +1,18 @@
 import { AdmissionError } from '../errors.ts'
+import { getOwn, type JsonObject } from '../json.ts'
 import {
   MAX_REGISTRY_TOKEN_TTL_MS,
   MAX_TOKEN_BYTES,
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
 import type { BreakerTarget } from './circuit-breaker.ts'
-import { type CallContext, describeErrorCode, type GuardedFetch, type GuardedRequest } from './fetch.ts'
+import {
+  type CallContext,
+  describeErrorCode,
+  type GuardedFetch,
+  type GuardedRequest,
+} from './fetch.ts'
 import { brokenResponse, tryParseObject } from './intact.ts'
-import { field, type RegistryObject } from './json-object.ts'
 
 /** Name of a token service in the circuit breaker and the seal, characters: any registry can choose it. */
 const MAX_SERVICE_NAME_CHARS = 300
@@ -49,7 +54,7 @@ export async function fetchToken(
   }
   const body = tryParseObject(response)
   if (body === undefined) throw brokenResponse(response, what, 'token')
-  const token = field(body, 'token') ?? field(body, 'access_token')
+  const token = getOwn(body, 'token') ?? getOwn(body, 'access_token')
   if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token)) {
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: answered without a token`)
   }
@@ -81,8 +86,8 @@ function toHttp(request: TokenRequest): GuardedRequest {
 }
 
 /** The token's lifetime in milliseconds, counted from the request. */
-function lifetimeOf(body: RegistryObject): number {
-  const seconds = field(body, 'expires_in')
+function lifetimeOf(body: JsonObject): number {
+  const seconds = getOwn(body, 'expires_in')
   if (typeof seconds !== 'number' || seconds < 0) return REGISTRY_TOKEN_TTL_MS
   return Math.min(seconds * 1000, MAX_REGISTRY_TOKEN_TTL_MS)
 }

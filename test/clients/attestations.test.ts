@@ -87,7 +87,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
             name: 'of another image',
             change: UNCHANGED,
             text: 'another',
-            says: /statement is about/,
+            says: /statement is for/,
           },
         ])('one $name does not', async ({ change, text, says }) => {
           const bad = await signers.push(registry, 'vuln', text)

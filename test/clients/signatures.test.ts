@@ -83,7 +83,7 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
             name: 'moved to another image',
             change: UNCHANGED,
             text: 'another',
-            says: /is about .*, expected/,
+            says: /is for .*, expected/,
           },
         ])('$name does not', async ({ change, text, says }) => {
           const bad = await signers.push(registry, key, text)

@@ -11,8 +11,8 @@ import type { Attestor } from '#shared/signature/types.ts'
 import { openClients } from './clients.ts'
 import { type Demands, findDemands } from './demands.ts'
 import { examineImage } from './examine.ts'
-import { defined, type SettingOptions, type Settings, loadSettings } from './settings.ts'
-import { toAttestor, namesSigner, withSignerOptions } from './signer-options.ts'
+import { defined, loadSettings, type SettingOptions, type Settings } from './settings.ts'
+import { namesSigner, toAttestor, withSignerOptions } from './signer-options.ts'
 import { formatReport } from './text.ts'
 
 interface VerifyOptions extends SettingOptions {

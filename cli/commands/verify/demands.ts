@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises'
 import { AdmissionError } from '#shared/errors.ts'
-import { findCalls, type EvidenceCall } from '#shared/policy/analysis/evidence.ts'
+import { type EvidenceCall, findCalls } from '#shared/policy/analysis/evidence.ts'
 import { matchesImage } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, type PolicyAttestor, policyKey } from '#shared/policy/types.ts'
@@ -33,7 +33,10 @@ export interface Choice {
 }
 
 /** What the policies that are about the image ask of it. Throws if that is nothing. */
-export async function findDemands(all: readonly CompiledPolicy[], choice: Choice): Promise<Demands> {
+export async function findDemands(
+  all: readonly CompiledPolicy[],
+  choice: Choice,
+): Promise<Demands> {
   const { image, where, attestor: requested, warn } = choice
   // Autogen variants repeat their policy's attestors.
   const written = all.filter(({ autogen }) => autogen === undefined)
@@ -94,7 +97,9 @@ async function aboutImage(
 
 function checksOf(policy: CompiledPolicy, requested: string | undefined): Check[] {
   const calls = findCalls(policy)
-  const attestors = policy.attestors.filter(({ name }) => requested === undefined || name === requested)
+  const attestors = policy.attestors.filter(
+    ({ name }) => requested === undefined || name === requested,
+  )
   return attestors.flatMap((each) => {
     const own = calls.filter(({ attestor }) => attestor === each.name)
     // An attestor that no expression names is asked only if there is nothing else to ask.

@@ -2,7 +2,7 @@ import type { Finding } from '#shared/engine/evaluation.ts'
 import { readsContent } from '#shared/policy/analysis/evidence.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { Check } from './demands.ts'
-import { type AttestorReport, type ValidationReport, toVerdict } from './report.ts'
+import { type AttestorReport, toVerdict, type ValidationReport } from './report.ts'
 
 /** The parts from which the verdict follows. */
 export interface JudgedParts {

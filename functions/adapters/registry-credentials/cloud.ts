@@ -8,14 +8,15 @@ import {
 import type { FetchPort } from '#shared/ports.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createGuardedFetch, type GuardedRequest } from '#shared/registry/fetch.ts'
-import { field, parseJsonObject, type RegistryObject } from '#shared/registry/json-object.ts'
+import { parseJsonObject } from '#shared/registry/json-object.ts'
+import { getOwn, type JsonObject } from '#shared/json.ts'
 
 /** POSTs to a cloud provider's endpoint and returns the JSON object of a 200 response. */
 export type CloudCall = (
   url: string,
   post: NonNullable<GuardedRequest['post']>,
   signal: AbortSignal,
-) => Promise<RegistryObject>
+) => Promise<JsonObject>
 
 /** Error codes that are transient although they come with status 400. */
 const TRANSIENT: ReadonlySet<string> = new Set(['temporarily_unavailable', 'server_error'])
@@ -66,7 +67,7 @@ export function getLifetime(answer: RegistryObject): number {
   return typeof seconds === 'number' && seconds >= 0 ? seconds * 1000 : REGISTRY_TOKEN_TTL_MS
 }
 
-function read(body: Uint8Array, what: string): RegistryObject | undefined {
+function read(body: Uint8Array, what: string): JsonObject | undefined {
   try {
     return parseJsonObject(body, what)
   } catch (thrown) {
@@ -82,8 +83,8 @@ function read(body: Uint8Array, what: string): RegistryObject | undefined {
 function getError(answer: RegistryObject): string {
   const errors = field(answer, 'errors')
   const first =
-    Array.isArray(errors) && isJsonObject(errors[0]) ? field(errors[0], 'code') : undefined
-  const found = field(answer, 'error') ?? first
+    Array.isArray(errors) && isJsonObject(errors[0]) ? getOwn(errors[0], 'code') : undefined
+  const found = getOwn(answer, 'error') ?? first
   const code = typeof found === 'string' ? found : ''
   return /^[A-Za-z_]{1,60}$/.test(code) ? code : ''
 }

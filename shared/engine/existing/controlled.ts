@@ -5,7 +5,7 @@ import { exceptionsByCreator, mayTrustControllers } from '../../policy/controlle
 import { matchConditions } from '../../policy/evaluate.ts'
 import { getImages } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type RequestView, createView } from '../../policy/request-view.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'

@@ -1,16 +1,16 @@
-import { matchConditions, evaluate } from '../../policy/evaluate.ts'
+import type { Host } from '../../cel/types.ts'
+import { evaluate, matchConditions } from '../../policy/evaluate.ts'
+import { COUNTS } from '../../policy/image-library.ts'
+import { getImages } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type RequestView, createView } from '../../policy/request-view.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
+import { addedTo } from '../../policy/update/new-images.ts'
 import { applyConditions, evaluateAll, type Finding } from '../evaluation.ts'
 import type { CallCache } from '../host-calls/call-cache.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
-import type { Host } from '../../cel/types.ts'
-import { COUNTS } from '../../policy/image-library.ts'
-import { getImages } from '../../policy/images.ts'
-import { addedTo } from '../../policy/update/new-images.ts'
 
 /**
  * The call cache is the request's own, so that the old and the new object are judged by the same facts.
@@ -73,7 +73,10 @@ async function judgeBefore(
   unchanged: RequestView,
   { callCache, resolver, now, enabled }: PreexistingOptions,
 ): Promise<Map<PreparedPolicy, Finding>> {
-  const created = createView({ ...unchanged.request, operation: 'CREATE', oldObject: null }, unchanged)
+  const created = createView(
+    { ...unchanged.request, operation: 'CREATE', oldObject: null },
+    unchanged,
+  )
   const applied = policies
     .filter(({ policy }) => matchesObject(policy.matchConstraints.objectSelector, created.request))
     .map((each) =>

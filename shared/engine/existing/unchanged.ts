@@ -1,17 +1,17 @@
 import type { AdmissionRequest, JsonPatchOperation } from '../../admission/types.ts'
+import { AdmissionError } from '../../errors.ts'
+import { pinnedDigest } from '../../image/pin.ts'
 import type { ImagePlace } from '../../image/types.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
-import { type RequestView, createView } from '../../policy/request-view.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
 import { findOldImage, findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
+import { withTimeout } from '../../timeout.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 import { isPod } from '../pinning.ts'
-import { AdmissionError } from '../../errors.ts'
-import { pinnedDigest } from '../../image/pin.ts'
-import { withTimeout } from '../../timeout.ts'
 
 /** A tag of an update that gets the old object's digest back. */
 export interface KeptDigest extends ImagePlace {

@@ -1,38 +1,38 @@
 import type { HostAnswer, HostCall } from '../../cel/types.ts'
 import type { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
-import { TAG_CALL } from '../../policy/image-library.ts'
-import type { Attestation } from '../../signature/types.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
+import { TAG_CALL } from '../../policy/image-library.ts'
 import { type CompiledPolicy, getDraft } from '../../policy/types.ts'
 import type { FactSet } from '../../seal/facts.ts'
+import type { Attestation } from '../../signature/types.ts'
 import {
   type AnswerState,
   type AttestorArgument,
-  parseAttestor,
-  parseAttestors,
-  findAttestation,
-  valueKey,
   type CallTarget,
+  describeUncovered,
   failure,
-  IMAGE_CALLS,
+  findAttestation,
   findInconclusive,
+  findUnusable,
+  IMAGE_CALLS,
   isGood,
   isUncovered,
-  verificationKey,
+  parseAttestor,
+  parseAttestors,
   passKey,
   TOO_MANY,
-  describeUncovered,
-  findUnusable,
+  valueKey,
+  verificationKey,
 } from './call-parts.ts'
 import { describeInconclusive, toInconclusive } from './inconclusive.ts'
 import { getPayload, readPayload, unverified } from './payload.ts'
 import {
-  type VerificationQuery,
   type AttestorInputs,
   type Learned,
   type Settled,
   SettledCalls,
+  type VerificationQuery,
 } from './settled.ts'
 import type { Bound, CallAttestor, Pass, Question, ValueQuestion } from './types.ts'
 
@@ -77,7 +77,10 @@ export class CallCache {
     this.#inputs.set(JSON.stringify(texts), { texts, hash })
   }
 
-  settle(query: VerificationQuery, result: Exclude<Settled, { status: 'sealed' | 'uncovered' }>): void {
+  settle(
+    query: VerificationQuery,
+    result: Exclude<Settled, { status: 'sealed' | 'uncovered' }>,
+  ): void {
     this.#settled.set(query, result)
   }
 
@@ -199,7 +202,9 @@ export class CallCache {
     attestation: Attestation,
   ): HostAnswer {
     if ('unread' in good && good.unread !== undefined) {
-      return failure(`could not verify ${describeInconclusive([toInconclusive(query, good.unread)])}`)
+      return failure(
+        `could not verify ${describeInconclusive([toInconclusive(query, good.unread)])}`,
+      )
     }
     const { blob, bytes } = getPayload(good)
     if (blob === undefined) return unverified(attestation)
@@ -288,7 +293,13 @@ export class CallCache {
     )
   }
 
-  #sealed({ policy, image, attestor, attestation, inputs }: VerificationQuery): Settled | undefined {
+  #sealed({
+    policy,
+    image,
+    attestor,
+    attestation,
+    inputs,
+  }: VerificationQuery): Settled | undefined {
     const fact = this.#facts.find({
       policyHash: policy.hash,
       function: attestation === undefined ? 'verifyImageSignatures' : 'verifyAttestationSignatures',

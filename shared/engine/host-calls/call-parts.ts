@@ -1,12 +1,12 @@
 import type { HostAnswer } from '../../cel/types.ts'
 import { type JsonValue, stringifyJson } from '../../json.ts'
-import { TAG_CALL } from '../../policy/image-library.ts'
-import type { Attestation } from '../../signature/types.ts'
-import type { CallAttestor, ValueQuestion } from './types.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
+import { TAG_CALL } from '../../policy/image-library.ts'
 import type { CompiledPolicy, PolicyAttestor } from '../../policy/types.ts'
+import type { Attestation } from '../../signature/types.ts'
 import { type Inconclusive, toInconclusive } from './inconclusive.ts'
-import type { VerificationQuery, Settled } from './settled.ts'
+import type { Settled, VerificationQuery } from './settled.ts'
+import type { CallAttestor, ValueQuestion } from './types.ts'
 
 /** Host calls whose first argument is an image. All others are context calls. */
 export const IMAGE_CALLS: ReadonlySet<string> = new Set([
@@ -129,7 +129,13 @@ export function valueKey(question: ValueQuestion): string {
 }
 
 /** The map key of a verification. */
-export function verificationKey({ policy, image, attestor, attestation, inputs }: VerificationQuery): string {
+export function verificationKey({
+  policy,
+  image,
+  attestor,
+  attestation,
+  inputs,
+}: VerificationQuery): string {
   const whose = inputs === undefined ? attestor : [attestor, inputs.hash]
   return JSON.stringify([policy.hash, image, whose, attestation ?? null])
 }

@@ -1,11 +1,11 @@
 import { withDoubles } from '../../cel/doubles.ts'
 import type { HostAnswer } from '../../cel/types.ts'
-import type { Attestation, VerifiedPayload } from '../../signature/types.ts'
-import { failure } from './call-parts.ts'
-import type { Settled } from './settled.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { decodeJson, type JsonValue } from '../../json.ts'
 import { DOCUMENT_BYTES_PER_VALUE, MAX_DOCUMENT_VALUES } from '../../limits/registry.ts'
+import type { Attestation, VerifiedPayload } from '../../signature/types.ts'
+import { failure } from './call-parts.ts'
+import type { Settled } from './settled.ts'
 
 /**
  * The value of `extractPayload`: the attested JSON with every number a double, as Go decodes it.

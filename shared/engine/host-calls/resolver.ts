@@ -1,10 +1,10 @@
 import type { ContextSession } from '../../cluster/session.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
-import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
 import { parseReference } from '../../image/reference.ts'
-import { lazy } from '../../lazy.ts'
 import type { JsonValue } from '../../json.ts'
+import { lazy } from '../../lazy.ts'
+import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
@@ -18,7 +18,7 @@ import type {
 } from '../../signature/types.ts'
 import type { CallCache } from './call-cache.ts'
 import { readPayload } from './payload.ts'
-import type { VerificationQuery, Settled } from './settled.ts'
+import type { Settled, VerificationQuery } from './settled.ts'
 import type { Live, Question, ResolverOptions, ValueQuestion } from './types.ts'
 
 const loadAttestors = lazy(() => import('./resolve-attestor.ts'))
@@ -136,7 +136,9 @@ export class Resolver {
   }
 
   /** Identical verifications within one scope run once, whichever policy asks. */
-  async #verify(query: VerificationQuery): Promise<Exclude<Settled, { status: 'sealed' | 'uncovered' }>> {
+  async #verify(
+    query: VerificationQuery,
+  ): Promise<Exclude<Settled, { status: 'sealed' | 'uncovered' }>> {
     const { policy, image } = query
     let attestor: Attestor
     try {
@@ -261,7 +263,10 @@ export class Resolver {
    * Whether the tag of a pinned image (`latest` if it has none) resolves to its digest now. A
    * missing tag cannot be told from a hidden one, so both are errors.
    */
-  async #isCurrentTag({ image, policy }: Question & { kind: 'tag' }): Promise<boolean | AdmissionError> {
+  async #isCurrentTag({
+    image,
+    policy,
+  }: Question & { kind: 'tag' }): Promise<boolean | AdmissionError> {
     try {
       const { descriptor } = await this.resolve(image.slice(0, image.indexOf('@')), policy)
       return descriptor.digest === pinnedDigest(image)
@@ -291,7 +296,11 @@ export class Resolver {
   async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
     const { registry } = await this.#live()
     const { signal, cluster, timeMs } = this.#options
-    this.#session ??= registry.session(signal, { cluster, timeMs, silent: this.#unresponsiveInSeal })
+    this.#session ??= registry.session(signal, {
+      cluster,
+      timeMs,
+      silent: this.#unresponsiveInSeal,
+    })
     return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
   }
 
@@ -307,7 +316,10 @@ export class Resolver {
 }
 
 /** The attestation that a question names, if it names one. */
-function requireAttestation({ policy, attestation: name }: VerificationQuery): Attestation | undefined {
+function requireAttestation({
+  policy,
+  attestation: name,
+}: VerificationQuery): Attestation | undefined {
   const attestation = policy.attestations.find((each) => each.name === name)
   if (name === attestation?.name) return attestation
   throw new TypeError(`policy ${policy.name} has no attestation ${name}`)

@@ -84,7 +84,11 @@ function keyOf({ attestor, attestation, inputs }: VerificationQuery): string {
   return JSON.stringify([attestor, attestation ?? null, inputs?.hash ?? null])
 }
 
-function compare({ attestors, attestations }: CompiledPolicy, a: VerificationQuery, b: VerificationQuery): number {
+function compare(
+  { attestors, attestations }: CompiledPolicy,
+  a: VerificationQuery,
+  b: VerificationQuery,
+): number {
   const place = (list: readonly { name: string }[], requested: string | undefined) =>
     list.findIndex(({ name }) => name === requested)
   const [left, right] = [a.inputs?.hash ?? '', b.inputs?.hash ?? '']

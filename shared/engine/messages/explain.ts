@@ -8,7 +8,7 @@ import type { Finding } from '../evaluation.ts'
 import type { EngineOptions, EngineRun } from '../instance.ts'
 import type { PinningFailure } from '../pinning.ts'
 import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
-import { NO_SEALING_KEY, describeUnpinned } from './outage.ts'
+import { describeUnpinned, NO_SEALING_KEY } from './outage.ts'
 import { recordKey } from './reporting.ts'
 
 /** In the mutate phase, replaces "does not have a digest" by the reason why pinning failed. */
@@ -101,7 +101,8 @@ async function whyUnsealed({
   call,
 }: Circumstances): Promise<string | undefined> {
   if (use.startsWith('unavailable')) return `the key service is ${use}`
-  if (!getAnnotation(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY)) return undefined
+  if (!getAnnotation(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY))
+    return undefined
   try {
     await options.keyRing?.current(options.now(), call.signal)
     return NO_SEALING_KEY

@@ -1,8 +1,33 @@
 import type { CallNode } from '../../cel/ast.ts'
-import { has, hasValue, orOptional, orValue, present, select, selectOptional, unwrap } from './fields.ts'
-import { and, conditional, not, or } from './logic.ts'
-import { after, CONSTANT, derive, FAILS, FALLIBLE, failsUnless, isConstant, opaque, reversed, type Summary, strict, structOf, wrap, choice, isPerItem } from './summary.ts'
+import {
+  has,
+  hasValue,
+  orOptional,
+  orValue,
+  present,
+  select,
+  selectOptional,
+  unwrap,
+} from './fields.ts'
 import { type Group, isSingle, product, union } from './groups.ts'
+import { and, conditional, not, or } from './logic.ts'
+import {
+  after,
+  CONSTANT,
+  choice,
+  derive,
+  FAILS,
+  FALLIBLE,
+  failsUnless,
+  isConstant,
+  isPerItem,
+  opaque,
+  reversed,
+  type Summary,
+  strict,
+  structOf,
+  wrap,
+} from './summary.ts'
 
 /** The summary of a call from those of its operands, or undefined where the form does not apply. */
 type Form = (operands: readonly [Summary, Summary, Summary], call: CallNode) => Summary | undefined

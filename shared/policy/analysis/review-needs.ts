@@ -1,12 +1,12 @@
+import { ruleMismatch } from '../../admission/rule.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
+import { selectsAll } from '../selector.ts'
 import type { CompiledCondition, CompiledPolicy, MatchConstraints, ResourceRule } from '../types.ts'
 import { presenceOf } from './fields.ts'
 import { type Group, isSingle } from './groups.ts'
 import { Monotonicity } from './monotonicity.ts'
 import { imagesInput, REVIEW_INPUT } from './review-input.ts'
 import { CONSTANT, type Direction, FAILS, isMonotone, opaque, type Summary } from './summary.ts'
-import { ruleMismatch } from '../../admission/rule.ts'
-import { selectsAll } from '../selector.ts'
 
 /** Whether ImageReviews can decide a policy. */
 export interface ReviewNeeds {

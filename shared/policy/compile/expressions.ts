@@ -14,7 +14,7 @@ import {
   type SourceExpression,
 } from '../document/expressions.ts'
 import { type Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
-import { NAMESPACE_NEED, planOptions, createRuntime } from '../prepare.ts'
+import { createRuntime, NAMESPACE_NEED, planOptions } from '../prepare.ts'
 import type { PolicyError } from '../types.ts'
 import {
   fileEnvironment,

@@ -1,10 +1,13 @@
 import type { CheckedExpression } from '../../cel/types.ts'
+import {
+  addRevocationNotes,
+  notaryRevocation,
+  signaturePredicates,
+} from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
 import { listExpressions } from '../document/expressions.ts'
 import type { LoadOptions } from '../document/options.ts'
-import { signaturePredicates } from '../document/annotations.ts'
 import type { SourceObject } from '../document/read.ts'
-import { addRevocationNotes, notaryRevocation } from '../document/annotations.ts'
 import { isJsonMode, type PolicyDocument, readPolicy } from '../document/schema.ts'
 import { addNote, Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
 import { addUnmatchableErrors } from '../document/unmatchable.ts'
@@ -15,9 +18,14 @@ import { type AttestorContext, compileAttestors, policyHash } from './attestors.
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions, type ExpressionOptions } from './expressions.ts'
-import { addMigrationNotes } from './notes.ts'
-import { addAttestationNotes, addAutogenNotes, addNotes, addWholeObjectNotes } from './notes.ts'
-import { addVolumeNotes } from './notes.ts'
+import {
+  addAttestationNotes,
+  addAutogenNotes,
+  addMigrationNotes,
+  addNotes,
+  addVolumeNotes,
+  addWholeObjectNotes,
+} from './notes.ts'
 
 /** Kyverno's message, which names its own flag, followed by the equivalent config setting. */
 const NO_HTTP = new Map([

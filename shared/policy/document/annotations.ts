@@ -1,8 +1,8 @@
+import type { RevocationMode } from '../../signature/revocation/types.ts'
 import { WITHOUT_SCHEME } from './attestations.ts'
 import { annotationOf } from './metadata.ts'
-import { type Diagnostics, type Path, addNote, unsupportedValue } from './shape.ts'
-import type { RevocationMode } from '../../signature/revocation/types.ts'
 import type { PolicySpec } from './schema.ts'
+import { addNote, type Diagnostics, type Path, unsupportedValue } from './shape.ts'
 
 /** Types of attestations that a policy lets count as signatures: nobody makes that many. */
 const MAX_PREDICATE_TYPES = 20

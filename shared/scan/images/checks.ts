@@ -194,7 +194,9 @@ function formatReasons({ value, calls }: Watched<Finding>, images: readonly stri
     calls.some(
       ({ call: { args } }) =>
         attestation === (args.length > 2 ? args[1] : undefined) &&
-        parseAttestors(value.prepared.policy, args.at(-1))?.some((each) => each.attestor === attestor),
+        parseAttestors(value.prepared.policy, args.at(-1))?.some(
+          (each) => each.attestor === attestor,
+        ),
     )
   const texts = value.reasons
     .filter((each) => images.includes(each.image) && wasCalled(each))

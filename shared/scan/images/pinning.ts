@@ -18,7 +18,7 @@ import { toAdmissionError } from '../../errors.ts'
 import { pinPatches } from '../../image/pin.ts'
 import { withDigest } from '../../image/reference.ts'
 import { hasDigest } from '../../policy/images.ts'
-import { type RequestView, createView } from '../../policy/request-view.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
@@ -64,7 +64,8 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
       digests.set(image, await findDigest(image, by, run.resolver))
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'resolving')
-      if (error.code === 'REGISTRY_NOT_FOUND') missing.set(image, describeUnpinned([{ image, error }]))
+      if (error.code === 'REGISTRY_NOT_FOUND')
+        missing.set(image, describeUnpinned([{ image, error }]))
       else standIn(image, `could not resolve ${image}: ${error.message}`)
     }
   }

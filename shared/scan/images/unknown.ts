@@ -3,8 +3,8 @@ import type { HostAnswer, HostCall } from '../../cel/types.ts'
 import { CallCache } from '../../engine/host-calls/call-cache.ts'
 import { IMAGE_CALLS } from '../../engine/host-calls/call-parts.ts'
 import type { Pass } from '../../engine/host-calls/types.ts'
-import { COUNTS, TAG_CALL } from '../../policy/image-library.ts'
-import { type RequestView, createView } from '../../policy/request-view.ts'
+import { TAG_CALL } from '../../policy/image-library.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { FactSet } from '../../seal/facts.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
@@ -33,7 +33,7 @@ export interface Watched<T> {
 
 /** True if the first argument of the call is an image. */
 export function isAboutImage({ name }: HostCall): boolean {
-  return COUNTS.has(name) || IMAGE_CALLS.has(name)
+  return IMAGE_CALLS.has(name)
 }
 
 export function describeMissingNamespace(name = ''): string {

@@ -1,14 +1,14 @@
 import type { Bytes } from '../../bytes.ts'
 import type { SignatureCheck } from '../check.ts'
 import type { FoundSignatures, SignedContent, Subject } from '../content.ts'
+import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
+import { plainString, valueAt } from '../json-span.ts'
 import { attestationTag } from '../layouts/cosign.ts'
 import type { Finder } from '../layouts/discover.ts'
-import type { AttestationVerification, AttestedBlob, Candidate, Attestation } from '../types.ts'
+import type { Attestation, AttestationVerification, AttestedBlob, Candidate } from '../types.ts'
+import { dig, parseInstant } from '../untrusted.ts'
 import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
-import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
-import { valueAt, plainString } from '../json-span.ts'
-import { dig, parseInstant } from '../untrusted.ts'
 
 export interface StatementSources {
   finder: Finder

@@ -2,7 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import type { Subject } from '../content.ts'
 import type { LayoutResult } from '../layouts/examine.ts'
 import type { AttestationVerification, Candidate, VerifiedPayload } from '../types.ts'
-import { describeCandidates, describeOmitted, describeTypes, describeSubject } from '../verdict.ts'
+import { describeCandidates, describeOmitted, describeSubject, describeTypes } from '../verdict.ts'
 import { byAge, type Examined } from './newest.ts'
 
 /** The requested attestation, for the rejection message. */

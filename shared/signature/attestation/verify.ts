@@ -1,15 +1,21 @@
+import { Cache } from '../../cache.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import { FACT_TTL_MS, REJECTION_TTL_MS, MAX_CACHE_ENTRIES } from '../../limits/cache.ts'
+import { FACT_TTL_MS, MAX_CACHE_ENTRIES, REJECTION_TTL_MS } from '../../limits/cache.ts'
 import { MAX_CACHED_CANDIDATES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits/signature.ts'
 import { toRepository } from '../../registry/session.ts'
 import type { Repository, ResolvedImage } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'
 import { getStore, toSubject } from '../content.ts'
 import type { Finders } from '../layouts/discover.ts'
-import { sourceSession, toSubject } from '../layouts/source.ts'
+import { sourceSession, withSource } from '../layouts/source.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
-import type { Attestation, AttestationVerification, Attestor, VerificationContext, Verifier } from '../types.ts'
-import { Cache } from '../../cache.ts'
+import type {
+  Attestation,
+  AttestationVerification,
+  Attestor,
+  VerificationContext,
+  Verifier,
+} from '../types.ts'
 
 /** The attestation methods of `Verifier`. */
 export type AttestationVerifier = Pick<
@@ -58,7 +64,7 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
     async readPayload(reference, attestation, attestor, blob, registry) {
       const { extractPayload } = await import('./statement.ts')
       const about = { repository: toRepository(reference), digest: reference.digest ?? '' }
-      const store = getStore(toSubject(about, attestor))
+      const store = getStore(withSource(about, attestor))
       const descriptor = { ...blob, mediaType: '' }
       const session = sourceSession(registry, attestor)
       return extractPayload(await session.attestation(store, descriptor), attestation)
@@ -104,7 +110,7 @@ async function examine(
   { registry, signal }: VerificationContext,
   sources: Sources,
 ): Promise<AttestationVerification> {
-  const subject = toSubject(toSubject(image), attestor)
+  const subject = withSource(toSubject(image), attestor)
   if ('referrer' in attestation) {
     if (attestor.kind !== 'notary') {
       return { status: 'rejected', reason: COSIGN_NEEDS_IN_TOTO, candidates: [] }

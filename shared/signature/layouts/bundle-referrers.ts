@@ -3,13 +3,26 @@ import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { BUNDLE_START_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
-import { type FoundSignature, type FoundSignatures, type SignedContent, type Subject, getStore } from '../content.ts'
+import {
+  type FoundSignature,
+  type FoundSignatures,
+  getStore,
+  type SignedContent,
+  type Subject,
+} from '../content.ts'
+import { plainString, valueAt } from '../json-span.ts'
 import { SIGN_PREDICATE, unwantedPredicate } from '../statement.ts'
-import { dig, equalsDigest, parseInstant, malformed, quote, readDescriptor } from '../untrusted.ts'
+import { dig, equalsDigest, malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
 import { BUNDLE_PREFIX, isSignatureOnly, readBundleContent } from './bundle.ts'
 import { OCI11_SIGNATURE, payloadsIn } from './cosign.ts'
-import { assertSubject, CREATED_ANNOTATION, EMPTY_TYPE, listedType, statedType, unlisted } from './referrer.ts'
-import { plainString, valueAt } from '../json-span.ts'
+import {
+  assertSubject,
+  CREATED_ANNOTATION,
+  EMPTY_TYPE,
+  listedType,
+  statedType,
+  unlisted,
+} from './referrer.ts'
 
 /** The publisher's hint at the predicate type. It saves downloading unwanted large attestations. */
 const PREDICATE_ANNOTATION = 'dev.sigstore.bundle.predicateType'
@@ -136,7 +149,10 @@ async function readReferrer(
   if (layer === undefined) return undefined
   const bytes = await download(layer, subject, registry, expected)
   const manifestBytes = () => imageManifestBytes(subject, registry)
-  return { ...(await readBundleContent(bytes, subject.digest, manifestBytes, expected)), blob: layer }
+  return {
+    ...(await readBundleContent(bytes, subject.digest, manifestBytes, expected)),
+    blob: layer,
+  }
 }
 
 /** By its artifact type where it has one, else by the media type of a layer. */

@@ -47,7 +47,8 @@ export async function readBundleContent(
     return { ...content, bundle: { json: bundle, envelope: opened, artifact } }
   }
   if (envelope === undefined && messageSignature !== undefined) {
-    if (!expected.includes(SIGN_PREDICATE)) throw malformed('a message signature, not an attestation')
+    if (!expected.includes(SIGN_PREDICATE))
+      throw malformed('a message signature, not an attestation')
     const content = await readMessageSignature(messageSignature, await manifest())
     return { ...content, bundle: { json: bundle, artifact: { bytes: content.message } } }
   }

@@ -4,11 +4,11 @@ import { MAX_LAYER_ANNOTATION_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/regi
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import {
   type FoundSignatures,
+  getStore,
   type LayerEvidence,
   type Omission,
   type SignedContent,
   type Subject,
-  getStore,
 } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { readStatement, stringMembers } from '../statement.ts'
@@ -88,7 +88,9 @@ export async function findTagAttestations(
     const stated = dig(layer, 'annotations', 'predicateType')
     if (typeof stated !== 'string' || expected.includes(stated)) {
       const screen = async () => readDescriptor(layer).size
-      return [{ location, screen, read: () => readEnvelopeLayer(layer, subject, registry, expected) }]
+      return [
+        { location, screen, read: () => readEnvelopeLayer(layer, subject, registry, expected) },
+      ]
     }
     others.push(quote(stated))
     return []

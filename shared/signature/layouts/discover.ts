@@ -1,8 +1,7 @@
 import type { RegistrySession } from '../../registry/types.ts'
 import type { FoundSignature, FoundSignatures, Subject } from '../content.ts'
-import { findBundles } from './bundle-referrers.ts'
+import { findBundles, once } from './bundle-referrers.ts'
 import { findTagAttestations, findTagSignatures } from './cosign.ts'
-import { once } from './bundle-referrers.ts'
 
 /** Discovers, reads and parses an image's signatures once per request, for all attestors. */
 export interface Finder {

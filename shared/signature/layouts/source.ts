@@ -5,7 +5,7 @@ import type { Subject } from '../content.ts'
 import type { Attestor } from '../types.ts'
 
 /** The subject with the attestor's `cosign.source` applied: signature repository and tag prefix. */
-export function toSubject(
+export function withSource(
   about: Pick<Subject, 'repository' | 'digest'>,
   attestor: Attestor,
 ): Subject {

@@ -1,20 +1,20 @@
-import { equal, type Bytes } from '../../bytes.ts'
+import { type Bytes, equal } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
+import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
 import type { Descriptor } from '../../registry/types.ts'
 import { ecdsaSignatureToDer } from '../der.ts'
 import { importVerifyingKey, type Scheme } from '../keys/key.ts'
 import type { RevocationStatus } from '../revocation/types.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { malformed } from '../untrusted.ts'
 import { type Certificate, underNotaryProfile } from '../x509/certificate.ts'
 import { areValidAt, isIssuedBy, whyNotAuthority } from '../x509/chain.ts'
+import { whyNotLeaf } from '../x509/leaf.ts'
 import { printName } from '../x509/name.ts'
 import { checkTimestamp } from '../x509/timestamp.ts'
 import { isTrustedIdentity } from './identity.ts'
-import type { NotaryAlgorithm, NotaryEnvelope, NotaryPolicy, RevocationPolicy } from './types.ts'
-import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
-import { malformed } from '../untrusted.ts'
 import { parseObject } from './json.ts'
-import { whyNotLeaf } from '../x509/leaf.ts'
+import type { NotaryAlgorithm, NotaryEnvelope, NotaryPolicy, RevocationPolicy } from './types.ts'
 
 /** The Notary Project ties each algorithm to one key type; the header must agree with the key. */
 const ALGORITHMS: Readonly<
@@ -223,9 +223,7 @@ function show(value: JsonValue | undefined): string {
  * marked as such, the leaf for signatures only. One self-signed certificate is a chain. Throws
  * `KEY_INVALID` for an authority's key outside the algorithm table.
  */
-async function whyNotSigningChain(
-  chain: readonly Certificate[],
-): Promise<string | undefined> {
+async function whyNotSigningChain(chain: readonly Certificate[]): Promise<string | undefined> {
   const [leaf] = chain
   if (leaf === undefined) return 'there is no certificate'
   const failure = whyNotLeaf(leaf) ?? whyNotSigningPurpose(leaf)

@@ -7,10 +7,10 @@ import { booleanValue, DerReader, dottedOid, readTime } from '../x509/reader.ts'
 import {
   asUnknown,
   INVALIDITY_DATE,
-  readInvalidityDate,
   isHeld,
   isSignedBy,
   REASON_CODE,
+  readInvalidityDate,
   readReason,
   readSignature,
   unknown,
@@ -158,7 +158,10 @@ function parseList(content: Bytes) {
 
 /** A required time. ASN.1 makes `nextUpdate` optional, but a CRL without it could be replayed. */
 function nextTime(reader: DerReader): number {
-  return readTime(reader.optional(TAG.utcTime) ?? reader.next(TAG.generalizedTime), 'a time of a CRL')
+  return readTime(
+    reader.optional(TAG.utcTime) ?? reader.next(TAG.generalizedTime),
+    'a time of a CRL',
+  )
 }
 
 /** Why a list with this IssuingDistributionPoint (RFC 5280 section 5.2.5) leaves this certificate out, or undefined. */

@@ -3,17 +3,17 @@ import { MAX_CERTIFICATES } from '../../limits/signature.ts'
 import { encodeDer, TAG } from '../der.ts'
 import { HASHES } from '../keys/key.ts'
 import { malformed } from '../untrusted.ts'
-import { readHash, parseAlgorithm } from '../x509/algorithm.ts'
+import { parseAlgorithm, readHash } from '../x509/algorithm.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
 import { areValidAt, isIssuedBy } from '../x509/chain.ts'
 import { readExtensions } from '../x509/extensions.ts'
-import { DerReader, dottedOid, smallInteger, readTime } from '../x509/reader.ts'
+import { DerReader, dottedOid, readTime, smallInteger } from '../x509/reader.ts'
 import {
   ENUMERATED,
   INVALIDITY_DATE,
-  readInvalidityDate,
   isSignedBy,
   REASON_CODE,
+  readInvalidityDate,
   readReason,
   readSignature,
   unknown,
@@ -212,7 +212,7 @@ function parseSingle(reader: DerReader) {
     status: good && 'good',
     reason: revoked && revocationReason(revoked.content),
     from,
-    until: end && readTime(new DerReader(end.content, 'nextUpdate')),
+    until: end && readNextUpdate(new DerReader(end.content, 'nextUpdate')),
     extensions: extensionsIn(field?.content),
   }
 }
@@ -226,7 +226,7 @@ function revocationReason(content: Bytes): string {
   return field ? readReason(new DerReader(field.content, 'OCSP status')) : 'unspecified'
 }
 
-function readTime(reader: DerReader): number {
+function readNextUpdate(reader: DerReader): number {
   const time = readTime(reader.next(TAG.generalizedTime), 'nextUpdate')
   reader.end()
   return time

@@ -5,7 +5,7 @@ import { malformed } from '../untrusted.ts'
 import { readSignatureAlgorithm } from '../x509/algorithm.ts'
 import { verifyUnder } from '../x509/chain.ts'
 import type { Extension } from '../x509/extensions.ts'
-import { DerReader, smallInteger, readTime } from '../x509/reader.ts'
+import { DerReader, readTime, smallInteger } from '../x509/reader.ts'
 import type { CertificateStatus } from './types.ts'
 
 /** How far the beginning of an OCSP response or a CRL may lie ahead, milliseconds: the difference between two clocks. */

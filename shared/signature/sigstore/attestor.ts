@@ -1,12 +1,20 @@
+import { AdmissionError } from '../../errors.ts'
 import { type CosignOptions, withHash } from '../attestor.ts'
-import type { Attestor, CosignAttestor, CosignCertificateAttestor, CosignKeylessAttestor, Identity, SigstoreTrust, CheckStep } from '../types.ts'
+import type { SignedContent } from '../content.ts'
+import type {
+  Attestor,
+  CheckStep,
+  CosignAttestor,
+  CosignCertificateAttestor,
+  CosignKeylessAttestor,
+  Identity,
+  SigstoreTrust,
+} from '../types.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { describeLapse } from './certificate.ts'
 import { createIdentityMatcher } from './identity.ts'
 import { createCertificateSigner, createTrust } from './trust.ts'
-import type { SigstoreSigner, Trust, BundleVerdict } from './types.ts'
-import { AdmissionError } from '../../errors.ts'
-import type { SignedContent } from '../content.ts'
+import type { BundleVerdict, SigstoreSigner, Trust } from './types.ts'
 import { verifyBundle, verifyLayer } from './verify.ts'
 
 /** An attestor's expected signer and trust, parsed and ready for verification. */

@@ -5,8 +5,8 @@ import {
   allows,
   areValidAt,
   buildChain,
-  isIssuedBy,
   getKey,
+  isIssuedBy,
   whyNotAuthority,
 } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'

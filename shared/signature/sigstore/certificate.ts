@@ -39,7 +39,10 @@ export async function verifyCertificateChain(
 }
 
 /** Why the certificate is not valid at this instant, as the rest of a sentence; undefined if it is. */
-export function describeLapse({ notBefore, notAfter }: Certificate, at: number): string | undefined {
+export function describeLapse(
+  { notBefore, notAfter }: Certificate,
+  at: number,
+): string | undefined {
   if (at > notAfter) return `expired at ${new Date(notAfter).toISOString()}`
   return at < notBefore ? `is not valid before ${new Date(notBefore).toISOString()}` : undefined
 }

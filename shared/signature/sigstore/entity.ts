@@ -3,15 +3,15 @@ import { AdmissionError } from '../../errors.ts'
 import type { LayerEvidence, SignedContent } from '../content.ts'
 import { computeDigest } from '../keys/key.ts'
 import { whyNotVerified } from '../keys/mismatch.ts'
+import { readWithoutPredicate, STATEMENT_TYPES } from '../statement.ts'
 import type { HashAlgorithm } from '../types.ts'
+import { dig, quote } from '../untrusted.ts'
 import { type Evidence, parseSigstoreBundle, type SigstoreBundle } from './bundle.ts'
 import { readLayerEvidence } from './layer.ts'
 import type { ExpectedEntry } from './log-body.ts'
 import { Refusal } from './refusal.ts'
 import type { SignerKey } from './signer.ts'
 import type { Artifact, Expectation, OpenedBundle, Trust } from './types.ts'
-import { readWithoutPredicate, STATEMENT_TYPES } from '../statement.ts'
-import { dig, quote } from '../untrusted.ts'
 
 /** A parsed signature with its evidence, whether from a Sigstore bundle or a cosign layer. */
 export interface SignedEntity {

@@ -37,7 +37,8 @@ export async function verifyTimestamps(
   if (isRequired && witnesses.size < expected) {
     const why = refused === undefined ? '' : ` (${refused})`
     throw new Refusal(
-      unwitnessed ?? `timestamps from ${witnesses.size} trusted sources, expected ${expected}${why}`,
+      unwitnessed ??
+        `timestamps from ${witnesses.size} trusted sources, expected ${expected}${why}`,
     )
   }
   const signing = unwitnessed === undefined ? { times: [...times] } : { times: [now], unwitnessed }

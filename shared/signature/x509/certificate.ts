@@ -4,7 +4,7 @@ import { TAG } from '../der.ts'
 import { malformed } from '../untrusted.ts'
 import { type Extensions, parseExtensions } from './extensions.ts'
 import { type Name, parseName } from './name.ts'
-import { DerReader, smallInteger, readTime } from './reader.ts'
+import { DerReader, readTime, smallInteger } from './reader.ts'
 
 /** A parsed certificate. Nothing about it is verified. */
 export interface Certificate extends Extensions {

@@ -202,7 +202,8 @@ async function namesCertificate(
   const issuerSerial = id.optional(TAG.sequence)
   id.end()
   const hash = algorithm === undefined ? 'sha256' : readHash(algorithm.content, 'certificate hash')
-  if (hash === undefined || !equal(certHash, await computeDigest(hash, certificate.der))) return false
+  if (hash === undefined || !equal(certHash, await computeDigest(hash, certificate.der)))
+    return false
   if (issuerSerial === undefined) return true
   const reader = new DerReader(issuerSerial.content, 'issuerSerial')
   const names = reader.enter()

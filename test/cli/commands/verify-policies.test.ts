@@ -180,7 +180,7 @@ describe('verify asks what admission asks', () => {
     { image: 'init/unsigned', code: 1, aside: [] },
   ])('the policy says which attestors $image needs', async ({ image, ...expected }) => {
     const { code, out } = await verify(`@${image}`)
-    const aside = [...out.matchAll(/\/(\w+) {2}PEM {2}\(does not decide\)/g)].map(
+    const aside = [...out.matchAll(/\/(\w+) {2}PEM {2}\(does not affect the result\)/g)].map(
       ([, name]) => name,
     )
     expect({ code, aside }).toEqual(expected)

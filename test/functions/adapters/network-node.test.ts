@@ -12,7 +12,7 @@ import { fromUtf8 } from '#shared/bytes.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
-import { networkCodeOf } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/registry/fetch.ts'
 
 const MAX_BYTES = 1_000_000
 
@@ -44,7 +44,7 @@ const raw =
   (text: string): RequestListener =>
   ({ socket }) =>
     socket.end(text)
-const errorOf = (work: Promise<unknown>) => work.then(() => 'no error', networkCodeOf)
+const errorOf = (work: Promise<unknown>) => work.then(() => 'no error', describeNetworkCode)
 
 describe.each<[string, FetchPort]>([
   ['the global fetch', fetch],

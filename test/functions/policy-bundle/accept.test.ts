@@ -81,7 +81,7 @@ describe('a bundle is refused when a policy needs', () => {
       forbids('', {
         attestors: [keyAttestor('release', { kms: 'awskms://kms.internal/alias/release' })],
       }),
-      /endpoint kms\.internal is not on the operator's list/,
+      /endpoint kms\.internal is not on the list of allowed/,
     ],
     [
       'a name that clusters of the function list, and does not have it',

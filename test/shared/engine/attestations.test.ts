@@ -228,7 +228,7 @@ describe('an attestation that does not count', () => {
       name: 'is about another image',
       prepare: () => attested({ statement: { subject: [subject(`sha256:${'c'.repeat(64)}`)] } }),
       reason:
-        /no valid attestation of predicate type \S+ for \S+ (1 checked): .* statement is for sha256 "c{64}", expected [0-9a-f]{64}/,
+        /no valid attestation of predicate type \S+ for \S+ \(1 checked\): .* statement is for sha256 "c{64}", expected [0-9a-f]{64}/,
     },
     {
       name: 'is about another image in a bundle',

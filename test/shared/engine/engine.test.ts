@@ -76,7 +76,7 @@ describe('signed and unsigned images', () => {
     {
       name: 'an image signed by another key is denied',
       image: () => foreign,
-      reason: /not by this ECDSA P-256 key/,
+      reason: /does not match this ECDSA P-256 key/,
     },
   ])('$name, and the warning says why', async ({ image, reason }) => {
     const engine = await world.engine([policyText(world.keys)])

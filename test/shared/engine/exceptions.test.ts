@@ -359,7 +359,7 @@ describe('an exception for images', () => {
     const unsealed = await (await world.engine(files)).validate(requestFor(bare), callFor())
     expect(unsealed.status?.message).toBe('Policy signed failed: every image must be signed')
     expect(unsealed.warnings[0]).toMatch(
-      /^exception shop\/let could not be judged .*: could not check whether the tag of image .* points to its digest: /,
+      /^exception shop\/let could not be evaluated .*: could not check whether the tag of image .* points to its digest: /,
     )
   })
 
@@ -375,7 +375,9 @@ describe('an exception for images', () => {
     const engine = await world.engine(texts([excused.tagged]))
     const validated = await engine.validate(requestFor(podWith([excused.pinned])), callFor())
     expect(validated.status?.message).toMatch(/^Policy signed error: registry \S+ is unavailable/)
-    expect(validated.warnings[0]).toMatch(/could not tell whether image .*connection failed/)
+    expect(validated.warnings[0]).toMatch(
+      /could not check whether the tag of image .*connection failed/,
+    )
   })
 
   test('wants a digest of the others only', async () => {

@@ -451,7 +451,9 @@ describe('an old object that cannot be judged', () => {
       objectOf('ReplicaSet', { c: unsigned.tagged }, { spec: { replicas } })
     const { validated } = await write(engine, scaled(0), scaled(3))
     expect(validated.allowed).toBe(true)
-    expect(validated.warnings).toEqual([expect.stringMatching(/is unavailable.*no better before/)])
+    expect(validated.warnings).toEqual([
+      expect.stringMatching(/is unavailable.*already failing before/),
+    ])
   })
 
   test.each<{ name: string; spec: JsonObject; allowed: boolean }>([
@@ -629,6 +631,6 @@ describe('what must not be patched', () => {
       engine,
       objectOf('StatefulSet', { c: signed.tagged }, { metadata: OWNED }),
     )
-    expect(said).toMatch(/does not have a digest: .* its owner has to name the digest$/)
+    expect(said).toMatch(/does not have a digest: .* set the digest in the owner$/)
   })
 })

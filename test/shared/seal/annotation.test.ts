@@ -4,8 +4,8 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import {
-  getAnnotation,
   annotationPatch,
+  getAnnotation,
   hasAnnotations,
   OUTCOMES_ANNOTATION,
   type OutcomeAnnotations,

@@ -164,7 +164,9 @@ describe('an image is rejected', () => {
     const context = { cluster: 'prod', registry, signal: never() }
     const verification = await verifier.verifyImage(stage.resolved(image), attestor, context)
     expect(verification.status).toBe('rejected')
-    expect(detailsOf(verification)).toEqual([`manifest ${image.descriptor.digest} is gone`])
+    expect(detailsOf(verification)).toEqual([
+      `manifest ${image.descriptor.digest} no longer exists`,
+    ])
   })
 
   test('when its signature is under the tag of another digest', async () => {

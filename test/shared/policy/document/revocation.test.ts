@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { NOTARY_REVOCATION } from '#shared/policy/document/annotations.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { load, policyDocument, said } from '../documents.ts'
 

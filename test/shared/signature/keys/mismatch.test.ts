@@ -21,14 +21,14 @@ test.each<{
     name: 'an unusual hash',
     kind: 'RSA 2048',
     hash: 'sha512',
-    says: /is by this RSA 2048 key, but made with sha512: set hashAlgorithm/,
+    says: /matches this RSA 2048 key, but was made with sha512: set hashAlgorithm/,
   },
   {
     name: 'another padding',
     kind: 'RSA 2048',
     hash: 'sha256',
     with: PSS,
-    says: /is by this RSA 2048 key, but made with RSASSA-PSS/,
+    says: /matches this RSA 2048 key, but was made with RSASSA-PSS/,
   },
   {
     name: 'another Ed25519 key, which looks like Ed25519ph',

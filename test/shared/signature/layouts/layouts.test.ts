@@ -118,7 +118,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
     // Without any time it is now, years before the certificate.
     wrong: keylessSigner(world, { rekor: 'none', timestamp: null }),
     says: expect.stringMatching(
-      /^certificate is not valid before 2025-.*, and nothing trusted says when/,
+      /^certificate is not valid before 2025-.*, and the signature has no trusted signing time/,
     ),
   },
   'a certificate': {
@@ -145,7 +145,7 @@ const MATERIALS: Readonly<Record<string, Material>> = {
     signer: byLeaf,
     wrong: keylessSigner(world),
     says: expect.stringMatching(
-      /^certificate is not valid before 2025-.*, and nothing trusted says when/,
+      /^certificate is not valid before 2025-.*, and the signature has no trusted signing time/,
     ),
   },
 }

@@ -428,7 +428,7 @@ describe('a layer does not hold', () => {
     {
       name: 'a payload in an entry of an attestation',
       kind: 'intoto 0.0.1',
-      reason: 'log entry of the kind "intoto" does not fit',
+      reason: 'log entry of the kind "intoto" does not match this type of signature',
     },
     {
       name: 'an entry from before its log',

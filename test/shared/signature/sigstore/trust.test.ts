@@ -265,17 +265,16 @@ describe('material that is wrong', () => {
     Array.from({ length: count }, (_, i) =>
       mintIntermediate(root, { keyName: `i${i}`, subject: NOTARY_NAME(`i${i}`) }),
     )
-  const needed = 'is needed'
   test.each<{ name: string; trust: SigstoreTrust; says: string }>([
     {
       name: 'nothing at all',
       trust: {},
-      says: `ctlog: a trusted root, a key of a transparency log, or to ignore it ${needed}`,
+      says: `ctlog: set a trusted root or a transparency log key, or ignore the log`,
     },
     {
       name: 'authorities without a word on certificate logs',
       trust: { roots: OURS.roots!, ignoreTlog: true },
-      says: `keyless.roots: a trusted root, a key of a certificate log, or to ignore it ${needed}`,
+      says: `keyless.roots: set a trusted root or a certificate log key, or ignore the log`,
     },
     {
       name: 'a root without anybody who sees signatures',

@@ -526,7 +526,7 @@ describe('bundles that do not', () => {
     {
       name: 'a dsse entry for a message signature',
       bundle: { kind: 'dsse 0.0.1' },
-      reason: 'log entry of the kind "dsse" does not fit',
+      reason: 'log entry of the kind "dsse" does not match this type of signature',
     },
     // times
     {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
-import { areValidAt, buildChain, isSelfIssued, getKey } from '#shared/signature/x509/chain.ts'
+import { areValidAt, buildChain, getKey, isSelfIssued } from '#shared/signature/x509/chain.ts'
 import {
   CODE_SIGNING,
   type Minted,
