@@ -22,7 +22,7 @@ import type { CredentialsPort } from '#shared/ports.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
-import { toSubject } from '#shared/signature/layouts/source.ts'
+import { withSource } from '#shared/signature/layouts/source.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import type { Settings } from './settings.ts'
@@ -46,7 +46,7 @@ export async function openClients(
   const host = apiHost(reference)
   const plain = plainHosts(plainHttp, [host])
   const sources = attestors.flatMap((attestor) => {
-    const { store } = toSubject({ repository: { host: '', repository: '' }, digest: '' }, attestor)
+    const { store } = withSource({ repository: { host: '', repository: '' }, digest: '' }, attestor)
     return store === undefined ? [] : [store.host]
   })
   for (const each of new Set([host, ...sources])) {
