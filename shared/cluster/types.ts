@@ -29,7 +29,7 @@ export interface ClusterSession {
   resourceOf(apiVersion: string, kind: string): Promise<string>
 }
 
-/** The client of one cluster. There is one per isolate, with caches that outlive a review. */
+/** The client of one cluster. There is one per instance, with caches that outlive a review. */
 export interface ClusterClient {
   session(context: CallContext): ClusterSession
 }

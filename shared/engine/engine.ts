@@ -4,7 +4,7 @@ import type { Engine } from './types.ts'
 import { createValidate } from './validate.ts'
 
 /**
- * Both phases over one isolate. A function that serves a single phase uses `createMutate` or
+ * Both phases over one instance. A function that serves a single phase uses `createMutate` or
  * `createValidate`, to keep the other out of its bundle.
  */
 export function createEngine(options: EngineOptions): Engine {

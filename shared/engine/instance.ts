@@ -11,8 +11,8 @@ import { createPolicySelector } from './selection.ts'
 import type { EngineCall } from './types.ts'
 
 /**
- * Attestors built from expressions that one isolate caches: few, since each may hold fields of that
- * size.
+ * Attestors built from expressions that one instance caches: few, since each may hold fields of
+ * that size.
  */
 const MAX_RESOLVED_ATTESTORS = 100
 
@@ -30,7 +30,7 @@ export interface EngineOptions {
   now: () => number
 }
 
-/** What the requests of one function instance share: settled values only, nothing in flight. */
+/** State shared by the requests of one instance: settled values only, nothing in flight. */
 export interface InstanceState {
   options: EngineOptions
   /** The prepared policies whose `matchConstraints` match the request. */

@@ -109,8 +109,8 @@ async function planPinsOfOtherWebhooks(
 }
 
 /**
- * Selects the policies that have to see the object as it is stored: they demand digests and will not
- * judge its Pods, so a digest that is not written proves nothing to them about what will run.
+ * Selects the policies that have to see the object as it is stored: they demand digests and will
+ * not judge its Pods, so a digest that is not written proves nothing to them about what will run.
  */
 export function selectDemandingDigests(
   policies: readonly PreparedPolicy[],

@@ -8,7 +8,8 @@ import { getAnnotation, hasAnnotations, OUTCOMES_ANNOTATION } from '../seal/anno
 import type { FactSet } from '../seal/facts.ts'
 import type { Finding } from './evaluation.ts'
 
-// The rules of `outcomes.onMissing: deny`, under which validate trusts the seal and verifies nothing.
+// The rules of `outcomes.onMissing: deny`, under which validate trusts the seal and verifies
+// nothing.
 
 /**
  * True when mutate can have left a seal: not on objects it never patches, nor on subresources,

@@ -5,7 +5,7 @@ import type { AutogenConfig, CompiledPolicy, ValidationAction } from '../policy/
 /** The kind of call: a webhook phase or an image review. */
 export type ReviewPhase = Phase | 'image-review'
 
-/** Who asks and what for: from the authenticated route, never from the body. */
+/** The caller and its settings, taken from the authenticated route and never from the body. */
 export interface EngineCall {
   cluster: string
   /** `ivpol` sees cluster policies, `nivpol` those of the request's namespace. */

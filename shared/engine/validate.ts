@@ -93,7 +93,7 @@ async function openSeal(
 
 interface Evaluation {
   findings: readonly Finding[]
-  /** What was evaluated: the request, with the digests of tags that mutate left as written. */
+  /** The evaluated request, with the digests of tags that mutate left as written. */
   view: RequestView
   callCache: CallCache
   exemptions: Applied['exemptions']

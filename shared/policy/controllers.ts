@@ -10,7 +10,7 @@ type Expressions = readonly { expression: CheckedExpression }[]
 
 /**
  * True if a policy may pass a Pod because a controller created it, in a way that evaluating the
- * template would not reveal. Such a policy must judge the workload itself, whoever owns it.
+ * template would not reveal. Such a policy must judge the workload itself, even if it has an owner.
  */
 export function mayTrustControllers(policy: CompiledPolicy): boolean {
   const { matchConditions, exceptions, images, variables, validations, attestors } = policy

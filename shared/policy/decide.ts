@@ -70,8 +70,8 @@ export function decide(results: readonly PolicyResult[]): Ruling {
 export const AUDIT_MODE = 'image-policy-audit-mode'
 
 /**
- * The decision as a cluster in audit mode gets it: a denial becomes a warning, an audit annotation and part of the record, and the
- * request is let in. What admits anyway stays as it is.
+ * The decision as a cluster in audit mode gets it: a denial becomes a warning, an audit annotation
+ * and part of the record, and the request is let in. What admits anyway stays as it is.
  */
 export function admitInAuditMode<D extends Decision>(
   decision: D,

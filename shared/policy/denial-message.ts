@@ -10,7 +10,7 @@ export interface FailedImage {
   reason: string
 }
 
-/** What one policy found for one request. */
+/** The result of one policy for one request. */
 export interface PolicyResult {
   /** The name used in messages. */
   policy: string

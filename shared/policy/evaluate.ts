@@ -66,7 +66,7 @@ function selectsNamespace(
   return { status: 'error', message: `failed to execute matching: ${reason}` }
 }
 
-/** What a policy says about a request once its match conditions hold. */
+/** The result of a policy whose match conditions hold. */
 export type EvaluationResult =
   /** Host calls were made whose answers are not known yet: settle them and evaluate again. */
   | { status: 'pending' }
@@ -177,7 +177,7 @@ function matchedOnly(prepared: PreparedPolicy, view: RequestView, host: Host): H
   }
 }
 
-/** What the validations of one pass share. */
+/** State shared by the validations of one pass. */
 class Run {
   readonly #prepared: PreparedPolicy
   readonly #activation: Activation

@@ -9,7 +9,7 @@ import { TAG_CALL } from './image-library.ts'
 import type { RequestView } from './request-view.ts'
 import type { CompiledException, CompiledPolicy, ImagesResult } from './types.ts'
 
-/** What the exceptions of a policy say about one request. */
+/** The effect of a policy's exceptions on one request. */
 export type Exemption =
   | { status: 'none' }
   /** A total exception applies: the policy is not evaluated at all. */

@@ -93,7 +93,7 @@ class Compiler {
     for (const exit of exits) exit.target = this.#steps.length
   }
 
-  /** What follows `[`: either one range or a list of characters, as gobwas has it; `[a-z0-9]` is neither. */
+  /** Reads a set: one range or a list of characters, as in gobwas. `[a-z0-9]` is neither. */
   #set(): (character: string) => boolean {
     const open = this.#at - 1
     const negated = this.#peek() === '!'

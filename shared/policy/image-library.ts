@@ -25,7 +25,7 @@ export class AttestorValue extends Opaque {
   }
 }
 
-/** What `parseImageReference` gives. */
+/** The result of `parseImageReference`. */
 class ImageValue extends Opaque {
   readonly type = 'kyverno.Image'
   readonly reference: ImageReference

@@ -16,7 +16,7 @@ export interface OutsideNeed {
   what: string
 }
 
-/** What a policy needs beside registries and keys, each place once, in the order of the document. */
+/** A policy's dependencies other than registries and keys, once each, in document order. */
 export function outsideNeeds(policy: CompiledPolicy): OutsideNeed[] {
   const selecting: OutsideNeed = {
     // The webhook of a namespaced policy selects its namespace by name alone.

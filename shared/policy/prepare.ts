@@ -17,7 +17,7 @@ import { compileGlob, type Glob } from './glob.ts'
 import { AttestorValue, IMAGE_LIBRARY } from './image-library.ts'
 import type { CompiledPolicy, PolicyAttestor, UnresolvedAttestor } from './types.ts'
 
-/** A policy whose expressions are planned: made once per isolate, used by any number of requests at the same time. */
+/** A policy with planned expressions, made once per instance and shared by concurrent requests. */
 export interface PreparedPolicy {
   readonly policy: CompiledPolicy
   readonly matchConditions: readonly { name: string; program: Program }[]
@@ -89,8 +89,9 @@ function isWithin(library: Library, node: Node): boolean {
 }
 
 /**
- * Plans every expression of a policy. Throws `CEL_PROGRAM` when one cannot be planned: impossible for a policy that came from
- * `loadPolicies`, unless a part of the runtime that `loadRuntime` gives is missing.
+ * Plans every expression of a policy. Throws `CEL_PROGRAM` when one cannot be planned: impossible
+ * for a policy that came from `loadPolicies`, unless a part of the runtime that `loadRuntime` gives
+ * is missing.
  */
 export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): PreparedPolicy {
   const options = planOptions(runtime)
@@ -167,7 +168,7 @@ function exceptionsOf(
 
 const ALWAYS: Library = { ...coreLibrary, ...IMAGE_LIBRARY }
 
-/** What every expression of an image policy is planned with. */
+/** The planning options of every expression of an image policy. */
 export function planOptions({ regex, library }: Runtime): PlanOptions & { costs: Costs } {
   return {
     profile: 'kyverno',

@@ -26,7 +26,7 @@ export interface RequestView {
   readonly memo: Map<object, Map<string, unknown>>
 }
 
-/** What an UPDATE changes. */
+/** The changes of an UPDATE. */
 export interface Update {
   /** The images of containers that the old object does not have at the same place. */
   added: ReadonlySet<string>

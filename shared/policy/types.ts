@@ -96,8 +96,9 @@ export interface CompiledCondition {
 }
 
 /**
- * An exception, attached to every policy it refers to and to their variants. Its conditions see `object`, `oldObject`, `request` and
- * `namespaceObject`. Only one with neither `images` nor `allowedValues` may skip a policy.
+ * An exception, attached to every policy it refers to and to their variants. Its conditions see
+ * `object`, `oldObject`, `request` and `namespaceObject`. Only one with neither `images` nor
+ * `allowedValues` may skip a policy.
  */
 export interface CompiledException {
   /** `namespace/name`. */
@@ -108,7 +109,7 @@ export interface CompiledException {
   matchConditions: readonly CompiledCondition[]
   /** Globs of the images it is about, at least one. */
   images?: readonly string[]
-  /** What an expression finds in `exceptions.allowedValues`, at least one. */
+  /** The values of `exceptions.allowedValues`; never empty. */
   allowedValues?: readonly string[]
   reportResult: 'skip' | 'pass'
   /** Epoch milliseconds: the last instant at which it exempts anything. */
@@ -188,7 +189,7 @@ export interface PolicyError {
   message: string
 }
 
-/** What the operator's config says about exceptions. */
+/** The config's settings for exceptions. */
 export interface ExceptionOptions {
   /** The namespaces that may hold exceptions; all of them for `*` or when absent. */
   namespaces?: readonly string[]

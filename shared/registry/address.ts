@@ -20,8 +20,9 @@ const DEFAULT_PORT = { 'http:': '80', 'https:': '443' } as const
 type Scheme = keyof typeof DEFAULT_PORT
 
 /**
- * Top-level names that never stand for a public host. Image references and token realms are attacker input, and these
- * names lead to the machine itself, its network or the metadata service of its cloud.
+ * Top-level names that never stand for a public host. Image references and token realms are
+ * attacker input, and these names lead to the machine itself, its network or the metadata service
+ * of its cloud.
  */
 const PRIVATE_SUFFIXES: ReadonlySet<string> = new Set([
   'arpa',

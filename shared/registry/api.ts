@@ -22,16 +22,16 @@ export interface RegistryApiOptions {
 }
 
 /**
- * Wait for a web page that a registry redirects its referrers to, milliseconds: a firewall that lets
- * only the registry through must leave time for the fallback tag.
+ * Wait for a web page that a registry redirects its referrers to, milliseconds: a firewall that
+ * lets only the registry through must leave time for the fallback tag.
  */
 const REDIRECT_TIMEOUT_MS = 1000
 
-/** What came of a redirect that led a request for referrers away from the registry. */
+/** The result of following a referrers request that was redirected to another host. */
 interface RedirectResult {
   /** The first page of the list. Without it, the fallback tag decides. */
   page?: GuardedResponse
-  /** An error that may hide a list. It stands unless there is a fallback tag. */
+  /** An error that may hide a list. It is thrown unless there is a fallback tag. */
   error?: AdmissionError | undefined
 }
 
@@ -77,7 +77,7 @@ export class RegistryApi {
       )
       return response.status === 206 ? response.body : undefined
     } catch (thrown) {
-      // Whoever asks goes on to fetch the whole blob, and meets any error that lasts there.
+      // The caller then fetches the whole blob, where a lasting error will surface.
       if (thrown instanceof AdmissionError) return undefined
       throw thrown
     }
@@ -135,9 +135,10 @@ export class RegistryApi {
   }
 
   /**
-   * What a HEAD says of a tag; Docker Hub counts a pull for each GET. The digest can be taken
-   * on trust, as container runtimes do: signatures are checked against it, and it is what gets pinned.
-   * Undefined leaves it to a GET, also after a refusal or a 404, which have no reason without a body.
+   * What a HEAD says of a tag; Docker Hub counts a pull for each GET. The digest can be taken on
+   * trust, as container runtimes do: signatures are checked against it, and it is what gets pinned.
+   * Undefined leaves it to a GET, also after a refusal or a 404, which have no reason without a
+   * body.
    */
   async head(repository: Repository, tag: string): Promise<Descriptor | undefined> {
     const request = { ...this.#manifestRequest(repository, tag), head: true }
@@ -216,7 +217,7 @@ function assertOk(response: GuardedResponse, what: string): void {
   throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${said}`)
 }
 
-/** A registry may forward to another host. That one is told apart by who sent us there. */
+/** A registry may forward to another host, which is tracked separately for each registry. */
 function targetOf(repository: Repository, url: URL): BreakerTarget {
   const name = url.host === repository.host ? repository.repository : nameOf(repository)
   return { service: url.host, repository: name, pingUrl: new URL('/v2/', url) }
@@ -240,9 +241,9 @@ export function notFound(repository: Repository, what: string): AdmissionError {
 
 /**
  * Follows such a redirect, without the login. GHCR has no referrers API and redirects to a web page
- * of github.com, whose throttling says nothing about the image. Other registries forward their whole
- * API, and there an outage must not pass for "no referrers": a policy may demand that there are none.
- * The address tells them apart.
+ * of github.com, whose throttling says nothing about the image. Other registries forward their
+ * whole API, and there an outage must not pass for "no referrers": a policy may demand that there
+ * are none. The address tells them apart.
  */
 async function followReferrersRedirect(
   url: URL,

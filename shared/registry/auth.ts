@@ -26,7 +26,7 @@ export interface AuthOptions {
   now: () => number
   /** Registry host → other hosts its token service may be at. */
   tokenHosts: Readonly<Record<string, readonly string[]>>
-  /** What tokens are asked for; `pull` unless given. */
+  /** The actions that tokens are requested for; `pull` by default. */
   actions?: 'pull,push'
 }
 
@@ -50,7 +50,7 @@ const SERVICE_HOST =
 const COUNTRY_SUFFIX = /^\.(?:ac|co|com|edu|go|gov|ne|net|or|org)\.[a-z]{2}$/
 
 /**
- * Registry authentication for one isolate. Reviews share only tokens already issued, and only when
+ * Registry authentication for one instance. Reviews share only tokens already issued, and only when
  * they use the same credential.
  */
 export function createAuth(
@@ -204,7 +204,7 @@ function unauthorized(where: Repository, why: string): AdmissionError {
 }
 
 /**
- * Reports a bad token response as a login failure, so that it is not blamed on the requested
+ * Reports a bad token response as a login failure, so that it is not attributed to the requested
  * content.
  */
 function asLoginError(thrown: unknown, doing: string): AdmissionError {

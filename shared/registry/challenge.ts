@@ -19,9 +19,9 @@ const SEPARATORS = /[ \t,]*/y
 const SPACES = /[ \t]*/y
 
 /**
- * The challenges of a `WWW-Authenticate` header in the order given, or undefined when it is not written as RFC 9110
- * section 11.6.1 has it. A parameter that occurs twice in one challenge makes the header unreadable: two readers could
- * take different ones.
+ * The challenges of a `WWW-Authenticate` header in the order given, or undefined when it is not
+ * written as RFC 9110 section 11.6.1 has it. A parameter that occurs twice in one challenge makes
+ * the header unreadable: two readers could take different ones.
  *
  * @example parseChallenges('Bearer realm="https://auth.example/token",service="registry"')
  */

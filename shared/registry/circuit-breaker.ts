@@ -7,7 +7,7 @@ import {
 } from '../limits/registry.ts'
 import { ANSWERED } from '../timeout.ts'
 
-/** What did not answer, as `SERVICE` or `SERVICE REPOSITORY`, and how long a call waited for it. */
+/** An unresponsive `SERVICE` or `SERVICE REPOSITORY`, and how long a call waited for it. */
 export type UnresponsiveTarget = readonly [name: string, waitedMs: number]
 
 /** The requesting cluster, and what timed out in an earlier webhook of the request. */
@@ -52,7 +52,7 @@ export interface CircuitBreaker {
   guard<T>(call: BreakerCall<T>): Promise<T>
 }
 
-/** What the requests of one isolate know together. Keys start with the cluster, except in `answers`. */
+/** State shared by an instance's requests. Keys start with the cluster, except in `answers`. */
 interface BreakerState {
   now: () => number
   /** Milliseconds waited for what is cut off. */

@@ -33,7 +33,7 @@ export interface RegistryClientOptions extends AddressOptions {
   maxAttestationBytes?: number | undefined
 }
 
-/** A client for one isolate. Throws `CONFIG_INVALID` when a host is not `host` or `host:port`. */
+/** A client for one instance. Throws `CONFIG_INVALID` when a host is not `host` or `host:port`. */
 export function createRegistryClient(options: RegistryClientOptions): RegistryClient {
   const { now, credentials, credentialsFor = unnamed } = options
   const addresses = createAddressPolicy(options)

@@ -36,9 +36,9 @@ export function parseDockerConfig(text: string, source: string): readonly Creden
 }
 
 /**
- * Looks a credential up among the entries. The most specific pattern that covers host and repository wins: the longest
- * path, then the one with fewest `*`, then the one given first. Docker Hub's login also
- * serves `registry.hub.docker.com`, unless that name has its own.
+ * Looks a credential up among the entries. The most specific pattern that covers host and
+ * repository wins: the longest path, then the one with fewest `*`, then the one given first. Docker
+ * Hub's login also serves `registry.hub.docker.com`, unless that name has its own.
  */
 export function credentialsFrom(entries: readonly CredentialEntry[]): CredentialsPort {
   const sorted = entries.toSorted((a, b) => compareSpecificity(a.pattern, b.pattern))

@@ -68,10 +68,10 @@ export interface GuardedResponse {
 }
 
 /**
- * The response to a request: 2xx with its whole body, or any other status but 429 and 5xx with the start of its body.
- * Throws `REGISTRY_FORBIDDEN_ADDRESS`, `REGISTRY_TOO_LARGE`, `REGISTRY_THROTTLED` (429), `REGISTRY_UNREACHABLE` (5xx, no
- * connection, no answer in time, redirects that lead nowhere), `DEADLINE_EXCEEDED` (the signal), or what the context
- * throws.
+ * The response to a request: 2xx with its whole body, or any other status but 429 and 5xx with the
+ * start of its body. Throws `REGISTRY_FORBIDDEN_ADDRESS`, `REGISTRY_TOO_LARGE`,
+ * `REGISTRY_THROTTLED` (429), `REGISTRY_UNREACHABLE` (5xx, no connection, no answer in time,
+ * redirects that lead nowhere), `DEADLINE_EXCEEDED` (the signal), or what the context throws.
  */
 export type GuardedFetch = (
   request: GuardedRequest,
@@ -94,9 +94,10 @@ export interface GuardedFetchOptions {
 type Attempt = { response: GuardedResponse } | { error: AdmissionError; waitMs: number | undefined }
 
 /**
- * A fetch for addresses, redirects and bodies that an attacker may have written. Every hop is checked against the
- * address policy, credentials stay on their origin, bytes and time are bounded, and only throttling, 5xx and broken
- * connections are tried again, once, where that fits into the time of the call.
+ * A fetch for addresses, redirects and bodies that an attacker may have written. Every hop is
+ * checked against the address policy, credentials stay on their origin, bytes and time are bounded,
+ * and only throttling, 5xx and broken connections are tried again, once, where that fits into the
+ * time of the call.
  */
 export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
   return (request, context) =>
@@ -119,7 +120,7 @@ export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
     })
 }
 
-/** Asks without a login and takes any status for an answer. It uses the connection slot of its caller. */
+/** Pings without credentials and accepts any status. It uses its caller's connection slot. */
 function pingOnce(url: URL, context: CallContext, options: GuardedFetchOptions): Promise<void> {
   const request = { url, maxBytes: 0 }
   return withTimeout(context.signal, PING_TIMEOUT_MS, nameOf(request), async (signal) => {

@@ -18,8 +18,9 @@ const DOCKER_HUB: ReadonlySet<string> = new Set([
 const KEY = /^(?:https?:\/\/)?([^/:?#@[\]\s]+|\[[0-9a-f:.]+\])(?::(\d{1,5}))?((?:\/[^?#\s]*)?)$/i
 
 /**
- * The pattern a docker config key stands for, or undefined when it is none: `host`, `host:port`, with an optional scheme
- * and path, where a leading `/v1` or `/v2` means nothing (Kubernetes' rules for image pull secrets).
+ * The pattern a docker config key stands for, or undefined when it is none: `host`, `host:port`,
+ * with an optional scheme and path, where a leading `/v1` or `/v2` means nothing (Kubernetes' rules
+ * for image pull secrets).
  *
  * @example parseHostPattern('https://*.registry.example/team') // labels ['*', 'registry', 'example'], path ['team']
  */
@@ -36,8 +37,8 @@ export function parseHostPattern(key: string): HostPattern | undefined {
 }
 
 /**
- * True when the pattern covers this host and repository: as many labels, each equal or matched by its own `*`, the same
- * port, and a path that is a prefix by whole segments.
+ * True when the pattern covers this host and repository: as many labels, each equal or matched by
+ * its own `*`, the same port, and a path that is a prefix by whole segments.
  */
 export function matchesHost(pattern: HostPattern, host: string, repository: string): boolean {
   const [, name, port = '', rest = ''] = KEY.exec(host) ?? []

@@ -7,7 +7,7 @@ import { getMediaType, isManifestType } from './manifest.ts'
 
 /**
  * Throws unless the answer holds what is stored under a tag, whole. Only then may an error in it be
- * blamed on whoever pushed it. Without a digest to compare, it has to be a JSON object that is sent
+ * attributed to its publisher. Without a digest to compare, it has to be a JSON object that is sent
  * as a manifest or names its schema: registries store nothing else under a tag.
  */
 export async function assertIntact(response: GuardedResponse, what: string): Promise<void> {
@@ -34,7 +34,7 @@ export function tryParseObject({ body }: GuardedResponse): JsonObject | undefine
   }
 }
 
-/** The error for a 200 that does not hold what was asked for. Its text could be anybody's, so none is quoted. */
+/** The error for a 200 with the wrong content. The body is untrusted, so it is not quoted. */
 export function brokenResponse(
   { body, headers }: GuardedResponse,
   what: string,

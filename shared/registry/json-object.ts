@@ -12,7 +12,7 @@ const MAX_MANIFEST_DEPTH = 64
  */
 const MIN_DOCUMENT_VALUES = 1000
 
-/** The object in the bytes; throws `REGISTRY_RESPONSE_INVALID` when they are not strict UTF-8, not JSON, too deep, too many values, or no object. */
+/** Throws `REGISTRY_RESPONSE_INVALID` unless the bytes are a JSON object within the limits. */
 export function parseJsonObject(bytes: Uint8Array, what: string): JsonObject {
   const value = parse(bytes, what)
   if (isJsonObject(value)) return value

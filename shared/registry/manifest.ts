@@ -18,9 +18,10 @@ const MANIFESTS = [
 export const ACCEPT_MANIFESTS = [...INDEXES, ...MANIFESTS].join(', ')
 
 /**
- * A manifest or index from its bytes: hashed first, then read. Its media type is the one it states, or where it states none
- * the content type. Throws `REGISTRY_RESPONSE_INVALID` when that is not one of the four known, when the two contradict each
- * other, and when one document can be read both as an index and as a manifest (CVE-2021-41190).
+ * A manifest or index from its bytes: hashed first, then read. Its media type is the one it states,
+ * or where it states none the content type. Throws `REGISTRY_RESPONSE_INVALID` when that is not one
+ * of the four known, when the two contradict each other, and when one document can be read both as
+ * an index and as a manifest (CVE-2021-41190).
  */
 export async function readManifest(
   bytes: Bytes,

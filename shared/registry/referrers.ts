@@ -48,7 +48,8 @@ export async function listReferrers(
 
 /**
  * The entries of what a fallback tag holds. If that is no index there are none, as the distribution
- * specification says under "Listing Referrers": whoever can push it can as well push an empty index.
+ * specification says under "Listing Referrers": anyone who can push it could also push an empty
+ * index.
  */
 export function entriesUnderTag(bytes: Uint8Array): readonly Descriptor[] {
   try {
@@ -121,8 +122,8 @@ function unreadable(message: string): AdmissionError {
 }
 
 /**
- * The URL of the next page in a `Link` header, or undefined when there is none. Resolved against the page it came with; the
- * caller checks where it leads.
+ * The URL of the next page in a `Link` header, or undefined when there is none. Resolved against
+ * the page it came with; the caller checks where it leads.
  *
  * @example nextPage('</v2/app/referrers/sha256:…?n=2>; rel="next"', page)
  */

@@ -114,7 +114,7 @@ class Session implements RegistrySession {
     return { reference, repository, descriptor }
   }
 
-  /** What this request has been told itself comes before what others were. */
+  /** Prefers this request's own results to those cached from other requests. */
   #known(key: string): Promise<Descriptor> | undefined {
     const found = this.#answers.has(key) ? undefined : this.#options.recent?.get(key)
     return found && Promise.resolve(found)
@@ -189,7 +189,7 @@ class Session implements RegistrySession {
   }
 }
 
-/** What tags and digests stood for a moment ago, by a key that names the cluster and the login. */
+/** Recently resolved tags and digests, keyed by cluster and credentials. */
 export class RecentDescriptors {
   readonly #known = new Cache<Descriptor>()
   readonly #now: () => number

@@ -10,7 +10,7 @@ export type Share = <T>(
   take: (answer: T, ask: () => Promise<T>) => T | Promise<T>,
 ) => Promise<T>
 
-/** What a review brings to the questions that it shares. */
+/** The per-review inputs of a shared lookup. */
 export interface Sharer {
   signal: AbortSignal
   /** The request's time budget. */
@@ -22,8 +22,8 @@ export interface Sharer {
  * Worker's finished request would leave those who wait for it without an answer.
  *
  * A review asks for itself when the first asker fails, when its own time is up, and from half of
- * that time on. So every error that it reports is its own, and one stalled connection holds up nobody
- * else for long.
+ * that time on. So every error that it reports is its own, and one stalled connection holds up
+ * nobody else for long.
  */
 export function shareQuestions(now: () => number): (sharer: Sharer) => Share {
   const open = new Map<string, Promise<unknown>>()

@@ -58,8 +58,8 @@ export type CredentialProvider = (typeof CREDENTIAL_PROVIDERS)[number]
 export const CREDENTIAL_PROVIDERS = ['default', 'amazon', 'azure', 'google', 'github'] as const
 
 /**
- * The registry as one request sees it: identical calls are made once, all of them end with the request's signal, at most
- * `MAX_CONCURRENT_CALLS` are under way. Throws AdmissionError only.
+ * The registry as one request sees it: identical calls are made once, all of them end with the
+ * request's signal, at most `MAX_CONCURRENT_CALLS` are under way. Throws AdmissionError only.
  */
 export interface RegistrySession {
   /**
@@ -97,7 +97,7 @@ export interface RegistrySession {
   readonly calls: number
 }
 
-/** One per isolate. Caches tokens across requests and, briefly, descriptors and what did not answer. */
+/** One per instance. Caches tokens and, briefly, descriptors and unresponsive targets. */
 export interface RegistryClient {
   /** Without a requester, the session shares only tokens with others. */
   session(signal: AbortSignal, requester?: Requester, options?: { tries: number }): RegistrySession

@@ -9,7 +9,7 @@ export const OUTCOMES_ANNOTATION = 'kyverno.io/image-verification-outcomes'
 /** The sealed facts of the mutate phase. */
 export const SEAL_ANNOTATION = 'countersign.dev/seal'
 
-/** What the two annotations are to hold; undefined means that there must be none. */
+/** The desired values of the two annotations; undefined removes one. */
 export interface OutcomeAnnotations {
   outcomes?: string | undefined
   seal?: string | undefined

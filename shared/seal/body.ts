@@ -12,7 +12,7 @@ const ATTESTATIONS = 'verifyAttestationSignatures'
 const FACT = ['number', 'number', 'number', 'number'] as const
 const ATTESTED_FACT = [...FACT, 'number', 'number'] as const
 
-/** What is inside a seal. Times are epoch milliseconds. */
+/** The contents of a seal. Times are epoch milliseconds. */
 export interface SealBody {
   outcomes: Outcomes
   issuedAt: number

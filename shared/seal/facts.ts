@@ -8,14 +8,15 @@ export type FactAbout = Pick<Fact, 'policyHash' | 'function' | 'image' | 'attest
 }
 
 /**
- * Facts by what they are about. A policy whose spec, keys or trust material changed has another hash, so its old facts are
- * not found; neither are those of an image string that differs in a single character.
+ * Facts by what they are about. A policy whose spec, keys or trust material changed has another
+ * hash, so its old facts are not found; neither are those of an image string that differs in a
+ * single character.
  */
 export class FactSet {
   readonly #facts = new Map<string, Fact>()
   readonly #policies = new Map<string, { policy: string; policyHash: string }>()
 
-  /** What opened outcomes prove. Facts about an image that is not pinned to their digest prove nothing: a tag moves. */
+  /** The facts of an opened seal. Those about unpinned images are dropped, since tags move. */
   static of(outcomes: Outcomes): FactSet {
     const set = new FactSet()
     for (const { policy, policyHash } of outcomes.policies) set.addPolicy(policy, policyHash)

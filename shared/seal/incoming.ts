@@ -5,10 +5,10 @@ import { FactSet } from './facts.ts'
 import { openSeal } from './seal.ts'
 import type { KeyRing, Opened, OutcomeRecord, Outcomes } from './types.ts'
 
-/** What became of the request's seal, for the log line. */
+/** How the request's seal was used, for the log line. */
 export type SealUse = 'open' | 'absent' | 'unused' | `refused: ${string}` | `unavailable: ${string}`
 
-/** What the seal on a request's object proves. */
+/** The facts that the seal on a request's object proves. */
 export interface IncomingSeal {
   facts: FactSet
   use: SealUse

@@ -10,7 +10,7 @@ const MIN_SECRET_BYTES = 32
 /** A key id: 1 to 32 characters of a–z, 0–9 and `-`. */
 export const KID = /^[a-z0-9][a-z0-9-]{0,31}$/
 
-/** What a key is derived for; another purpose would have another label, so that keys never serve two. */
+/** The key derivation label. Each purpose has its own, so that no key serves two. */
 const LABEL = 'countersign.dev/seal/key/v1'
 const MAC_BYTES = 32
 const HOUR_MS = 3_600_000
@@ -18,9 +18,10 @@ const HOUR_MS = 3_600_000
 const MAX_EPOCH_KEYS = 4
 
 /**
- * A key ring whose key of each hour is `GenerateMac(label ‖ hour)` of an HMAC key that never leaves KMS: every isolate derives the
- * same one, with one KMS call per hour. The key id is `h<hours since 1970>`; the previous and the next hour are accepted too. Only
- * settled keys are kept, so that no request waits on another's call. Its methods throw `SEAL_KEY_UNAVAILABLE`.
+ * A key ring whose key of each hour is `GenerateMac(label ‖ hour)` of an HMAC key that never leaves
+ * KMS: every instance derives the same one, with one KMS call per hour. The key id is `h<hours
+ * since 1970>`; the previous and the next hour are accepted too. Only settled keys are kept, so
+ * that no request waits on another's call. Its methods throw `SEAL_KEY_UNAVAILABLE`.
  */
 export function kmsKeyRing(options: { kms: KmsPort; key: KmsKey; hash: HashPort }): KeyRing {
   const { kms, key, hash } = options
@@ -82,9 +83,10 @@ export interface RingSecret {
 }
 
 /**
- * A key ring from secrets: the first seals, all of them open, so that a secret is replaced by putting the new one in front and
- * removing the old one when the last seal has expired. Keys are derived by HKDF-SHA-256; the secrets are copied. Throws
- * `CONFIG_INVALID` for an empty ring, a bad or repeated key id and a secret that is too short.
+ * A key ring from secrets: the first seals, all of them open, so that a secret is replaced by
+ * putting the new one in front and removing the old one when the last seal has expired. Keys are
+ * derived by HKDF-SHA-256; the secrets are copied. Throws `CONFIG_INVALID` for an empty ring, a bad
+ * or repeated key id and a secret that is too short.
  */
 export function secretKeyRing(secrets: readonly RingSecret[], hash: HashPort): KeyRing {
   const errors = ringErrors(secrets)
@@ -140,9 +142,9 @@ function macKey(key: Bytes, hash: HashPort): MacKey {
 }
 
 /**
- * HKDF without a salt, for a key of one block (RFC 5869, section 2): two HMACs, where WebCrypto would
- * have to be loaded first. The key id is part of the derivation: a secret listed under two ids gives
- * two keys.
+ * HKDF without a salt, for a key of one block (RFC 5869, section 2): two HMACs, where WebCrypto
+ * would have to be loaded first. The key id is part of the derivation: a secret listed under two
+ * ids gives two keys.
  */
 function deriveKey(kid: string, secret: Bytes, hash: HashPort): Bytes {
   const extracted = hash.hmacSha256(new Uint8Array(MAC_BYTES), secret)

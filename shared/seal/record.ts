@@ -90,8 +90,8 @@ function fits(text: string, maxBytes: number): boolean {
 }
 
 /**
- * Adds the object's outcomes annotation if the seal holds its hash. Validate needs it only to explain
- * a failure.
+ * Adds the object's outcomes annotation if the seal holds its hash. Validate needs it only to
+ * explain a failure.
  */
 export async function withRecords(
   seal: IncomingSeal,

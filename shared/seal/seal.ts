@@ -5,7 +5,7 @@ import { decodeBody, encodeBody, type SealBody } from './body.ts'
 import { KID } from './keyring.ts'
 import type { KeyRing, MacKey, Opened, Outcomes, SealContext } from './types.ts'
 
-/** Clock difference between two isolates, milliseconds. */
+/** Clock difference between two instances, milliseconds. */
 const SEAL_SKEW_MS = 5000
 
 const VERSION = 'v1'
@@ -36,9 +36,10 @@ export function sealOutcomes(
 }
 
 /**
- * What a seal annotation proves about a request with this context, or why it proves nothing. It never throws: the annotation can be
- * written by anyone. `refused` and `absent` are final; `unavailable` means that the key service did not answer. None of them
- * is ever a pass: what is not open is verified again. `now` is epoch milliseconds.
+ * What a seal annotation proves about a request with this context, or why it proves nothing. It
+ * never throws: the annotation can be written by anyone. `refused` and `absent` are final;
+ * `unavailable` means that the key service did not answer. None of them is ever a pass: what is not
+ * open is verified again. `now` is epoch milliseconds.
  */
 export async function openSeal(
   annotation: string | undefined,
@@ -52,7 +53,8 @@ export async function openSeal(
     const token = splitToken(annotation)
     const key = await ring.find(token.kid, now, signal)
     if (key === undefined) throw refusal('its key is unknown or has been retired')
-    // The MAC is over the bytes as they came: nothing of the body is decoded before it is known to be ours.
+    // The MAC is over the bytes as they came: nothing of the body is decoded before it is known to
+    // be ours.
     if (!equal(key.mac(macInput(token.kid, context, token.body)), token.mac)) {
       throw refusal('its MAC does not match this object')
     }
@@ -106,7 +108,8 @@ function checkTimes({ issuedAt, expiresAt }: SealBody, now: number): void {
 function macInput(kid: string, context: SealContext, body: string): Bytes {
   const { cluster, resource, namespace, operation, name } = context
   const parts = [DOMAIN, kid, cluster, resource, namespace, operation, ...name, body]
-  // Encoded in one piece, with room for each length: a buffer for each part costs more than the MAC.
+  // Encoded in one piece, with room for each length: a buffer for each part costs more than the
+  // MAC.
   const text = parts.map((part) => `\0\0\0\0${part}`).join('')
   const bytes = utf8(text)
   const isAscii = bytes.length === text.length

@@ -30,7 +30,7 @@ export interface Fact {
   payload?: { digest: string; size: number }
 }
 
-/** What one mutate call proved: the policies it evaluated to the end, and the facts. */
+/** The result of one mutate call: the policies that it fully evaluated, and the facts. */
 export interface Outcomes {
   policies: readonly { policy: string; policyHash: string }[]
   facts: readonly Fact[]
@@ -40,7 +40,7 @@ export interface Outcomes {
   silent?: readonly UnresponsiveTarget[]
 }
 
-/** What a seal is bound to besides its body; recomputed from the request by whoever opens it. */
+/** The values that a seal is bound to besides its body; recomputed from the request to open it. */
 export interface SealContext {
   /** From the authenticated caller, never from the body. */
   cluster: string

@@ -186,7 +186,7 @@ async function checkWith(
   return { kind: 'verified', algorithm, signer, detail, steps: step(true, detail) }
 }
 
-/** Finding and parsing a key costs more than verifying with it, so it is imported once per isolate. */
+/** Imports a key once per instance: finding and parsing it costs more than verifying. */
 async function importOnce(
   keys: Cache<VerifyingKey>,
   hash: string,

@@ -94,7 +94,7 @@ export interface FoundSignatures<Content = SignedContent> {
   others?: readonly string[]
 }
 
-/** What a limit left out. */
+/** The items that were skipped because of a limit. */
 export interface Omission {
   /** `referrers`, `signatures`. */
   what: string

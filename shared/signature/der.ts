@@ -25,8 +25,9 @@ export interface DerElement {
 }
 
 /**
- * The elements that make up the bytes exactly, or undefined when they are not strict DER: indefinite and
- * non-minimal lengths, multi-byte tags, a last element that is cut off and more than `MAX_DER_ELEMENTS` are refused.
+ * The elements that make up the bytes exactly, or undefined when they are not strict DER:
+ * indefinite and non-minimal lengths, multi-byte tags, a last element that is cut off and more than
+ * `MAX_DER_ELEMENTS` are refused.
  */
 export function readDer(bytes: Bytes): readonly DerElement[] | undefined {
   const elements: DerElement[] = []
@@ -63,8 +64,8 @@ export function readOnly(bytes: Bytes, tag: number): Bytes | undefined {
 }
 
 /**
- * The magnitude of a positive DER INTEGER without leading zeros, or undefined for a negative, zero, empty or
- * non-minimal one.
+ * The magnitude of a positive DER INTEGER without leading zeros, or undefined for a negative, zero,
+ * empty or non-minimal one.
  */
 export function positiveInteger(content: Bytes): Bytes | undefined {
   const [first, second] = content
@@ -74,8 +75,9 @@ export function positiveInteger(content: Bytes): Bytes | undefined {
 }
 
 /**
- * An ECDSA signature as `r || s` (IEEE P1363, what WebCrypto verifies), each `scalarBytes` long, from its DER form
- * `SEQUENCE { INTEGER r, INTEGER s }`. Undefined unless it is strict DER of two positive integers that fit.
+ * An ECDSA signature as `r || s` (IEEE P1363, what WebCrypto verifies), each `scalarBytes` long,
+ * from its DER form `SEQUENCE { INTEGER r, INTEGER s }`. Undefined unless it is strict DER of two
+ * positive integers that fit.
  */
 export function ecdsaSignatureToRaw(der: Bytes, scalarBytes: number): Bytes | undefined {
   const sequence = readOnly(der, TAG.sequence)

@@ -45,7 +45,8 @@ export function readEnveloping(bytes: Bytes, kind: 'envelope' | 'bundle'): Envel
 /**
  * The parts of a DSSE envelope that carries a payload of this type, an in-toto statement by
  * default, of at most `maxBytes`. Throws `SIGNATURE_MALFORMED` unless the payload type is exactly
- * that, the base64 is strict and there is exactly one signature. `encoded` is from `readEnveloping`.
+ * that, the base64 is strict and there is exactly one signature. `encoded` is from
+ * `readEnveloping`.
  */
 export function openEnvelope(
   envelope: JsonValue,

@@ -104,7 +104,7 @@ export interface NotaryAttestor {
   hash: string
 }
 
-/** Who made a signature. Reported in `thorough` mode only. */
+/** The signer of a signature. Reported in `thorough` mode only. */
 export interface SignerIdentity {
   /** The names in the certificate, or the key. */
   signer: string
@@ -115,8 +115,8 @@ export interface SignerIdentity {
 /** One examined signature, as `countersign verify` prints it. */
 export interface Candidate extends Partial<SignerIdentity> {
   /**
-   * `tag` for the `.sig` scheme; found by referrers, `bundle` for a Sigstore bundle, `referrer` for the `.sig` scheme as a referrer and
-   * `notary` for a Notary Project envelope.
+   * `tag` for the `.sig` scheme; found by referrers, `bundle` for a Sigstore bundle, `referrer` for
+   * the `.sig` scheme as a referrer and `notary` for a Notary Project envelope.
    */
   source: 'tag' | 'bundle' | 'referrer' | 'notary'
   /** Where it is: `sha256:… layer 2`. */
@@ -136,7 +136,7 @@ export interface CheckStep {
    */
   check: string
   passed: boolean
-  /** What was found, or what was found wrong. */
+  /** The result of the check, or the reason why it failed. */
   detail: string
 }
 
@@ -224,7 +224,7 @@ export interface Verifier {
     blob: AttestedBlob,
     registry: RegistrySession,
   ): Promise<Bytes>
-  /** KMS requests made so far by this isolate. */
+  /** KMS requests made so far by this instance. */
   readonly kmsCalls: number
 }
 

@@ -61,7 +61,7 @@ export function describeTypes(types: readonly string[]): string {
   return [...new Set(types)].slice(0, MAX_NAMED).join(' ')
 }
 
-/** Names the first bound that was met, and how much it left out. */
+/** Names the first limit that was hit, and how many items it skipped. */
 export function describeOmitted(omitted: readonly Omission[], subject: Subject): string {
   const { what, bound } = omitted[0] ?? {}
   const same = omitted.filter((each) => each.what === what && each.bound === bound)

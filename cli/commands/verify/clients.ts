@@ -77,7 +77,7 @@ export async function openClients(
   return { registry, verifier: createVerifier({ now: Date.now, kms, thorough: true, revocation }) }
 }
 
-/** What the config lacks for a registry that this command reads all the same. */
+/** The settings that admission would need to read a registry that this command can read. */
 function whyUnreachable(
   host: string,
   { registries }: Config,

@@ -22,7 +22,7 @@ interface VerifyOptions extends SettingOptions {
   output: Format
 }
 
-/** What the further words of an option that takes several must contain. */
+/** The text that each extra value of a variadic option must contain. */
 const LISTS = { '-a': '=', '--annotation': '=', '--annotations': '=', '--kms-endpoint': '://' }
 
 /**
@@ -116,7 +116,7 @@ async function chosenDemands(
   return findDemands(policies, { image, where, attestor: options.attestor, warn })
 }
 
-/** What makes an attestor mean something else than it seems to. */
+/** Warns about attestor settings that are easy to misread. */
 function notesOn(attestor: Attestor): string[] {
   const identities = attestor.kind === 'cosign-keyless' ? attestor.identities : []
   const starred = identities

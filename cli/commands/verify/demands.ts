@@ -16,7 +16,7 @@ export interface Check {
   isLeftToPolicy?: true
 }
 
-/** What an image has to pass. */
+/** The checks that an image has to pass. */
 export interface Demands {
   checks: readonly Check[]
   /** The policies, with the validations that need no request. */
@@ -32,7 +32,7 @@ export interface Choice {
   warn(note: string): void
 }
 
-/** What the policies that are about the image ask of it. Throws if that is nothing. */
+/** The checks that the matching policies require of the image. Throws if there are none. */
 export async function findDemands(
   all: readonly CompiledPolicy[],
   choice: Choice,

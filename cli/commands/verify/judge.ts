@@ -30,7 +30,7 @@ export function judgeByPolicies(
   const reports = found.map((report, index): AttestorReport => {
     const finding = findings.find(({ prepared }) => policyKey(prepared.policy) === report.policy)
     if (report.status === 'verified' || !checks[index]?.isLeftToPolicy || !finding) return report
-    // `required` denies an image that nobody has verified, whatever the validations say.
+    // `required` denies an image that no policy verified, whatever the validations say.
     if (finding.prepared.policy.required && !hasEvidence && finding.status === 'pass') return report
     return hasDecided(report, finding) ? report : { ...report, decides: false }
   })

@@ -29,7 +29,7 @@ export interface AttestorReport extends Partial<SignerIdentity> {
   signatures: readonly Candidate[]
 }
 
-/** What a policy's validations say of the image. */
+/** The result of a policy's validations for the image. */
 export interface ValidationReport {
   policy: string
   status: Status
@@ -73,8 +73,9 @@ export function toAttestorReport(
 }
 
 /**
- * All deciding parts have to verify, in three-valued logic: inconclusive only if that could change the
- * verdict. With `any`, one attestor is enough for the signature, and one for each type of attestation.
+ * All deciding parts have to verify, in three-valued logic: inconclusive only if that could change
+ * the verdict. With `any`, one attestor is enough for the signature, and one for each type of
+ * attestation.
  */
 export function toVerdict(
   reports: readonly AttestorReport[],

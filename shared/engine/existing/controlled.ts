@@ -11,9 +11,9 @@ import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 
 /**
- * Drops the policies that will judge the workload's Pods anyway. Denying a workload that a controller
- * owns would make that controller retry for ever, and a forged owner reference gains nothing because
- * the Pods are still judged.
+ * Drops the policies that will judge the workload's Pods anyway. Denying a workload that a
+ * controller owns would make that controller retry for ever, and a forged owner reference gains
+ * nothing because the Pods are still judged.
  */
 export async function withoutJudgedPods(
   policies: readonly PreparedPolicy[],

@@ -13,7 +13,8 @@ import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
 
 /**
- * The call cache is the request's own, so that the old and the new object are judged by the same facts.
+ * The call cache is the request's own, so that the old and the new object are judged by the same
+ * facts.
  */
 export interface PreexistingOptions {
   callCache: CallCache

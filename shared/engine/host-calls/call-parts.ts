@@ -46,8 +46,8 @@ export function isUncovered(found: AnswerState): boolean {
 }
 
 /**
- * The error for the first attestor whose computed key or certificate is invalid. That is an error of
- * the policy, not a missing signature.
+ * The error for the first attestor whose computed key or certificate is invalid. That is an error
+ * of the policy, not a missing signature.
  */
 export function findUnusable(
   who: readonly CallAttestor[],

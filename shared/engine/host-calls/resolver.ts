@@ -77,7 +77,7 @@ export class Resolver {
     return this.#cached.has(settled)
   }
 
-  /** The manifest descriptor of an image string, resolved once per request with the logins of the policy. Throws AdmissionError. */
+  /** Resolves an image once per request, with the policy's credentials. Throws AdmissionError. */
   async resolve(image: string, policy: CompiledPolicy, purpose?: 'pin'): Promise<ResolvedImage> {
     const session = await this.#open(policy)
     return session.resolve(parseReference(image), purpose)

@@ -7,12 +7,12 @@ import type { Exemptions, Finding, Reason } from '../evaluation.ts'
 import { type CallCache, createPass } from '../host-calls/call-cache.ts'
 
 /**
- * Images for which a failed policy is evaluated again, to tell which of them are at fault: more than
+ * Images for which a failed policy is evaluated again, to tell which of them caused it: more than
  * real Pods have, and few enough that a denial stays cheap.
  */
 const MAX_RETRIED_IMAGES = 32
 
-/** What the findings were evaluated on. */
+/** The inputs of the evaluation that gave the findings. */
 export interface Evaluated {
   view: RequestView
   callCache: CallCache
@@ -25,7 +25,8 @@ type Evidence = Pick<Reason, 'image' | 'attestation'>
 /**
  * Keeps only the reasons that have a part in each failure. During a key rotation every good image
  * lacks one key's signature, and that explains nothing. Only the policy knows what is enough, so it
- * is evaluated again for each image alone, from the answers that the call cache has. No status changes.
+ * is evaluated again for each image alone, from the answers that the call cache has. No status
+ * changes.
  */
 export function withDecidingReasons(findings: readonly Finding[], evaluated: Evaluated): Finding[] {
   return findings.map((finding) =>
@@ -53,7 +54,7 @@ function decidingReasons(finding: Finding, evaluated: Evaluated): readonly Reaso
     const resultIf = retrial(finding, image, evaluated)
     if (resultIf((each) => each.image !== image) === 'pass') return []
     doesAnyFail = true
-    // What some attestor verified has a part only if the policy wants more attestors for it.
+    // A verified image is a cause only if the policy requires more attestors for it.
     const atBest = resultIf(() => true)
     const wanting = [...new Set(own.map(keyOf))].filter(
       (key) => !verified.has(key) || resultIf((each) => keyOf(each) !== key) !== atBest,
@@ -66,7 +67,8 @@ function decidingReasons(finding: Finding, evaluated: Evaluated): readonly Reaso
 
 /**
  * Gives the policy's result if `images` had only this image, and every attestor had verified the
- * evidence that `isAssumed` picks. That also covers policies that read their images from the object.
+ * evidence that `isAssumed` picks. That also covers policies that read their images from the
+ * object.
  */
 function retrial({ prepared }: Finding, image: string, { view, callCache, exemptions }: Evaluated) {
   const alone = onlyImage(image, exemptions.get(prepared))

@@ -43,7 +43,7 @@ export function withFirstOutageMessage(
   })
 }
 
-/** What the validate phase knows beside its findings. */
+/** The context that the validate phase needs to explain its findings. */
 export interface Circumstances extends Evaluated, EngineRun {
   request: AdmissionRequest
   seal: IncomingSeal

@@ -49,7 +49,7 @@ export function select(of: Summary, key: Summary): Summary {
 /**
  * `of.?key` and `of[?key]` as written. This is the one deliberate leniency: without the sparse map,
  * the real input has an error where the approximation has no value. That error protects nothing,
- * since whoever writes the input can avoid it by adding any other key.
+ * since the author of the input can avoid it by adding any other key.
  */
 export function selectOptional(of: Summary, key: Summary): Summary {
   return withoutMap(of, lookup(of, key))

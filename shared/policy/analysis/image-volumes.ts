@@ -13,7 +13,7 @@ export const IMAGE_VOLUMES = `object.?spec.volumes
   .or(object.?spec.jobTemplate.spec.template.spec.volumes)
   .orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)`
 
-/** What a policy's validations read, directly or through variables and extractors. */
+/** The fields that a policy's validations read, directly or through variables and extractors. */
 export interface VolumeCoverage {
   /** They read the images of volumes, or test whether a volume is an image. */
   readsVolumes: boolean
@@ -63,7 +63,7 @@ function selectNamed<T extends { name: string }>(
   return all.filter(({ name }) => names.includes(name) || names.includes(undefined))
 }
 
-/** Containers have a field `image` too, but nobody tests whether it is there. */
+/** Containers have a field `image` too, but policies do not test for its presence. */
 const HAS_IMAGE = 'has(image)'
 
 function namesImageVolumes(fields: ReadonlySet<string>): boolean {

@@ -58,7 +58,7 @@ const REQUEST = struct('request', {
 
 const TEXTS = wrap('list', TEXT)
 
-/** What the request that stands in for an ImageReview (`podRequest`) shares with the real one. */
+/** The fields that an ImageReview's stand-in request (`podRequest`) shares with the real one. */
 export const REVIEW_INPUT: ReadonlyMap<string, Summary> = new Map([
   ['object', OBJECT],
   ['oldObject', { ...CONSTANT, missing: ['oldObject'] }],

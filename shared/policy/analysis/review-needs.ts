@@ -52,7 +52,8 @@ export function reviewNeeds(policy: CompiledPolicy, enabled?: ReadonlySet<string
   const ofConstraints = constraintNeeds(policy.matchConstraints)
   if (ofConstraints === undefined) return { isAsked: false, needs: [] }
   const needs = new ExpressionNeeds(policy)
-  // A policy that skips the review must skip the Pod; an exception for the review must cover the Pod.
+  // A policy that skips the review must skip the Pod; an exception for the review must cover the
+  // Pod.
   const isAskedByImages = needs.conditions('spec', policy.matchConditions, 'decreasing')
   for (const { name, matchConditions } of policy.exceptions) {
     if (enabled?.has(name) === false) continue
@@ -137,7 +138,7 @@ class ExpressionNeeds {
   }
 }
 
-/** What the constraints need, or undefined if they match no request that is reviewed. */
+/** The fields that the constraints need, or undefined if they match no reviewed request. */
 function constraintNeeds(constraints: MatchConstraints): ReviewNeed[] | undefined {
   const { resourceRules, excludeResourceRules, objectSelector } = constraints
   const need = (key: string, what: string) => ({ path: `spec.matchConstraints.${key}`, what })

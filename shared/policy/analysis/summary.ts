@@ -9,14 +9,14 @@ export type Direction = 'constant' | 'increasing' | 'decreasing' | 'unknown'
  */
 export const FAILS = { never: 0, alike: 1, visibly: 2, unseen: 3 } as const
 
-/** What is known about the value of an expression without evaluating it. */
+/** Static knowledge about the value of an expression. */
 export interface Summary {
   /** For a list or an optional: whether it gains or loses items, not how the items move. */
   direction: Direction
   /** One of `FAILS`. */
   fails: number
   group?: Group
-  /** What it reads that the approximate input does not have. */
+  /** The fields that it reads and the approximate input lacks. */
   missing: readonly string[]
   /** Fields that the real input may lack, and without which it is an error. */
   assumes: readonly string[]
@@ -92,7 +92,7 @@ export function after({ fails, missing, assumes }: Summary, value: Summary): Sum
   return { ...value, ...derive([value], { fails, missing, assumes }) }
 }
 
-/** What an operation itself adds to the errors of its operands. */
+/** The errors that an operation adds to those of its operands. */
 export function failsUnless(isTotal: boolean): number {
   return isTotal ? FAILS.never : FAILS.alike
 }

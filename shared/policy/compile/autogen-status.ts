@@ -9,7 +9,7 @@ export interface AutogenStatus {
   configs?: Partial<Record<AutogenConfig, { targets: readonly AutogenTarget[]; spec: object }>>
 }
 
-/** What Kyverno writes into `status.autogen` of a policy that was applied to a cluster. The document may have errors. */
+/** The `status.autogen` that Kyverno would write for the policy. The document may have errors. */
 export function autogenStatus(document: unknown): AutogenStatus {
   const spec = isRecord(document) ? withDefaults(own(document, 'spec')) : undefined
   const variants = autogenVariants(spec, requestEnvironment().macros)

@@ -42,7 +42,7 @@ export type CosignDraft = Exclude<AttestorDraft, { kind: 'notary' }>
 /**
  * Builds the attestor for a policy's `cosign` block. Trust material is resolved here, so none is
  * fetched during verification. Attestations of `predicateTypes` are accepted as signatures. Throws
- * FieldFault.
+ * FieldDiagnostic.
  */
 export async function cosignAttestor(
   fields: CosignFields,
@@ -52,7 +52,7 @@ export async function cosignAttestor(
   return checkedCosign(await cosignDraft(fields, predicateTypes, sources))
 }
 
-/** Validates a complete draft and returns its attestor. Throws FieldFault. */
+/** Validates a complete draft and returns its attestor. Throws FieldDiagnostic. */
 export async function checkedCosign(draft: CosignDraft): Promise<CosignAttestor> {
   switch (draft.kind) {
     case 'cosign-key': {
@@ -70,7 +70,7 @@ export async function checkedCosign(draft: CosignDraft): Promise<CosignAttestor>
 /**
  * Like `cosignAttestor`, but leaves gaps for the values that expressions supply: the key is empty
  * and other fields are absent. Validates the signature source and trust settings. Throws
- * FieldFault.
+ * FieldDiagnostic.
  */
 export async function cosignDraft(
   { name, cosign }: CosignFields,
@@ -262,8 +262,8 @@ function decoded(bytes: Uint8Array): string {
 }
 
 /**
- * Runs `run` and turns its AdmissionError into a FieldFault at `path`, or at the field that the
- * message starts with.
+ * Runs `run` and turns its AdmissionError into a FieldDiagnostic at `path`, or at the field that
+ * the message starts with.
  */
 async function at<T>(path: Path, run: () => T | Promise<T>): Promise<T> {
   try {

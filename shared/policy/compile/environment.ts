@@ -154,8 +154,8 @@ export const filePolicyEnvironment = once(() =>
 )
 
 /**
- * For variables, validations, messages and audit annotations. `variables` are those compiled so far, with their types. In a namespaced
- * policy `resource` has one namespace, the policy's.
+ * For variables, validations, messages and audit annotations. `variables` are those compiled so
+ * far, with their types. In a namespaced policy `resource` has one namespace, the policy's.
  */
 export function policyEnvironment(
   variables: ReadonlyMap<string, TypeName>,

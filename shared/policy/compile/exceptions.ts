@@ -64,7 +64,7 @@ export async function loadException(
     reportResult,
     ...(expiresAt === undefined ? {} : { expiresAt }),
   }
-  // What was read from JSON values is JSON, and so is what `defaulted` adds.
+  // The cast holds: the input is JSON, and so are the defaults.
   const content = canonicalJson({ name: exception.name, spec: spec as unknown as JsonValue })
   return { exception, namespace, refs: spec.policyRefs, content }
 }

@@ -4,13 +4,13 @@ import { annotationOf } from './metadata.ts'
 import type { PolicySpec } from './schema.ts'
 import { addNote, type Diagnostics, type Path, unsupportedValue } from './shape.ts'
 
-/** Types of attestations that a policy lets count as signatures: nobody makes that many. */
+/** The most attestation types that a policy may accept as signatures; real ones list a few. */
 const MAX_PREDICATE_TYPES = 20
 
 /**
  * The policy annotation that lists, separated by commas, the predicate types whose attestations are
- * accepted as image signatures. By default none are, whoever signed them: a failed scan is an
- * attestation too.
+ * accepted as image signatures. By default none are, even if trusted keys signed them: a failed
+ * scan is an attestation too.
  */
 const PREDICATE_TYPES = 'countersign.dev/signature-predicate-types'
 

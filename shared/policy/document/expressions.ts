@@ -2,7 +2,7 @@ import { isRecord } from '../../json.ts'
 import { attestorSources } from './attestor-expressions.ts'
 import { own, type Path } from './shape.ts'
 
-/** What an expression is for: decides its environment and the types it may have. */
+/** The role of an expression, which decides its environment and its allowed types. */
 export type ExpressionRole =
   | 'matchCondition'
   | 'imageReference'

@@ -28,7 +28,7 @@ const fields = {
   name: required(named(isSubdomain, 'must be a DNS-1123 subdomain')),
   labels: optional(mapOf(text)),
   annotations: optional(mapOf(text)),
-  // What the API server adds; documents read back from a cluster have it.
+  // The API server adds these, so documents read back from a cluster have them.
   creationTimestamp: optional(anything),
   deletionGracePeriodSeconds: optional(anything),
   deletionTimestamp: optional(anything),

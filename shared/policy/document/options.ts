@@ -28,8 +28,8 @@ export interface LoadOptions {
    */
   trustedRoot?: (mirror: string | undefined) => string | undefined
   /**
-   * SHA-256 hex of the TUF root that the mirror's trusted root descends from; undefined where the operator named none. A policy that
-   * names another root must not load.
+   * SHA-256 hex of the TUF root that the mirror's trusted root descends from; undefined where the
+   * operator named none. A policy that names another root must not load.
    */
   tufRootHash?: (mirror: string | undefined) => string | undefined
   /** The revocation mode of notary attestors whose policy sets none. Default: `skip`. */

@@ -41,8 +41,9 @@ export class Diagnostics {
 }
 
 /**
- * Reads one kind of value: the value with its defaults, or undefined after adding to `errors`. Shapes work like a
- * structural schema of Kubernetes: null counts as absent, unknown fields are refused, and wording is the API server's.
+ * Reads one kind of value: the value with its defaults, or undefined after adding to `errors`.
+ * Shapes work like a structural schema of Kubernetes: null counts as absent, unknown fields are
+ * refused, and wording is the API server's.
  */
 export type Shape<T> = (value: unknown, path: Path, errors: Diagnostics) => T | undefined
 
@@ -205,7 +206,8 @@ export function object<F extends Fields>(fields: F, rule?: Rule): Shape<ObjectOf
       const found = readField(own(value, name), field, [...path, name], errors)
       if (found !== undefined) read[name] = found
     }
-    // Every field that is missing or wrong added an error, so without one the object has all of them.
+    // Every field that is missing or wrong added an error, so without one the object has all of
+    // them.
     return errors.count > before ? undefined : (read as ObjectOf<F>)
   }
 }

@@ -30,7 +30,7 @@ export function isNewImage(prepared: PreparedPolicy, view: RequestView, image: s
 
 const NONE: ReadonlySet<string> = new Set()
 
-/** What the policy's own extractors find and did not find before; undefined where they fail. */
+/** The images that the policy's extractors newly find; undefined if they fail. */
 function extracted(prepared: PreparedPolicy, view: RequestView): ReadonlySet<string> | undefined {
   const { extractors } = prepared
   if (extractors.length === 0) return NONE

@@ -25,13 +25,13 @@ const ATTESTATION_SKEW_MS = 300_000
 /** Attestations up to this share of the bound are fetched several at a time. */
 const SMALL_SHARE = 1 / 64
 
-/** What dates an attestation, in epoch milliseconds. */
+/** The dates of an attestation, in epoch milliseconds. */
 export interface Dates {
   /** The time in the signed content, and its field there. */
   stated?: { at: number; field: string } | undefined
   /** The earliest time by a trusted log or timestamp authority. */
   witnessedAt?: number | undefined
-  /** The annotation of its referrer, which whoever can push may choose. */
+  /** The annotation of its referrer, which anyone with push access can set. */
   createdAt?: number | undefined
 }
 
@@ -251,8 +251,8 @@ class Search<Content> {
     if (this.newest === undefined) return true
     const signedAt = signedTimeOf(this.newest)
     if (this.#place.source === 'tag') {
-      // cosign appends, and whoever can reorder the layers can drop them. So this only has to set
-      // right what was attested out of turn.
+      // cosign appends, and anyone who can reorder the layers can drop them. So this only has to
+      // set right what was attested out of turn.
       return signedAt !== undefined && this.#verified < MAX_COMPARED_LAYERS
     }
     if (createdAt === undefined || this.#isDisordered) return true

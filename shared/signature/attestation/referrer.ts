@@ -40,8 +40,8 @@ interface Referrer {
 
 /**
  * Verifies that a referrer of this artifact type has its own Notary Project signature by the
- * attestor. The newest one that verifies supplies the payload. Kyverno's `extractPayload` falls back
- * to any referrer of the type; here an unverified payload is never read.
+ * attestor. The newest one that verifies supplies the payload. Kyverno's `extractPayload` falls
+ * back to any referrer of the type; here an unverified payload is never read.
  */
 export async function examineReferrers(
   subject: Subject,

@@ -40,7 +40,8 @@ const MAX_TIME_BYTES = 64
 
 /**
  * Verifies that the attestor signed an in-toto statement of this predicate type, in a Sigstore
- * bundle among the image's referrers or a layer of its `.att` tag. The newest one gives the payload.
+ * bundle among the image's referrers or a layer of its `.att` tag. The newest one gives the
+ * payload.
  */
 export async function examineStatements(
   subject: Subject,

@@ -143,7 +143,7 @@ function inconclusive(thrown: unknown): AttestationVerification {
   return { status: 'inconclusive', error, candidates: [] }
 }
 
-/** An isolate's cached attestation verdicts. Past `maxBytes` of payloads the oldest are evicted. */
+/** An instance's cached attestation verdicts. Past `maxBytes` of payloads the oldest are evicted. */
 export class AttestationCache {
   readonly #verdicts = new Cache<AttestationVerification>()
   /** Bytes of the payloads by key, oldest first. */

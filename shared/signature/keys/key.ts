@@ -100,9 +100,10 @@ interface Method {
 }
 
 /**
- * The key a DER SubjectPublicKeyInfo holds, ready to verify. RSA keys verify PKCS#1 v1.5 (what cosign makes) unless
- * `rsaScheme` says PSS. Throws `KEY_INVALID` for keys outside the table: other curves, RSA below 2,048 bits or with
- * an exponent other than 65537, points that are not on their curve.
+ * The key a DER SubjectPublicKeyInfo holds, ready to verify. RSA keys verify PKCS#1 v1.5 (what
+ * cosign makes) unless `rsaScheme` says PSS. Throws `KEY_INVALID` for keys outside the table: other
+ * curves, RSA below 2,048 bits or with an exponent other than 65537, points that are not on their
+ * curve.
  */
 export async function importVerifyingKey(
   spki: Bytes,
@@ -201,7 +202,8 @@ function ecdsa(parameters: Bytes, point: Bytes): Method {
   const curve = Object.hasOwn(CURVES, toHex(oid)) ? CURVES[toHex(oid)] : undefined
   if (curve === undefined) throw refused(toHex(oid))
   const { namedCurve, scalarBytes, hashes } = curve
-  // Go, and so cosign, reads uncompressed points only; WebCrypto implementations differ on the others.
+  // Go, and so cosign, reads uncompressed points only; WebCrypto implementations differ on the
+  // others.
   if (point[0] !== 4 || point.length !== 1 + 2 * scalarBytes) {
     throw invalid(`an ECDSA ${namedCurve} key whose point is not in uncompressed form`)
   }

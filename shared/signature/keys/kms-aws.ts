@@ -97,8 +97,9 @@ function schemesOf(algorithms: readonly string[]): readonly Scheme[] {
 }
 
 /**
- * The hash to try under a scheme, or undefined when the key does not have it. Without one from the policy it is SHA-256 where
- * the key has that, as for every RSA key, else the only one a curve has. Ed25519 hashes on its own, whatever the policy says.
+ * The hash to try under a scheme, or undefined when the key does not have it. Without one from the
+ * policy it is SHA-256 where the key has that, as for every RSA key, else the only one a curve has.
+ * Ed25519 hashes on its own, whatever the policy says.
  */
 function hashFor(
   scheme: Scheme,

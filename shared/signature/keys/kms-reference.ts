@@ -72,8 +72,9 @@ const REFUSALS: Readonly<Record<string, string>> = {
 const ADVICE = 'put the public key into cosign.key.data as PEM'
 
 /**
- * The parts of an `awskms://`, `hashivault://` or `openbao://` reference. Throws `KMS_REFERENCE_INVALID` when it is malformed and
- * `POLICY_UNSUPPORTED` when it belongs to another key service.
+ * The parts of an `awskms://`, `hashivault://` or `openbao://` reference. Throws
+ * `KMS_REFERENCE_INVALID` when it is malformed and `POLICY_UNSUPPORTED` when it belongs to another
+ * key service.
  */
 export function parseKmsReference(text: string): KmsReference | VaultReference {
   if (text.length > MAX_KMS_REFERENCE_CHARS) {
@@ -116,9 +117,10 @@ function parseAwsReference(text: string, rest: string): KmsReference {
 }
 
 /**
- * The key to ask for: the reference with the operator's settings filled in. Throws `KMS_REFERENCE_INVALID` when no
- * region is known, the endpoint is not on the operator's list, or no Vault is configured: a signed request, or a token, to a host the
- * policy author chose would hand that host our credentials.
+ * The key to ask for: the reference with the operator's settings filled in. Throws
+ * `KMS_REFERENCE_INVALID` when no region is known, the endpoint is not on the operator's list, or
+ * no Vault is configured: a signed request, or a token, to a host the policy author chose would
+ * hand that host our credentials.
  */
 export function resolveKeyReference(text: string, settings: KmsSettings): KmsKey | VaultKey {
   const reference = parseKmsReference(text)

@@ -22,8 +22,9 @@ export const KMS_STALE_RETRY_MS = 5000
 /** Public keys that live in a key service. */
 export interface KmsKeys {
   /**
-   * The public key of a reference, from memory or from KMS. Throws `KMS_REFERENCE_INVALID`, `KMS_REFUSED`,
-   * `KMS_UNAVAILABLE`, `DEADLINE_EXCEEDED`, or `KEY_INVALID` for a key that is not for verifying.
+   * The public key of a reference, from memory or from KMS. Throws `KMS_REFERENCE_INVALID`,
+   * `KMS_REFUSED`, `KMS_UNAVAILABLE`, `DEADLINE_EXCEEDED`, or `KEY_INVALID` for a key that is not
+   * for verifying.
    */
   publicKey(reference: string, signal: AbortSignal): Promise<VerifyingKey>
   /**

@@ -4,7 +4,7 @@ import { MAX_KEY_CHARS } from '../../limits/signature.ts'
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64})-----/g
 
-/** What to do instead, by the label of a PEM block that is not a public key. */
+/** Advice for each label of a PEM block that is not a public key. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/PRIVATE KEY$/, 'a private key; take it out, replace the key pair and give the public key'],
   [/CERTIFICATE$/, 'a certificate; give its public key (openssl x509 -pubkey -noout)'],
@@ -13,9 +13,9 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
 ]
 
 /**
- * The DER of the one `PUBLIC KEY` block the text holds. Throws `KEY_INVALID` for anything else (another kind of
- * block, several blocks, text around it, loose base64) and says what it found; the text itself is never repeated,
- * since it may be a private key.
+ * The DER of the one `PUBLIC KEY` block the text holds. Throws `KEY_INVALID` for anything else
+ * (another kind of block, several blocks, text around it, loose base64) and says what it found; the
+ * text itself is never repeated, since it may be a private key.
  */
 export function publicKeyFromPem(text: string): Bytes {
   if (text.length > MAX_KEY_CHARS) {

@@ -191,7 +191,7 @@ async function imageManifestBytes(subject: Subject, registry: RegistrySession): 
   return manifest.bytes
 }
 
-/** A function that runs `run` when it is first called, and then gives the same promise. */
+/** Wraps `run` so that it runs once; later calls get the same promise. */
 export function once<T>(run: () => Promise<T>): () => Promise<T> {
   let result: Promise<T> | undefined
   return () => (result ??= run())

@@ -52,13 +52,13 @@ export interface Layout<Content> {
   maxAttempts?: number
   /** How many to examine next from this index on; 0 ends the search. By default a success does. */
   batchAt?(at: number): number
-  /** What is too large to be read may be what is looked for, so it is no mere bad signature. */
+  /** Oversized content may be the one searched for, so it is not just a bad signature. */
   isTooLargeUnread?: true
 }
 
 /**
- * Reads and checks the signatures of one layout, a few at a time, until one verifies or, with `thorough`, all of them. Never
- * rejects.
+ * Reads and checks the signatures of one layout, a few at a time, until one verifies or, with
+ * `thorough`, all of them. Never rejects.
  */
 export async function examineLayout<Content>(
   layout: Layout<Content>,

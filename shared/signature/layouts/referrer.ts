@@ -49,7 +49,7 @@ export function assertSubject(manifest: JsonValue, digest: string): void {
   }
 }
 
-/** What a listing leaves out, and for which bound. */
+/** The referrers that were skipped, and the limit that was hit. */
 export function unlisted({ descriptors, omitted }: Referrers): Omission[] {
   const bound =
     descriptors.length < MAX_REFERRERS

@@ -15,8 +15,8 @@ export interface NotaryAttestorFields {
 }
 
 /**
- * The attestor a policy's certificates describe, with its hash. The certificates are checked here, when the policy loads: throws
- * `KEY_INVALID` for what is not a PEM bundle of at least one.
+ * The attestor a policy's certificates describe, with its hash. The certificates are checked here,
+ * when the policy loads: throws `KEY_INVALID` for what is not a PEM bundle of at least one.
  */
 export async function createNotaryAttestor(fields: NotaryAttestorFields): Promise<NotaryAttestor> {
   const { name, certs, tsaCerts, revocation = 'skip' } = fields

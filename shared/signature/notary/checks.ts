@@ -198,8 +198,9 @@ export function describeSigner({ certificates: [leaf] }: NotaryEnvelope): string
 }
 
 /**
- * Why the signed payload is not about this artifact, or undefined when media type, digest and size are all the artifact's. Annotations
- * in it are the signer's notes and decide nothing. Throws `SIGNATURE_MALFORMED` when it cannot be read.
+ * Why the signed payload is not about this artifact, or undefined when media type, digest and size
+ * are all the artifact's. Annotations in it are the signer's notes and decide nothing. Throws
+ * `SIGNATURE_MALFORMED` when it cannot be read.
  */
 function whyNotTarget(payload: Bytes, artifact: Descriptor): string | undefined {
   const target = getOwn(parseObject(payload, 'the payload'), 'targetArtifact')

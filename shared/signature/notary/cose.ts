@@ -31,8 +31,9 @@ const ALGORITHMS: ReadonlyMap<CborValue | undefined, NotaryAlgorithm> = new Map(
 const MAX_EPOCH_SECONDS = 8.64e12
 
 /**
- * The parts of a tagged COSE_Sign1 (RFC 9052 section 4.2) with its payload inside. The signed bytes are built around the protected
- * header as received, never a re-encoded one. Throws `SIGNATURE_MALFORMED`.
+ * The parts of a tagged COSE_Sign1 (RFC 9052 section 4.2) with its payload inside. The signed bytes
+ * are built around the protected header as received, never a re-encoded one. Throws
+ * `SIGNATURE_MALFORMED`.
  */
 export function openCose(bytes: Bytes): NotaryEnvelope {
   const [protectedBytes, header, payload, signature] = partsOf(decodeCbor(bytes))

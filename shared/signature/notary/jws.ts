@@ -23,8 +23,9 @@ const ALGORITHMS: readonly NotaryAlgorithm[] = [
 const RFC3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)$/
 
 /**
- * The parts of a JWS in the flattened JSON form with exactly the four members the Notary Project writes. Throws `SIGNATURE_MALFORMED`
- * for anything else: loose base64, a key twice, a header that is both protected and not.
+ * The parts of a JWS in the flattened JSON form with exactly the four members the Notary Project
+ * writes. Throws `SIGNATURE_MALFORMED` for anything else: loose base64, a key twice, a header that
+ * is both protected and not.
  */
 export function openJws(bytes: Bytes): NotaryEnvelope {
   const envelope = parseObject(bytes, 'JWS')

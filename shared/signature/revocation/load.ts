@@ -5,7 +5,7 @@ import type { RevocationSource } from './types.ts'
 /** Returns the `RevocationSource` of a review. */
 export type RevocationLoader = (review: CallContext) => Promise<RevocationSource>
 
-/** An isolate's loader, which imports the OCSP and CRL code on first use. */
+/** An instance's loader, which imports the OCSP and CRL code on first use. */
 export function revocationLoader(options: RevocationOptions): RevocationLoader {
   let sourceFor: ((review: CallContext) => RevocationSource) | undefined
   return async (review) => {

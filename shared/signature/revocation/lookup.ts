@@ -39,7 +39,7 @@ export interface RevocationOptions {
 }
 
 /**
- * An isolate's factory of per-review sources. A status is cached until its `nextUpdate`, for an
+ * An instance's factory of per-review sources. A status is cached until its `nextUpdate`, for an
  * hour at most. A review looks each certificate up once, within its own budget. Throws
  * `CONFIG_INVALID` when a host is not `host` or `host:port`.
  *
@@ -145,7 +145,7 @@ class ReviewSource implements RevocationSource {
       reasons.push(result.detail)
     }
     if (reasons.length === 0) return unknown('it has no usable OCSP or CRL URL')
-    // Whoever writes a Pod can use up its review. A responder that hangs is still to blame.
+    // A Pod's author can use up the review's time, so only a long wait is the responder's failure.
     const wasLate = this.#review.signal.aborted && this.#now() - since < UNRESPONSIVE_AFTER_MS
     const isCutShort = wasLate || this.#isBudgetSpent
     return { status: 'unknown', detail: reasons.join('; '), ...(isCutShort && { isCutShort }) }

@@ -25,8 +25,8 @@ export interface SignerAndTrust {
 }
 
 /**
- * The attestor a policy's keyless fields describe, with its hash. Everything is checked here, when the policy loads: throws
- * `CONFIG_INVALID` for the trust and `POLICY_INVALID` for the identities.
+ * The attestor a policy's keyless fields describe, with its hash. Everything is checked here, when
+ * the policy loads: throws `CONFIG_INVALID` for the trust and `POLICY_INVALID` for the identities.
  */
 export async function createKeylessAttestor(
   fields: Omit<CosignOptions, 'trust'> & {
@@ -40,8 +40,8 @@ export async function createKeylessAttestor(
 }
 
 /**
- * The attestor a policy's certificates describe, with its hash: PEM. Everything is checked here, when the policy loads: throws
- * `CONFIG_INVALID` for the certificates and the trust.
+ * The attestor a policy's certificates describe, with its hash: PEM. Everything is checked here,
+ * when the policy loads: throws `CONFIG_INVALID` for the certificates and the trust.
  */
 export async function createCertificateAttestor(
   fields: CosignOptions & { certificate?: string; chain?: string },

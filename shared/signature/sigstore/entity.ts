@@ -148,8 +148,9 @@ function hasher(bytes: Bytes): (algorithm: HashAlgorithm) => Promise<Bytes> {
 }
 
 /**
- * Why the in-toto statement is not about the artifact, or undefined when one of its subjects is: every digest of that subject which can
- * be compared has to be the artifact's, and at least one has to be there. Throws `JSON_INVALID`.
+ * Why the in-toto statement is not about the artifact, or undefined when one of its subjects is:
+ * every digest of that subject which can be compared has to be the artifact's, and at least one has
+ * to be there. Throws `JSON_INVALID`.
  */
 async function subjectError(
   payload: Bytes,

@@ -109,7 +109,7 @@ export interface Trust {
   thresholds: Thresholds
 }
 
-/** What a signature is verified against. None of it comes from the evidence. */
+/** The trust and signer to verify against. None of it comes from the evidence. */
 export interface Expectation {
   trust: Trust
   signer: SigstoreSigner

@@ -41,9 +41,9 @@ export function readHash(content: Bytes, what: string): HashAlgorithm | undefine
 }
 
 /**
- * How a signature with this AlgorithmIdentifier is made, or undefined for what is not verified here: SHA-1, MD5, DSA, PSS with
- * unequal hashes or another salt length than the hash's. `messageHash` is CMS's digest algorithm, which plain `rsaEncryption`
- * leaves the hash to.
+ * How a signature with this AlgorithmIdentifier is made, or undefined for what is not verified
+ * here: SHA-1, MD5, DSA, PSS with unequal hashes or another salt length than the hash's.
+ * `messageHash` is CMS's digest algorithm, which plain `rsaEncryption` leaves the hash to.
  */
 export function readSignatureAlgorithm(
   content: Bytes,

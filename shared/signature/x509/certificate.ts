@@ -27,8 +27,9 @@ export interface Certificate extends Extensions {
 }
 
 /**
- * The certificate in strict DER (RFC 5280 section 4.1). Throws `SIGNATURE_MALFORMED` for anything else: trailing bytes, an extension
- * that occurs twice, an inner algorithm unlike the outer one, more than `MAX_CERTIFICATE_BYTES`.
+ * The certificate in strict DER (RFC 5280 section 4.1). Throws `SIGNATURE_MALFORMED` for anything
+ * else: trailing bytes, an extension that occurs twice, an inner algorithm unlike the outer one,
+ * more than `MAX_CERTIFICATE_BYTES`.
  */
 export function parseCertificate(bytes: Bytes): Certificate {
   if (bytes.length > MAX_CERTIFICATE_BYTES) {

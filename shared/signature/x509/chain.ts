@@ -43,8 +43,9 @@ export async function getKey(
 }
 
 /**
- * True when the issuer's key signed the certificate and the issuer's name is in it. False too for signature algorithms that are not
- * verified here, SHA-1 and MD5 among them. Throws `KEY_INVALID` for an issuer's key outside the algorithm table.
+ * True when the issuer's key signed the certificate and the issuer's name is in it. False too for
+ * signature algorithms that are not verified here, SHA-1 and MD5 among them. Throws `KEY_INVALID`
+ * for an issuer's key outside the algorithm table.
  */
 export async function isIssuedBy(certificate: Certificate, issuer: Certificate): Promise<boolean> {
   if (!equal(certificate.issuer.der, issuer.subject.der)) return false

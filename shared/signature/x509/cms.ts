@@ -41,8 +41,9 @@ interface SignerInfo {
 }
 
 /**
- * The CMS SignedData (RFC 5652) of a DER ContentInfo. Throws `SIGNATURE_MALFORMED` unless it has its content inside, exactly one signer
- * with signed attributes, each attribute once with one value, and at most `MAX_CERTIFICATES` certificates, all of them readable.
+ * The CMS SignedData (RFC 5652) of a DER ContentInfo. Throws `SIGNATURE_MALFORMED` unless it has
+ * its content inside, exactly one signer with signed attributes, each attribute once with one
+ * value, and at most `MAX_CERTIFICATES` certificates, all of them readable.
  */
 export function parseSignedData(bytes: Bytes): SignedData {
   if (bytes.length > MAX_TIMESTAMP_BYTES) throw malformed('CMS is too long')

@@ -131,7 +131,7 @@ export interface Extension {
   /** Dotted object identifier. */
   oid: string
   critical: boolean
-  /** What the OCTET STRING holds. */
+  /** The content of the OCTET STRING. */
   value: Bytes
 }
 

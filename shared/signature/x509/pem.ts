@@ -9,9 +9,10 @@ const MAX_TRUSTED_CERTIFICATES = 200
 const BLOCK = /-----BEGIN ([A-Z0-9 ]{1,64})-----([^-]*)-----END ([A-Z0-9 ]{1,64})-----/g
 
 /**
- * The certificates of a PEM bundle in its order, none for a text without any. Text between blocks is comment, as `openssl` writes it.
- * Throws `KEY_INVALID` for other kinds of blocks, damaged ones, and more than `MAX_TRUSTED_CERTIFICATES`; the text is never repeated,
- * since it may hold a private key.
+ * The certificates of a PEM bundle in its order, none for a text without any. Text between blocks
+ * is comment, as `openssl` writes it. Throws `KEY_INVALID` for other kinds of blocks, damaged ones,
+ * and more than `MAX_TRUSTED_CERTIFICATES`; the text is never repeated, since it may hold a private
+ * key.
  */
 export function certificatesFromPem(text: string): readonly Certificate[] {
   if (text.length > MAX_TRUST_STORE_CHARS) {

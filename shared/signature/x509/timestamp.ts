@@ -34,9 +34,10 @@ export type TimestampCheck =
   | { valid: false; reason: string }
 
 /**
- * Whether the RFC 3161 TimeStampToken (the CMS, not the TimeStampResp around it) is about `message` and by an authority that chains to
- * one of the anchors with all certificates valid at its time, under the Notary Project's profile. Throws `SIGNATURE_MALFORMED` for a token that cannot be read and
- * `KEY_INVALID` for a key outside the algorithm table.
+ * Whether the RFC 3161 TimeStampToken (the CMS, not the TimeStampResp around it) is about `message`
+ * and by an authority that chains to one of the anchors with all certificates valid at its time,
+ * under the Notary Project's profile. Throws `SIGNATURE_MALFORMED` for a token that cannot be read
+ * and `KEY_INVALID` for a key outside the algorithm table.
  */
 export async function checkTimestamp(
   token: Bytes,
