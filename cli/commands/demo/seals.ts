@@ -2,7 +2,7 @@ import { toAdmissionRequest } from '#cli/http/submission.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { fromBase64Url, fromUtf8, utf8 } from '#shared/bytes.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { annotationOf, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
 import { decodeBody } from '#shared/seal/body.ts'
 import { sealContext } from '#shared/seal/context.ts'
 import { openSeal, sealOutcomes } from '#shared/seal/seal.ts'
@@ -28,7 +28,7 @@ function createContext(object: JsonObject) {
  * facts of `original`, so that only its MAC is wrong.
  */
 export function forgePod(name: string, image: DemoImage, original: SealedPod): JsonObject {
-  const [, kid = '', body = ''] = annotationOf(original.pod, SEAL_ANNOTATION)?.split('.') ?? []
+  const [, kid = '', body = ''] = getAnnotation(original.pod, SEAL_ANNOTATION)?.split('.') ?? []
   const text = fromUtf8(fromBase64Url(body) ?? new Uint8Array())
     .replaceAll(original.image.pinned, image.pinned)
     .replaceAll(original.image.digest, image.digest)
@@ -56,7 +56,7 @@ export function forgePod(name: string, image: DemoImage, original: SealedPod): J
 export async function backdate(pod: JsonObject, ms: number, ring: KeyRing): Promise<JsonObject> {
   const { signal } = new AbortController()
   const context = createContext(pod)
-  const current = annotationOf(pod, SEAL_ANNOTATION)
+  const current = getAnnotation(pod, SEAL_ANNOTATION)
   const opened = await openSeal(current, context, ring, Date.now(), signal)
   if (opened.status !== 'open') return pod
   const issuedAt = opened.issuedAt - ms

@@ -11,7 +11,7 @@ interface DecisionRecord {
 }
 
 /** These match the errors for a host that is not allowed, and for one that does not speak TLS. */
-const NOT_ALLOWED = /"([^"\s]+)" (?:is not a public host name|would not be spoken to over HTTPS)/g
+const NOT_ALLOWED = /"([^"\s]+)" (?:is not a public host name|does not use HTTPS)/g
 const NO_TLS =
   /([^\s/]+)\/v2\/\S*: connection failed \((?:EPROTO|ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG))\)/g
 

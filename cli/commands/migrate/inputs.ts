@@ -4,7 +4,7 @@ import type { Io } from '#cli/common/io.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { isRecord } from '#shared/json.ts'
-import { objectsOf, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
+import { listObjects, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
 import { Diagnostics } from '#shared/policy/document/shape.ts'
 import { type MigrationNote, Origin, stringAt, toText, valueAt } from './notes.ts'
 
@@ -29,7 +29,7 @@ export async function readSources(io: Io, paths: readonly string[]) {
     }
     for (const document of documents) {
       const found = new Diagnostics()
-      const objects = objectsOf(document, found).flatMap(getItems)
+      const objects = listObjects(document, found).flatMap(getItems)
       origins.push(...objects.map((object) => new Origin(file, object)))
       for (const { path, message } of found.found) {
         notes.push({ level: 'omitted', file, ...document.place(path), path: '', message })
