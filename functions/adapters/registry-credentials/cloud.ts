@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { isJsonObject } from '#shared/json.ts'
+import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
 import {
   MAX_TOKEN_BYTES,
   REGISTRY_CALL_TIMEOUT_MS,
@@ -9,7 +9,6 @@ import type { FetchPort } from '#shared/ports.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createGuardedFetch, type GuardedRequest } from '#shared/registry/fetch.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
-import { getOwn, type JsonObject } from '#shared/json.ts'
 
 /** POSTs to a cloud provider's endpoint and returns the JSON object of a 200 response. */
 export type CloudCall = (
