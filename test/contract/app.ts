@@ -275,7 +275,7 @@ export function contract(
         ])
         expect(verified(decided, 'validate').allowed).toBe(false)
         // Without the deadline, the call would end with its own timeout and another message.
-        expect(decided.text).toMatch(/before the deadline|a moment ago|within the time/)
+        expect(decided.text).toMatch(/before the deadline|a recent timeout|within the time/)
         expect(verified(mutated, 'mutate').allowed).toBe(true)
         const after = await postReview('validate', podOf(images.unsigned))
         expectDenial(after, 'validate', 403)

@@ -144,7 +144,7 @@ describe('namespaceSelector', () => {
     expect(api.requests).toHaveLength(calls)
   })
 
-  const UNKNOWN = /failed to execute matching: .*no clusters\[\]\.api/
+  const UNKNOWN = /failed to execute matching: .*set clusters\[\]\.api/
   const PROD = '{matchLabels: {env: prod, tier: web}}'
   test.each<[string, string, object, RegExp]>([
     ['is judged where the URL names it', PROD, { policies: ['p'] }, /^Policy p failed: matched$/],
