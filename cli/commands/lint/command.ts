@@ -12,7 +12,7 @@ import { counted } from '#shared/apiserver/display/numbers.ts'
 import { isRecord, type JsonValue, stringifyJson } from '#shared/json.ts'
 import { autogenStatus } from '#shared/policy/compile/autogen-status.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
-import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
+import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import { withLineEnds } from '#shared/reports/chunks.ts'
 import { fileLocation, sarifMessage, writeSarif } from '#shared/reports/sarif.ts'
@@ -123,7 +123,7 @@ function toSarif(diagnostics: readonly LintDiagnostic[]): string {
 function withStatus(files: readonly TextFile[]): object[] {
   return files.flatMap(({ text }) =>
     readDocuments(text).documents.flatMap((document) =>
-      objectsOf(document, new Diagnostics()).flatMap(({ value }) => {
+      listObjects(document, new Diagnostics()).flatMap(({ value }) => {
         const isPolicy = String(own(value, 'apiVersion')).startsWith(`${POLICY_GROUP}/`)
         const kind = own(value, 'kind')
         if (!isPolicy || typeof kind !== 'string' || !isPolicyKind(kind)) return []

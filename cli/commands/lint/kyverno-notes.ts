@@ -2,7 +2,7 @@ import type { TextFile } from '#cli/files/read.ts'
 import { isRecord } from '#shared/json.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import {
-  objectsOf,
+  listObjects,
   placeOf,
   readDocuments,
   type SourceObject,
@@ -72,7 +72,7 @@ export function findKyvernoNotes(files: readonly TextFile[]): PolicyError[] {
   return files.flatMap(({ file, text }) =>
     readDocuments(text).documents.flatMap((document) =>
       // Errors are discarded here because the loader reports them.
-      objectsOf(document, new Diagnostics()).flatMap((object) =>
+      listObjects(document, new Diagnostics()).flatMap((object) =>
         getNotes(object).map(({ at, message }): PolicyError => {
           const place = placeOf(document, { code: 'POLICY_NOTE', path: at, message, at: 'key' })
           return { code: 'POLICY_NOTE', file, ...place, path: formatPath(at), message }

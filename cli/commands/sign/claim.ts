@@ -10,7 +10,7 @@ import {
 import { toAdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_JSON_DEPTH } from '#shared/limits/inputs.ts'
-import { attestationsOf } from '#shared/policy/document/attestations.ts'
+import { toAttestations } from '#shared/policy/document/attestations.ts'
 import { SIGN_PREDICATE, STATEMENT_TYPES } from '#shared/signature/statement.ts'
 import type { SigningOptions } from './options.ts'
 
@@ -79,7 +79,7 @@ function parseAnnotations(pairs: readonly string[]): Record<string, string> {
 
 /** Expands cosign's short names. Any other single word is a typo that no policy would match. */
 function getPredicateType(type: string): string {
-  const [expanded] = attestationsOf([{ name: '', intoto: { type } }])
+  const [expanded] = toAttestations([{ name: '', intoto: { type } }])
   const full = expanded !== undefined && 'intoto' in expanded ? expanded.intoto : type
   if (full === SIGN_PREDICATE) throw badInput(`--type ${type} is a signature: use countersign sign`)
   if (/^\S*[:/]\S*$/.test(full)) return full

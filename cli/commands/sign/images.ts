@@ -9,8 +9,8 @@ import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { type AddressPolicy, createAddressPolicy } from '#shared/registry/address.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
-import { descriptorsOf } from '#shared/registry/manifest.ts'
-import { repositoryOf } from '#shared/registry/session.ts'
+import { readDescriptors } from '#shared/registry/manifest.ts'
+import { toRepository } from '#shared/registry/session.ts'
 import type { Descriptor, RegistrySession, Repository } from '#shared/registry/types.ts'
 import type { SigningOptions } from './options.ts'
 
@@ -58,7 +58,7 @@ export class Images {
     this.#options = options
     this.#io = io
     this.#credentials = credentials
-    const repositories = [...this.#references.map(repositoryOf), this.#store ?? []].flat()
+    const repositories = [...this.#references.map(toRepository), this.#store ?? []].flat()
     // The user named these hosts, so they are allowed even if private.
     const { tokenHost = [] } = options
     const hosts = [...repositories.map(({ host }) => host), ...tokenHost]
@@ -80,7 +80,7 @@ export class Images {
     const images: NamedImage[] = []
     for (const reference of this.#references) {
       const session = this.session()
-      const repository = repositoryOf(reference)
+      const repository = toRepository(reference)
       const manifestOf = async (requested: string) => {
         const manifest = await session.manifest(repository, requested)
         if (manifest !== undefined) return manifest
@@ -91,7 +91,7 @@ export class Images {
       const below = new Map<string, Descriptor>()
       const walk = async (index: Descriptor): Promise<void> => {
         if (!/\b(index|list)\b/.test(index.mediaType)) return
-        for (const child of descriptorsOf((await manifestOf(index.digest)).json)) {
+        for (const child of readDescriptors((await manifestOf(index.digest)).json)) {
           if (below.has(child.digest)) continue
           if (below.set(child.digest, child).size > MAX_RECURSIVE_MANIFESTS) {
             throw badInput(`${reference.text} has more than ${MAX_RECURSIVE_MANIFESTS} manifests`)
@@ -109,7 +109,7 @@ export class Images {
   }
 
   #subjectOf(reference: ImageReference, descriptor: Descriptor): SigningSubject {
-    const store = this.#store ?? repositoryOf(reference)
+    const store = this.#store ?? toRepository(reference)
     const url = `${this.#addresses.baseUrl(store.host).protocol}//${store.host}`
     const { repository } = store
     const key = `${url}/${repository}`
@@ -141,7 +141,7 @@ function getStore(text: string | undefined): Repository | undefined {
   if (text === undefined) return undefined
   const reference = parseReference(text)
   if (reference.digest === undefined && !text.endsWith(`:${reference.tag}`)) {
-    return repositoryOf(reference)
+    return toRepository(reference)
   }
   throw badInput(`the signature repository ${text} must have no tag or digest`)
 }

@@ -3,7 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { FetchPort } from '#shared/ports.ts'
 import { readStart } from '#shared/registry/body.ts'
-import { redirectOf } from '#shared/registry/fetch.ts'
+import { getRedirect } from '#shared/registry/fetch.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import { type LayoutEntry, layoutRoot, parseManifest, REF_NAME } from './layouts.ts'
 
@@ -30,7 +30,7 @@ export function createRecordingFetch(folder: string, fetch: FetchPort): FetchPor
     const destination = redirected.get(address)?.shift() ?? getDestination(folder, address)
     const response = await fetch(address, init)
     if (destination === undefined || init.method === 'POST') return response
-    const location = redirectOf(response)
+    const location = getRedirect(response)
     if (location && URL.canParse(location, address)) {
       const next = new URL(location, address).href
       redirected.set(next, [...(redirected.get(next) ?? []), destination])

@@ -11,7 +11,7 @@ import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import { objectsOf, readDocuments } from '#shared/policy/document/read.ts'
+import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { isJsonMode } from '#shared/policy/document/schema.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
@@ -152,7 +152,7 @@ function classifyPolicies({ policies }: Inputs) {
   const others = new Set<string>()
   for (const { text } of policies) {
     for (const document of readDocuments(text).documents) {
-      for (const { value } of objectsOf(document, new Diagnostics())) {
+      for (const { value } of listObjects(document, new Diagnostics())) {
         const key = getKey(value)
         if (key === undefined) continue
         if (!isOurs(value)) others.add(key)
