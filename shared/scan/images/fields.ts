@@ -1,7 +1,7 @@
 import { unescapePointer } from '../../admission/pointer.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { type JsonObject, mapStrings } from '../../json.ts'
-import { viewOf } from '../../policy/request-view.ts'
+import { createView } from '../../policy/request-view.ts'
 import type { FailingField, FieldSteps } from '../report.ts'
 
 /**
@@ -12,7 +12,7 @@ export function findImageFields(
   request: AdmissionRequest,
 ): FailingField[] {
   if (images.length === 0) return []
-  const { extraction } = viewOf(request)
+  const { extraction } = createView(request)
   const containers = extraction.status === 'ok' ? extraction.found.images : []
   const known = new Set(containers.map(({ image }) => image))
   const others = new Set(images.filter((image) => !known.has(image)))

@@ -11,7 +11,7 @@ import type { ClusterSession, Collection } from '../../cluster/types.ts'
 import { createInstanceState, type InstanceState } from '../../engine/instance.ts'
 import { selectDemandingDigests } from '../../engine/kept-tags.ts'
 import { selectKeepingTags } from '../../engine/pinning.ts'
-import { type EngineCall, pinScopeOf } from '../../engine/types.ts'
+import { type EngineCall, getPinScope } from '../../engine/types.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { JsonObject } from '../../json.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
@@ -141,7 +141,7 @@ function getEngine(
   const instance = { ...ports, select }
   const signal = services?.deadline() ?? NO_DEADLINE
   const enabled = cluster?.exceptions && { exceptions: new Set(cluster.exceptions) }
-  const common = { cluster: 'scan', policies: [], signal, pin: pinScopeOf(cluster ?? {}) }
+  const common = { cluster: 'scan', policies: [], signal, pin: getPinScope(cluster ?? {}) }
   return (route) => {
     const call: EngineCall = { ...common, ...enabled, ...route }
     return { asked, settings, instance, call, resolver: instance.createResolver(call) }

@@ -6,7 +6,7 @@ import {
 import { getName, objectsAt, stringAt } from '../../apiserver/fields.ts'
 import type { InputError, InputObject } from '../../apiserver/source.ts'
 import { type ExceptionSpec, exceptionDocument } from '../../policy/document/exception.ts'
-import { kindOf } from '../../policy/document/kinds.ts'
+import { readKind } from '../../policy/document/kinds.ts'
 import { Diagnostics, formatPath } from '../../policy/document/shape.ts'
 import { formatObject } from '../names.ts'
 import type { JudgedRequest } from '../ports.ts'
@@ -124,7 +124,7 @@ function readException(
     errors.push({ message: `${title}: ${path}: ${why}`, place: locate?.(path, offset) })
 
   const found = new Diagnostics()
-  kindOf(object, [], false, { errors: found, notes: found })
+  readKind(object, [], false, { errors: found, notes: found })
   const spec = exceptionDocument('default')(object, [], found)?.spec
   if (spec !== undefined) checkTerms(spec, found)
   for (const { path, message } of found.found) report(formatPath(path), message)
