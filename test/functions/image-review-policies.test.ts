@@ -66,8 +66,7 @@ describe('which policies apply', () => {
     expect(await ask([signed.pinned], { namespace: undefined })).toMatchObject({
       status: 200,
       allowed: false,
-      reason:
-        'the ImageReview names no namespace, so that it cannot be told whether policy shop/own is about it',
+      reason: 'the ImageReview has no namespace, which is needed to match policy shop/own',
     })
   })
 
@@ -134,7 +133,7 @@ describe('which policies apply', () => {
     expect(await ask([signed.pinned])).toMatchObject({
       status: 200,
       allowed: false,
-      reason: 'no policy of this cluster is about the creation of Pods',
+      reason: 'no policy of this cluster matches the creation of Pods',
     })
   })
 
@@ -149,7 +148,7 @@ describe('which policies apply', () => {
       status: 200,
       allowed: false,
       reason:
-        'policy signed needs object.metadata.labels in spec.validations[0].expression, which no ImageReview carries',
+        'policy signed needs object.metadata.labels in spec.validations[0].expression, which an ImageReview does not include',
     })
   })
 })
@@ -251,7 +250,7 @@ describe('what lets something in', () => {
     expect(await ask([signed.pinned])).toMatchObject({ allowed: true })
     const answer = await ask([unsigned.pinned], { namespace: null })
     expect(answer).toMatchObject({ status: 200, allowed: false })
-    expect(answer.reason).toContain('the ImageReview names no namespace')
+    expect(answer.reason).toContain('the ImageReview has no namespace')
   })
 })
 

@@ -1,6 +1,9 @@
 import { AUDIT_FAILED_OPEN, AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
+/** Functions of earlier releases say "no manifest". */
+const IMAGE_NOT_FOUND = /: (?:(?:tag|digest) \S+ not found|no manifest )/
+
 /** Matches the start of a policy's message in a denial, a warning or an audit annotation. */
 const MESSAGE_START = /(?=\bPolicy \S+ (?:failed|error|not applied): )/
 const MAX_QUOTED_CHARS = 600
@@ -34,7 +37,7 @@ const MESSAGE_RULES: readonly MessageRule[] = [
     status: 'warn',
     fix: 'Pods like this one are admitted unchecked: fix the matchConditions of the policy',
   },
-  { pattern: /: no manifest /, isForGeneratedImage: true, status: 'ok', fix: '' },
+  { pattern: IMAGE_NOT_FOUND, isForGeneratedImage: true, status: 'ok', fix: '' },
   {
     pattern: / image .*: answered 40\d/,
     isForGeneratedImage: true,
@@ -42,7 +45,7 @@ const MESSAGE_RULES: readonly MessageRule[] = [
     fix: `registries return this both for wrong credentials and for a missing repository: ${NAME_AN_IMAGE}`,
   },
   {
-    pattern: /: no manifest /,
+    pattern: IMAGE_NOT_FOUND,
     status: 'fail',
     fix: `the image is not in the registry: ${NAME_AN_IMAGE}`,
   },

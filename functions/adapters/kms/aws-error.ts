@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { networkCodeOf } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/registry/fetch.ts'
 import { getErrorName, getStatus, NO_ENDPOINT } from '../aws/errors.ts'
 
 /** What an error of the KMS client means: the code, the reason in words, and whether a second try may help. */

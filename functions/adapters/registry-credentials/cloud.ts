@@ -54,15 +54,15 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
  * Reads a token that must be a valid header value. Otherwise throws `REGISTRY_UNREACHABLE`, since
  * the response cannot have come from the provider.
  */
-export function readToken(answer: RegistryObject, name: string, what: string): string {
-  const value = field(answer, name)
+export function readToken(answer: JsonObject, name: string, what: string): string {
+  const value = getOwn(answer, name)
   if (typeof value === 'string' && /^[\x21-\x7e]+$/.test(value)) return value
   throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: the response has no ${name}`)
 }
 
 /** `expires_in` of an OAuth 2 response, milliseconds. */
-export function getLifetime(answer: RegistryObject): number {
-  const seconds = field(answer, 'expires_in')
+export function getLifetime(answer: JsonObject): number {
+  const seconds = getOwn(answer, 'expires_in')
   return typeof seconds === 'number' && seconds >= 0 ? seconds * 1000 : REGISTRY_TOKEN_TTL_MS
 }
 
@@ -79,8 +79,8 @@ function read(body: Uint8Array, what: string): JsonObject | undefined {
  * The error code in an OAuth 2 (`error`) or registry (`errors`) response. Free text
  * could contain anything and is omitted.
  */
-function getError(answer: RegistryObject): string {
-  const errors = field(answer, 'errors')
+function getError(answer: JsonObject): string {
+  const errors = getOwn(answer, 'errors')
   const first =
     Array.isArray(errors) && isJsonObject(errors[0]) ? getOwn(errors[0], 'code') : undefined
   const found = getOwn(answer, 'error') ?? first

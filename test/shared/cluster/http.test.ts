@@ -189,7 +189,7 @@ describe('what is refused', () => {
     [
       'the URL contains credentials',
       () => ({ url: `http://a:b@${plain}/` }),
-      'plain has a login in its URL',
+      'plain has a user name or password in its URL',
     ],
     [
       'another scheme',

@@ -377,7 +377,7 @@ describe('a secret', () => {
     registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
     const told = await pull(internet.client({ credentials: ALL }), 'gcr.io')
     expect(told).toMatch(
-      /its token service is at evil.example, where its credential does not belong;/,
+      /its token service is at evil.example, which is not trusted with its credential;/,
     )
     expect(registry.requests.map(({ headers: sent }) => sent.authorization)).toEqual([undefined])
   })
