@@ -39,7 +39,7 @@ export async function checkImageEvaluated(
   policies: readonly CompiledPolicy[],
   mutated: readonly Record<string, unknown>[],
 ): Promise<Diagnosis[]> {
-  const view = viewOf(parseReview(parseJson(createDryRunReview(createTestPod(image)).body)))
+  const view = createView(parseReview(parseJson(createDryRunReview(createTestPod(image)).body)))
   const matching: string[] = []
   for (const policy of policies) {
     const images = getImages(preparePolicy(policy, await loadRuntime(policy)), view)
