@@ -481,7 +481,7 @@ describe('verify', () => {
     expect(err).toMatch(/^countersign verify: .*UPPER CASE/)
   })
 
-  test('a policy with faults lists each with file, line and column', async () => {
+  test('a policy with errors lists each with file, line and column', async () => {
     const broken = path.join(folder, 'broken.yaml')
     await writeFile(
       broken,
@@ -490,7 +490,7 @@ describe('verify', () => {
     const { code, err } = await verify('released', '--policy', '$/broken.yaml')
     expect(code).toBe(2)
     const [head, ...errors] = err.trim().split('\n')
-    expect(head).toMatch(/^countersign verify: .*broken\.yaml: \d faults$/)
+    expect(head).toMatch(/^countersign verify: .*broken\.yaml: \d errors$/)
     expect(errors.length).toBeGreaterThan(1)
     for (const error of errors) expect(error).toMatch(/broken\.yaml:\d+:\d+ {2}\S/)
   })
