@@ -41,10 +41,7 @@ const ENTRIES: Readonly<Record<BundleName, string>> = {
 
 /** Nearly every first review needs these lazy modules, so they join a Lambda's start chunk. */
 const COMMON = ['functions/events/emit.ts', 'shared/engine/existing/controlled.ts']
-const VERIFYING = [
-  ...COMMON,
-  'functions/adapters/http/fetch.ts',
-]
+const VERIFYING = [...COMMON, 'functions/adapters/http/fetch.ts']
 
 const AHEAD: Readonly<Record<BundleName, readonly string[]>> = {
   'lambda/mutate': VERIFYING,
