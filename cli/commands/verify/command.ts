@@ -133,7 +133,7 @@ is checked for what the policy's expressions require of it: a signature, attesta
 validations decide which attestors must verify, as at admission. If a validation needs an admission
 request, every attestor that it uses must verify.
 
-Registry credentials come from the config, then from $DOCKER_CONFIG/config.json or ~/.docker/config.json.
+Registry credentials come from the config, then from config.json in $DOCKER_CONFIG or ~/.docker.
 Policies that name no trusted root use Sigstore's public-good instance, from the config's trust list
 or else the built-in copy. A key or a certificate alone proves who signed; with --trusted-root the
 signature must also be in a transparency log.

@@ -186,7 +186,7 @@ flavour, with all plugins in one AdmissionConfiguration. That plugin fails close
 only, in every namespace.
 
 Apply this after deploying a new policy, and before deploying without an old one. A plain kubectl
-apply leaves companions that are no longer printed: docs/guides/clusters.md#changing-policies shows how to prune them.
+apply leaves companions that are no longer printed: see docs/guides/clusters.md#changing-policies.
 
 Exit codes: 0 written, 1 the files differ (--check), 2 bad input (nothing is written).
 

@@ -1,7 +1,9 @@
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { cel, folder } from './run.ts'
+import { cel, folder, useFiles } from './run.ts'
+
+useFiles()
 
 describe('cel EXPRESSION', () => {
   test.each<[string, string[], number, string]>([

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { countersign } from '../../harness.ts'
-import { bytesOf, cel, records, recordsIn } from './run.ts'
+import { bytesOf, cel, records, recordsIn, useFiles } from './run.ts'
+
+useFiles()
 
 describe('NDJSON', () => {
   const pod = { kind: 'Pod', spec: { containers: [{ name: 'a' }] } }

@@ -28,14 +28,16 @@ spec:
   'twice.yaml': 'a: 1\nb: 2\na: 3\n',
 }
 
-beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
-  await Promise.all(
-    Object.entries(FILES).map(([name, text]) => writeFile(path.join(folder, name), text)),
-  )
-})
-
-afterAll(() => rm(folder, { recursive: true }))
+/** Writes the files before the tests of the caller, and removes them afterwards. */
+export function useFiles() {
+  beforeAll(async () => {
+    folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+    await Promise.all(
+      Object.entries(FILES).map(([name, text]) => writeFile(path.join(folder, name), text)),
+    )
+  })
+  afterAll(() => rm(folder, { recursive: true }))
+}
 
 /** `$` in an argument is the folder with the files. */
 export function cel(args: readonly string[], input: readonly string[] = []): Promise<Ran> {

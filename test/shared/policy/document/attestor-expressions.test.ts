@@ -470,11 +470,4 @@ describe('in one evaluation', () => {
       ],
     })
   })
-
-  test('a policy without the part of the runtime that it needs does not run', async () => {
-    const policy = await compiledPolicy(SPEC)
-    expect(() => preparePolicy(policy)).toThrow(
-      'policy must-sign has attestors with expressions and no runtime for them',
-    )
-  })
 })

@@ -109,8 +109,8 @@ describe('an edit is refused, and the others are made,', () => {
     ['of a variable', `a: \${A}`, set('a'), 'variable'],
     ['below a variable', 'a: $A', set('a.b'), 'variable'],
     ['of a tagged scalar', 'a: !!str 1', set('a'), 'plain or quoted'],
-    ['of a missing item', 'a: []', set('a.0.b'), 'no place'],
-    ['below a scalar', 'a: 1', set('a.b'), 'no place'],
+    ['of a missing item', 'a: []', set('a.0.b'), 'its parent in the manifest is missing'],
+    ['below a scalar', 'a: 1', set('a.b'), 'its parent in the manifest is missing'],
     ['if there is nothing to remove', 'a: 1', remove('b'), 'does not have'],
   ])('%s', (_, text, edit, why) => {
     expect(edited(HEAD + text, [edit, set('z')])).toEqual({
