@@ -1,6 +1,6 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
-import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import { decodeJson, getOwn, isJsonObject } from '../json.ts'
 import {
   MAX_CACHED_NAMESPACE_BYTES,
   MAX_CACHED_NAMESPACES,
@@ -15,6 +15,7 @@ import {
   type GuardedResponse,
 } from '../registry/fetch.ts'
 import { asClusterError, refusal, unusable } from './errors.ts'
+import { collectionPath, groupPath, labelQuery, objectPath } from './path.ts'
 import { withoutRedirects } from './redirects.ts'
 import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './types.ts'
 
@@ -44,14 +45,6 @@ export interface ClusterOptions {
   /** Timeout of one call. Defaults to `CLUSTER_CALL_TIMEOUT_MS`; tests shorten it. */
   callTimeoutMs?: number
 }
-
-/** A DNS label: the form of versions, resources and namespaces. */
-const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/
-const GROUP = /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/
-const LABEL_KEY =
-  /^(?:[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?\/)?[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?$/
-const LABEL_VALUE = /^(?:[A-Za-z0-9](?:[\w.-]{0,61}[A-Za-z0-9])?)?$/
-const MAX_NAME_CHARS = 253
 
 /**
  * A read-only API server client: GET only, to this server only, no redirects. Namespaces and
@@ -234,49 +227,4 @@ function validToken(token: string): string {
 
 function unknownResource(path: string): AdmissionError {
   return new AdmissionError('CLUSTER_REFUSED', `GET ${path}: the cluster has no such resource`)
-}
-
-/** The path of an API group version: `/api/v1`, `/apis/apps/v1`. Throws `CLUSTER_REFUSED` for anything that would lead elsewhere. */
-function groupPath(apiVersion: string): string {
-  const [version = '', group, ...more] = apiVersion.split('/').reverse()
-  const isGroup = group === undefined || GROUP.test(group)
-  if (!(LABEL.test(version) && isGroup && more.length === 0)) refuse('an apiVersion', apiVersion)
-  return group === undefined ? `/api/${version}` : `/apis/${group}/${version}`
-}
-
-/** The path of a collection. Throws `CLUSTER_REFUSED`. */
-function collectionPath({ apiVersion, resource, namespace }: Collection): string {
-  const base = groupPath(apiVersion)
-  if (!LABEL.test(resource)) refuse('a resource', resource)
-  if (namespace === '') return `${base}/${resource}`
-  if (!LABEL.test(namespace)) refuse('a namespace', namespace)
-  return `${base}/namespaces/${namespace}/${resource}`
-}
-
-/**
- * The path of one object. Any path segment is a valid name, since RBAC names contain colons. Throws
- * `CLUSTER_REFUSED`.
- */
-function objectPath(collection: Collection, name: string): string {
-  const isSegment = name !== '' && name !== '.' && name !== '..' && !/[/%]/.test(name)
-  if (!isSegment || name.length > MAX_NAME_CHARS) refuse('the name of an object', name)
-  return `${collectionPath(collection)}/${encodeURIComponent(name)}`
-}
-
-/**
- * The `labelSelector` query for objects with all these labels; empty for none. Throws
- * `CLUSTER_REFUSED` for an invalid key or value, which could inject another selector.
- */
-function labelQuery(labels: JsonValue): string {
-  const terms = Object.entries(isJsonObject(labels) ? labels : {}).map(([key, value]) => {
-    if (!LABEL_KEY.test(key)) refuse('a label key', key)
-    if (typeof value !== 'string' || !LABEL_VALUE.test(value)) refuse('a label value', `${value}`)
-    return `${key}=${value}`
-  })
-  return terms.length === 0 ? '' : `?labelSelector=${encodeURIComponent(terms.join(','))}`
-}
-
-function refuse(what: string, text: string): never {
-  const shown = JSON.stringify(text.slice(0, 100))
-  throw new AdmissionError('CLUSTER_REFUSED', `${shown} is not ${what}`)
 }
