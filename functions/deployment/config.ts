@@ -51,6 +51,8 @@ export interface Config {
 
 export interface ClusterConfig {
   name: string
+  /** The kubeconfig context by which commands reach the cluster. Its name when absent. */
+  context?: string
   /** SHA-256 hex of the URL tokens, one or two. */
   tokens: readonly string[]
   bearer?: readonly string[]

@@ -187,6 +187,9 @@ const IMAGE_REVIEW = z.strictObject({
 
 export const CLUSTER = z.strictObject({
   name: CLUSTER_NAME.describe('Identifies the cluster in URLs, seals and logs.'),
+  context: text(/\S/, 'expected the name of a kubeconfig context')
+    .exactOptional()
+    .describe('The kubeconfig context by which commands reach this cluster. Defaults to name.'),
   tokens: set(TOKEN_HASH)
     .min(1)
     .max(2)

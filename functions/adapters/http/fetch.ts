@@ -42,7 +42,7 @@ class Connections {
         if (maxIdleMs === 0 || (this.#idleSince.get(socket) ?? 0) <= oldest) socket.destroy()
       }
     }
-    options.agent = this.#agent
+    options.agent ??= this.#agent
     return this.#request(options)
   }
 }
@@ -71,13 +71,20 @@ const OF_THE_CONNECTION = new Set([
 
 const WITHOUT_BODY = [204, 304]
 
+interface NodeFetchOptions {
+  ca?: string
+  now?: () => number
+  /** Adds what `fetch` has no words for, such as a client certificate or a proxy's agent. */
+  amend?: (request: RequestOptions) => void
+}
+
 /**
  * A FetchPort on `node:http` and `node:https`. The global `fetch` takes longer to load than a review
  * takes, and several times the CPU for each call. This one fails as that does, with a TypeError whose
  * `cause` has the code, or with the signal's reason. It follows no redirect.
  */
-export function createNodeFetch(options: { ca?: string; now?: () => number } = {}): FetchPort {
-  const { ca, now = Date.now } = options
+export function createNodeFetch(options: NodeFetchOptions = {}): FetchPort {
+  const { ca, now = Date.now, amend } = options
   const pools: { 'http:'?: Connections; 'https:'?: Connections } = {}
   return async (address, init) => {
     try {
@@ -88,6 +95,7 @@ export function createNodeFetch(options: { ca?: string; now?: () => number } = {
         throw new Error('the URL contains credentials')
       pools[protocol] ??= new Connections(protocol, ca, now)
       const request = toRequestOptions(url, init)
+      amend?.(request)
       const canRepeat = request.method === 'GET' || request.method === 'HEAD'
       const maxIdleMs = canRepeat ? IDLE_CONNECTION_MS : IDLE_CONNECTION_FOR_WRITES_MS
       return await exchange(pools[protocol], request, init, maxIdleMs, canRepeat)

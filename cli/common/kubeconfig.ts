@@ -1,0 +1,76 @@
+import type { RequestOptions } from 'node:https'
+import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { KubeClient, type KubeTransport } from '#shared/fleet/client.ts'
+import type { FetchInit } from '#shared/ports.ts'
+import { type Access, type Context, readContext } from './kubeconfig/context.ts'
+import { type Credential, createLogin } from './kubeconfig/credentials.ts'
+import { createProxyAgent } from './kubeconfig/proxy.ts'
+
+/** The `--kubeconfig` flag and its help, for `command.option(...KUBECONFIG_OPTION)`. */
+export const KUBECONFIG_OPTION = [
+  '--kubeconfig <file>',
+  'the kubeconfig, in place of KUBECONFIG or ~/.kube/config',
+] as const
+
+/**
+ * A client for a cluster of the config, by its `context` or else its name. kubectl reads the
+ * kubeconfig, and the credentials stay in this process's memory. Throws `CLUSTER_REFUSED` if kubectl
+ * or the context is missing, or the login fails. `io.signal` ends the client's requests.
+ */
+export async function connectCluster(
+  cluster: Pick<ClusterConfig, 'name' | 'context'>,
+  io: Access['io'],
+  { kubeconfig }: { kubeconfig?: string | undefined } = {},
+): Promise<KubeClient> {
+  const access = { name: cluster.context ?? cluster.name, kubeconfig, io }
+  return new KubeClient(await createTransport(await readContext(access), access), io.signal)
+}
+
+async function createTransport(context: Context, access: Access): Promise<KubeTransport> {
+  const { cluster, user, server } = context
+  const base = server.origin + server.pathname.replace(/\/$/, '')
+  const agent = await createProxyAgent(server, cluster['proxy-url'], access.io.env)
+  // Like kubectl, this sends no credentials over plain HTTP.
+  const login = createLogin(
+    server.protocol === 'https:' ? context : { ...context, user: {} },
+    access,
+  )
+  // A plugin may wait for a person, which takes longer than a request may.
+  let credential: Credential = await login.get()
+  const ca = cluster['certificate-authority-data']
+  const fetch = createNodeFetch({
+    ...(ca && { ca }),
+    amend: (request: RequestOptions) => {
+      const { authorization, cert, key } = credential
+      const servername = cluster['tls-server-name']
+      Object.assign(request, { agent, cert, key }, ca && { ca }, servername && { servername })
+      request.rejectUnauthorized = cluster['insecure-skip-tls-verify'] !== true
+      Object.assign(request.headers ?? {}, toImpersonationHeaders(user))
+      if (authorization) Object.assign(request.headers ?? {}, { authorization })
+    },
+  })
+  const send = async (path: string, init: FetchInit) => {
+    const used = await login.get()
+    credential = used
+    return { used, response: await fetch(base + path, init) }
+  }
+  return async (path, init) => {
+    const { used, response } = await send(path, init)
+    if (response.status !== 401 || !login.discard(used)) return response
+    await response.body?.cancel()
+    return (await send(path, init)).response
+  }
+}
+
+function toImpersonationHeaders(user: Context['user']): Record<string, string | string[]> {
+  const extra = Object.entries(user['as-user-extra'] ?? {})
+  return {
+    ...(user.as && { 'impersonate-user': user.as }),
+    ...(user['as-uid'] && { 'impersonate-uid': user['as-uid'] }),
+    ...(user['as-groups'] && { 'impersonate-group': user['as-groups'] }),
+    ...Object.fromEntries(
+      extra.map(([name, values]) => [`impersonate-extra-${encodeURIComponent(name)}`, values]),
+    ),
+  }
+}
