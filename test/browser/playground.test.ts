@@ -63,7 +63,7 @@ test.each([
   ['a quoted one, behind escapes and an emoji', '"\\"😀\\" != \'\' && objekt != null"', 6],
   ['a folded block', '>-\n        true &&\n        objekt != null', 8],
   ['a folded block with deeper lines', '>-\n        true &&\n          objekt != null', 8],
-])('a CEL fault is underlined in %s, and its link leads there', async (_, expression, line) => {
+])('a CEL error is underlined in %s, and its link leads there', async (_, expression, line) => {
   const page = await visit(await linkTo({ cluster: policy(expression) }))
   expect(await verdictOn(page)).toBe('1 error in the input')
   const underlined = page.locator('.cm-lintRange-error')
@@ -81,7 +81,7 @@ test('a misspelt field is underlined at its name', async () => {
   expect(await page.locator('.cm-lintRange-error').allInnerTexts()).toEqual(['hostPid'])
 })
 
-test('the keyboard reaches the options, passes the editors and follows a fault back', async () => {
+test('the keyboard reaches the options, passes the editors and follows an error back', async () => {
   const page = await visit(url)
   await tabTo(page.getByRole('tab', { name: 'Object', exact: true }))
   await page.keyboard.press('ArrowLeft')
@@ -157,7 +157,7 @@ describe('a link', () => {
     await page.getByRole('heading', { name: 'Admitted' }).waitFor()
   })
 
-  test('with a choice that the page does not offer is a fault', async () => {
+  test('with a choice that the page does not offer is an error', async () => {
     expect(await verdictOn(await visit(await linkTo({ operation: 'GET' })))).toBe(
       '1 error in the input',
     )

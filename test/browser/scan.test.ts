@@ -16,7 +16,7 @@ const open = async (scan: Sample, options?: BrowserContextOptions) =>
 const groups = (page: Page) => page.locator('#groups summary b').allInnerTexts()
 const rows = (page: Page) => page.locator('.row').count()
 
-test('the verdict, the faults and the findings need no script', async () => {
+test('the verdict, the errors and the findings need no script', async () => {
   const page = await open(everything, { javaScriptEnabled: false })
   expect(await page.locator('main').innerText()).toMatch(
     /^Incomplete.*broken\.yaml.*shop\/web\.yaml:9:9: fail/s,

@@ -56,7 +56,7 @@ describe.skipIf(['helm', 'kustomize', 'kubectl'].some(isMissing))('scan after a 
     },
   )
 
-  test('a chart that is not rendered is one fault', async () => {
+  test('a chart that is not rendered is one error', async () => {
     const { errors } = await scanAfter(`${CHART}; true`, 'web base -p immutable.yaml')
     expect(errors).toEqual([expect.stringContaining('helm template web |')])
   })

@@ -71,7 +71,7 @@ describe.skipIf(MISSING.length > 0)('a scan and the API server', () => {
     expect([code < 300, exitCode]).toEqual([isAdmitted, isAdmitted ? 0 : 1])
   })
 
-  test('find the same faults in 300 workloads, word for word', async () => {
+  test('find the same errors in 300 workloads, word for word', async () => {
     const validations = fleetPolicies()
     const { create, scan } = await enforce(validations, 'Warn')
     const manifests = fleetManifests(300)

@@ -153,7 +153,7 @@ export function contract(
         }
       })
 
-      test('with every fault are answered with every path', async () => {
+      test('with every error are answered with every path', async () => {
         const bad = review({ operation: 'PATCH', kind: 7, userInfo: null })
         const answer = await post('validate', JSON.stringify(bad))
         const { status } = JSON.parse(answer.text).response

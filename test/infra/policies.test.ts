@@ -38,7 +38,7 @@ function podOf(image: string, metadata: JsonObject = {}): JsonObject {
 }
 
 describe('the policies that ship', () => {
-  test('load without a fault and without a note', async () => {
+  test('load without an error and without a note', async () => {
     const { policies, errors, warnings } = await shipped()
     expect(errors).toEqual([])
     expect(warnings).toEqual([])

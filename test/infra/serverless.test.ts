@@ -111,7 +111,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
       ],
     },
   ])(
-    'tells all faults at once: $name',
+    'tells all errors at once: $name',
     async ({ parameters, errors: problems }) => {
       const given = Object.entries(parameters).map(([name, value]) =>
         name === 'config' ? `--param=config=${file('plain', value)}` : `--param=${name}=${value}`,

@@ -146,7 +146,7 @@ test('what config and policies say against each other is told once, with its pla
   expect(rest).toEqual([''])
 })
 
-test('faults of the config and of the policies are told at once, and nothing is built', async () => {
+test('errors of the config and of the policies are told at once, and nothing is built', async () => {
   const config = path.join(folder, 'countersign.yaml')
   await writeFile(config, (await readFile(config, 'utf8')).replace(/^endpoint: /m, 'endpont: '))
   const policies = path.join(folder, 'policies')

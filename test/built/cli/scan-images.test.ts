@@ -195,7 +195,7 @@ describe("a project's policies", () => {
   test.each([
     ['a namesake that differs', 'rival', 'signed-images', 'neither applies'],
     ['a listed policy that is missing', POLICY, 'renamed', 'lists policy signed-images'],
-  ])('%s is a fault', async (_, file, name, message) => {
+  ])('%s is an error', async (_, file, name, message) => {
     const { scan, write } = await project()
     write(file, [imagePolicy(name, 'true')])
     const { faults: errors, exitCode } = await scan(`@signed @${file}`)

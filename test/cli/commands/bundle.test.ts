@@ -77,7 +77,7 @@ describe('bundle', () => {
 
   test.each<[string, Written, string[], RegExp]>([
     ['without a policyBundle in the config', { bundle: null }, [], /has no policyBundle/],
-    ['with a policy that has a fault', { policies: [{ kind: 'Pod' }] }, [], /1 error/],
+    ['with a policy that has an error', { policies: [{ kind: 'Pod' }] }, [], /1 error/],
     ['without any policy', { policies: [] }, [], /a deployment without policies would admit/],
     [
       'for a cluster whose policies are not there',

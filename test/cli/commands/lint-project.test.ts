@@ -82,7 +82,7 @@ describe('lint of a folder', () => {
       'metadata.name: Duplicate',
     ],
     ['a folder that is no project', { 'a.yaml': POLICY, 'pod.yaml': POD }, 'Pod of v1: only'],
-  ])('finds a fault in %s', async (_, files, says) => {
+  ])('finds an error in %s', async (_, files, says) => {
     expect(await lint(files)).toMatchObject({ code: 1, out: expect.stringContaining(says) })
   })
 
@@ -132,7 +132,7 @@ describe('lint inside the policy folder', () => {
     ['lint . --config ../countersign.yaml', NO_SUCH, '10:16: error: clusters[0].policies[0]'],
     ['lint .', `${CONFIG}registrys: {}\n`, '10:12: error: registrys: unknown key'],
     ['lint .', CONFIG.replace(': policies', ': polices'), '2:11: error: policies: cannot read'],
-  ])('%s reports the fault of the config once: %#', async (line, config, says) => {
+  ])('%s reports the error of the config once: %#', async (line, config, says) => {
     const { code, out } = await inside(config, line)
     expect(out).toContain(`../countersign.yaml:${says}`)
     expect([code, out]).toEqual([1, expect.stringContaining('1 file, 1 policy: 1 error,')])

@@ -58,7 +58,7 @@ describe('countersign lint', () => {
     })
   })
 
-  test('tells every fault of every file with its place', async () => {
+  test('tells every error of every file with its place', async () => {
     const { code, out } = await lint({
       'a.yaml': policy({
         spec: '  validations:\n    - expression: images.containers.size() >\n    - expression: "1"\n  typo: 1',
@@ -139,7 +139,7 @@ spec:
     })
   })
 
-  test('with --strict a warning is a fault', async () => {
+  test('with --strict a warning is an error', async () => {
     const files = { 'a.yaml': policy().replace('io/v1\n', 'io/v1alpha1\n') }
     const { code, out } = await lint(files, '--strict')
     expect(code).toBe(1)
@@ -163,7 +163,7 @@ ${clusters}
 `
   const CLUSTER = `  - {name: prod, tokens: [${'a'.repeat(64)}], policies: [signed, missing]}`
 
-  test('of a config every fault is told as well', async () => {
+  test('of a config every error is told as well', async () => {
     const { code, out } = await lint(
       { 'countersign.yaml': `${config('  - {name: prod}')}unknown: 1\n` },
       '--config',
@@ -250,7 +250,7 @@ ${clusters}
     ])
   })
 
-  test('faults of the config and of the policies are told at once, unless the config is wrong about what policies need', async () => {
+  test('errors of the config and of the policies are told at once, unless the config is wrong about what policies need', async () => {
     const config = (more: string) => `policies: policies
 endpoint: http://a.example
 outcomes: { key: { secrets: [ { id: a, env: SEAL } ] } }

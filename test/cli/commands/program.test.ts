@@ -131,7 +131,7 @@ describe('printError', () => {
     return { code, err: ran.err }
   }
 
-  test('is one line and the faults with their places', () => {
+  test('is one line and the errors with their places', () => {
     const errors = [
       { path: 'a.yaml:3:5', message: 'expected a string,\n found a number' },
       { path: 'a.yaml:9:1', message: 'unknown field "x"' },

@@ -67,7 +67,7 @@ describe('the page of a log', () => {
     ['of one policy, though another passed', [{}, { policy: 'b', status: 'pass' }], ['app:1']],
     ['of each policy', [{}, { policy: 'b', message: 'app:10' }], ['app:10', 'app:1']],
     ['or all, if all were verified', [{ images: [SIDECAR] }], ['app:10']],
-  ])('blames the image %s', (_, changes, blamed) => {
+  ])('attributes the denial to the image %s', (_, changes, blamed) => {
     const events = changes.map((each) =>
       eventWith({ ...DENIED, images: [...DENIED.images], ...each }),
     )

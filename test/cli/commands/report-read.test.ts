@@ -142,7 +142,7 @@ describe('no event comes of', () => {
   test.each([
     ['a message that quotes one', quoting],
     ['such a message in a cut line', quoting.slice(0, -3)],
-    ['such a message in a fault', quoting.replace('decision', 'fault')],
+    ['such a message in an error line', quoting.replace('decision', 'fault')],
   ])('%s', async (_, text) => {
     expect((await readBytes(text)).events).toEqual([])
   })

@@ -30,11 +30,11 @@ describe('a lookalike in a policy', () => {
     ['around a string of CEL', '> 0', '> size(\u201c\u201d)', '20:41', QUOTE],
     ['for a dash', '- glob', '\u2013 glob', '15:5', DASH],
     ['for a colon', 'kind: ', 'kind\uff1a ', '3:5', COLON],
-  ])('%s is the only fault', async (_, from, to, place, message) => {
+  ])('%s is the only error', async (_, from, to, place, message) => {
     expect(await inPolicy(from, to)).toEqual({ code: 1, lines: [`${place}: error: ${message}`] })
   })
 
-  test('hides no other fault', async () => {
+  test('hides no other error', async () => {
     const text = POLICY.replace('kind: ', 'kind:\u00a0').replace('Fail\n', '1\n')
     expect((await findings('policies/a.yaml', text)).lines).toEqual([
       `3:6: error: ${NO_BREAK}`,
@@ -73,7 +73,7 @@ describe.each([
   ['policies/a.yaml', POLICY],
   ['countersign.yaml', CONFIG],
 ])('%s', (file, text) => {
-  test('has the lines of its code fence as the only faults', async () => {
+  test('has the lines of its code fence as the only errors', async () => {
     const says = 'error: a Markdown code fence is not YAML: remove this line'
     expect((await findings(file, `\`\`\`yaml\n${text}\`\`\`\n`)).lines).toEqual([
       `1:1: ${says}`,
@@ -87,7 +87,7 @@ describe('a lookalike in another file', () => {
     ['policies: ', 'policies:\u00a0', `2:10: error: ${NO_BREAK}`],
     ['name: prod', 'name: \u201cprod\u201d', `7:11: error: ${QUOTE}`],
     ['name: prod', 'name: prod\u200b', `7:15: error: ${INVISIBLE}`],
-  ])('is the only fault of a config, at %s', async (from, to, line) => {
+  ])('is the only error of a config, at %s', async (from, to, line) => {
     const { lines } = await findings('countersign.yaml', CONFIG.replace(from, to))
     expect(lines).toEqual([line])
   })

@@ -32,7 +32,7 @@ describe('a file in the policy folder that is not read', () => {
   test.each([
     ...['a.yaml.bak', 'a.yaml~', '#a.yaml#', '.a.yaml.swp', 'a.yaml.orig', 'a.yaml.~1~'],
     ...['a.yaml.bak-20240101', 'a.yaml.disabled', 'a.yaml.tmpl', 'a.yaml-e', 'README.md'],
-  ])('is neither a policy nor a fault if it is %s', async (name) => {
+  ])('is neither a policy nor an error if it is %s', async (name) => {
     const { run } = await saved({ ...PROJECT, [`policies/${name}`]: POLICY })
     expect(await run(`${LINT} --strict`)).toEqual(CLEAN)
   })

@@ -12,7 +12,7 @@ function tabbed(file: string, text: string) {
 }
 
 test.each([...tabbed('policies/a.yaml', POLICY), ...tabbed('countersign.yaml', CONFIG)])(
-  'a tab in line $line of $file is one fault',
+  'a tab in line $line of $file is one error',
   async ({ file, line, text }) => {
     const { run } = await saved({ ...PROJECT, [file]: text })
     const { out } = await run('lint --config @/countersign.yaml')

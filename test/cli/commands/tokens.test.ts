@@ -404,7 +404,7 @@ describe('tokens', () => {
   })
 
   test.each(['new', 'rotate', 'revoke'])(
-    '%s of a name that no cluster can have blames the command line, not the file',
+    '%s of a name that no cluster can have is an error of the command line, not of the file',
     async (verb) => {
       expect(await tokens(verb, '--cluster', 'Prod_EU')).toEqual({
         code: 2,

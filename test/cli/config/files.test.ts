@@ -65,7 +65,7 @@ describe('readConfig', () => {
       place: '4:35',
       says: 'outcomes.key.secrets[0].env: ',
     },
-  ] as const)('a fault says where $name', async ({ change, place, says }) => {
+  ] as const)('an error says where $name', async ({ change, place, says }) => {
     const file = await write('c.yaml', CONFIG.replace(change[0], change[1]))
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',

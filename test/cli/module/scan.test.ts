@@ -49,7 +49,7 @@ test.each<[string, ManifestInput, ScanOptions]>([
   ['an empty library', MAP, { policies: rule('true'), library: '' }],
   ['an empty old version', MAP, { policies: rule('true'), old: '' }],
   ['broken YAML', `${TEXT}data: [`, { policies }],
-])('%s is a fault, not an exception', async (_, input, options) => {
+])('%s is an error, not an exception', async (_, input, options) => {
   const { exitCode, faults: errors } = await scan(input, options)
   expect([exitCode, errors.length > 0]).toEqual([2, true])
 })

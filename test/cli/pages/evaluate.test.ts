@@ -66,7 +66,7 @@ test.each<[string, PlaygroundState, string]>([
     { cluster: imagePolicy('true').replace('Policy', 'Polcy') },
     'error cluster:2',
   ],
-  ['a fault in an image policy', { cluster: imagePolicy('imgs == []') }, 'error cluster:5'],
+  ['an error in an image policy', { cluster: imagePolicy('imgs == []') }, 'error cluster:5'],
 ])('%s is underlined', async (_, state, expected) => {
   const { findings } = await shown(state)
   expect(

@@ -312,7 +312,7 @@ describe('parseReview', () => {
     ])
   })
 
-  test('keeps a bounded number of faults and says how many there are', () => {
+  test('keeps a bounded number of errors and says how many there are', () => {
     const labels = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`l${i}`, i]))
     const value = review({ object: { metadata: { labels } } })
     expect(errorsOf(value)).toHaveLength(1000)

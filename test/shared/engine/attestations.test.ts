@@ -714,7 +714,7 @@ describe('referrers with Notary Project signatures of their own', () => {
   })
 })
 
-describe('what the seal hands over', () => {
+describe('what the seal carries', () => {
   /** The object as mutate leaves it, and engines that know nothing. */
   async function handedOver(
     one: PushedImage,
@@ -808,7 +808,7 @@ describe('what the seal hands over', () => {
     })
   })
 
-  test('an isolate that has the payload asks nobody', async () => {
+  test('an instance that has the payload asks nobody', async () => {
     const one = await attested()
     const { final, warm } = await handedOver(one, policy())
     expect(said(await validate(warm, final))).toBe('admitted')
@@ -880,7 +880,7 @@ describe('what the seal hands over', () => {
   })
 })
 
-describe('what an isolate remembers', () => {
+describe('what an instance remembers', () => {
   test('an attestation that verified, with its payload', async () => {
     const one = await attested()
     const engine = await world.engine([policy()])

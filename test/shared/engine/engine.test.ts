@@ -646,7 +646,7 @@ describe('match conditions that cannot be evaluated', () => {
   })
 })
 
-test('an unexpected fault denies, and its text stays in the log', async () => {
+test('an unexpected error denies, and its text stays in the log', async () => {
   const now = () => {
     throw new TypeError('something internal')
   }

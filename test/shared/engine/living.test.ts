@@ -324,7 +324,7 @@ describe('an UPDATE that changes what a policy reads', () => {
       ])
 
     test.each([
-      { name: 'is refused for its own fault', spec: '' },
+      { name: 'is refused for its own violation', spec: '' },
       { name: 'also while the registry is down', spec: '', isDown: true },
       { name: 'also where the other is not about the update', spec: ON_NEW_SPEC },
     ])('$name', async ({ spec, isDown }) => {
@@ -334,7 +334,7 @@ describe('an UPDATE that changes what a policy reads', () => {
       expect(said).toContain('Policy labels failed: no bad label')
     })
 
-    test('is let in without a warning where it mends the fault', async () => {
+    test('is let in without a warning where it fixes the violation', async () => {
       const object = objectOf('Pod', { c: signed.pinned })
       const { validated } = await write(await engineWith(''), object, labelled(object, { bad: '' }))
       expect(validated).toMatchObject({ allowed: true, warnings: [] })

@@ -114,7 +114,7 @@ describe('compileGlob', () => {
     )
   })
 
-  test('never throws anything but its own fault', () => {
+  test('never throws anything but its own error', () => {
     fc.assert(
       fc.property(
         fc.string({ unit: fc.constantFrom(...'ab*?[]{}!-,\\/'), maxLength: 12 }),

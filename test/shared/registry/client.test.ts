@@ -229,7 +229,7 @@ describe('content that is not what was asked for', () => {
     { name: 'a string is refused', body: 'manifest' },
     { name: 'null is refused', body: null },
     { name: 'HTML is refused', bytes: '<html>' },
-    { name: 'nothing is a fault of the registry', bytes: '', code: 'REGISTRY_UNREACHABLE' },
+    { name: 'nothing is an error of the registry', bytes: '', code: 'REGISTRY_UNREACHABLE' },
     { name: 'cut JSON is refused', bytes: '{"layers":[' },
     { name: 'a byte order mark is refused', bytes: `\ufeff${JSON.stringify(manifest)}` },
     {

@@ -167,10 +167,10 @@ describe('libraries', () => {
   })
 
   test.each([
-    ['two policies of one control are a fault, and neither judges', {}, 2, ['c']],
+    ['two policies of one control are an error, and neither judges', {}, 2, ['c']],
     ['one of them can be left out by name', { skip: ['a'] }, 1, ['b', 'c']],
     ['a control is chosen by its id, in any case', { only: ['c-2'] }, 1, ['c']],
-    ['an id that no policy has is a fault', { only: ['C-2', 'C-3'] }, 2, ['c']],
+    ['an id that no policy has is an error', { only: ['C-2', 'C-3'] }, 2, ['c']],
     ['so is leaving out every policy', { skip: ['C-1', 'C-2'] }, 2, []],
   ])('%s', async (_, more, exitCode, judging) => {
     const report = await scanned(POD, [], {

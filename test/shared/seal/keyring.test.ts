@@ -55,7 +55,7 @@ describe('kmsKeyRing', () => {
     expect(messages).toEqual([concat(utf8('countersign.dev/seal/key/v1'), hour)])
   })
 
-  test('two isolates derive the same key, another KMS key gives another', async () => {
+  test('two instances derive the same key, another KMS key gives another', async () => {
     const one = await kmsKeyRing({ kms: hmacKms().kms, key: KEY, hash: nodeHash }).current(
       NOW,
       SIGNAL,

@@ -54,7 +54,7 @@ describe('what a statement says of an image', () => {
     expect(() => read(value)).toThrow(expect.objectContaining({ code: 'SIGNATURE_MALFORMED' }))
   })
 
-  test('nothing but its own fault comes of any bytes and of any JSON', () => {
+  test('nothing but its own error comes of any bytes and of any JSON', () => {
     const errors = (run: () => unknown) => {
       try {
         run()

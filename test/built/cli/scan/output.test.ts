@@ -81,7 +81,7 @@ describe('--write-baseline', () => {
     expect(await scan('--baseline known.json --strict')).toMatchObject({ code: 0 })
   })
 
-  test('nothing is written while the input has faults', async () => {
+  test('nothing is written while the input has errors', async () => {
     const { scan } = folderWith({ 'a.yaml': bad(), 'b.yaml': '[' })
     expect(await scan('--write-baseline known.json')).toMatchObject({ code: 2 })
     expect(existsSync('known.json')).toBe(false)

@@ -94,7 +94,7 @@ describe('input that cannot be used', () => {
       'stray.yaml',
       expect.stringMatching(/^not a Kubernetes object.*--exclude.*countersignignore$/),
     ],
-  ])('"%s" is a fault, and the rest is still judged', async (line, fault) => {
+  ])('"%s" is an error, and the rest is still judged', async (line, fault) => {
     const { report } = folderWith({
       [A]: good(),
       'docs/notes.txt': '',
@@ -113,7 +113,7 @@ describe('input that cannot be used', () => {
     })
   })
 
-  test.each(['', `${A} web/templates/a.yaml`])('in "%s" a chart is one fault', async (line) => {
+  test.each(['', `${A} web/templates/a.yaml`])('in "%s" a chart is one error', async (line) => {
     const { report } = folderWith({
       [A]: good(),
       'web/Chart.yaml': 'apiVersion: v2',

@@ -183,7 +183,7 @@ int, cost 2, variables 0
     expect(ran).toEqual({ code: 0, out: '"Pod"\ndyn, cost 2\n', err: '' })
   })
 
-  test('JSON and YAML hold the record, and the faults with their places', async () => {
+  test('JSON and YAML hold the record, and the errors with their places', async () => {
     const args = ['a + variables.x', '--var', 'x=[1](0)']
     const json = await cel([...args, '-o', 'json'])
     const yaml = await cel([...args, '-o', 'yaml'])

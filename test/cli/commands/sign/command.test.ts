@@ -89,7 +89,7 @@ describe('sign', () => {
     expect(await verdictOf(below[1]!)).toBe('verified')
   })
 
-  test('a fault stops the run, and the JSON says how far it came', async () => {
+  test('an error stops the run, and the JSON says how far it came', async () => {
     const images = [await newImage(), await newImage(), await newImage()]
     const [, repository] = /\/(.*)@/.exec(images[1]!)!
     const body = '{"errors":[{"code":"MANIFEST_INVALID"}]}'

@@ -168,7 +168,7 @@ describe('no output shows', () => {
     ],
     ['a token in what is submitted', { f: ours({ url: `https://cs.invalid${path}` }) }, 0],
     [
-      'a token in a fault',
+      'a token in an error',
       { f: [POD], held: ours({ service: { namespace: 'a', name: 'b', path: `${path}/X` } }) },
       2,
     ],

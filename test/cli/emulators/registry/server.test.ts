@@ -237,7 +237,7 @@ describe('the token service', () => {
   })
 })
 
-describe('a fault', () => {
+describe('an injected failure', () => {
   test('strikes where and as often as it is told to, and ends when it is removed', async () => {
     const registry = await start()
     const status = async (path: string) => (await call(registry, 'GET', path)).status

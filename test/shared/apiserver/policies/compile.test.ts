@@ -91,7 +91,7 @@ test.each([
   expect(status).toMatchObject({ code: 422, message: expect.stringContaining(text) })
 })
 
-test('a fault points into its expression, past the white space that is trimmed', async () => {
+test('an error points into its expression, past the white space that is trimmed', async () => {
   const text = JSON.stringify(validating(conditions('  true && typo'))[0])
   const loaded = await loadChain(readObjects('guard.json', text))
   const place = { file: 'guard.json', line: 1, column: text.indexOf('typo') + 1 }

@@ -102,7 +102,7 @@ describe('variables of a policy see those before them', () => {
     { name: 'namespace', expression: 'request.namespace' },
   ])
 
-  test('each is compiled, the faulty one alone is not', () => {
+  test('each is compiled, except the one with an error', () => {
     expect(
       composed.variables.map(({ name, result }) => [
         name,

@@ -41,7 +41,7 @@ describe('named formats: a text that has the format gives none', () => {
   })
 })
 
-describe('named formats: a text that has it not gives the faults', () => {
+describe('named formats: a text that has it not gives the errors', () => {
   test.each([
     {
       expression: "format.dns1123Label().validate('My_Name')",

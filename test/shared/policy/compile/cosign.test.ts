@@ -63,7 +63,7 @@ describe('who has to have witnessed a signature', () => {
     },
     { name: 'a key: nobody, if it says so', cosign: { ...KEY, ctlog: IGNORE }, trust: undefined },
     {
-      name: 'a key: insecureIgnoreSCT does not waive the log',
+      name: 'a key: insecureIgnoreSCT does not skip the log',
       cosign: { ...KEY, ctlog: { insecureIgnoreSCT: true } },
       trust: { root: ROOT, ignoreSct: true },
     },

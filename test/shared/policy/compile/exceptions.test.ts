@@ -247,7 +247,7 @@ describe('whom an exception reaches', () => {
     expect(warnings).toEqual([note(NOTHING, `it exempts nothing: ${why}`)])
   })
 
-  test('nothing is said of a policy that has a fault of its own', async () => {
+  test('nothing is said of a policy that has an error of its own', async () => {
     const { errors, warnings } = await load(
       [exceptionDocument(), policyDocument({ validations: 7 })],
       QUIET,
@@ -366,7 +366,7 @@ describe('an exception that is wrong', () => {
   })
 })
 
-test('no value in an exception makes loading throw, and what has a fault exempts nothing', async () => {
+test('no value in an exception makes loading throw, and what has an error exempts nothing', async () => {
   const value = fc.oneof(
     fc.jsonValue({ maxDepth: 2 }),
     fc.constantFrom('*', '', 'true', '(', [], {}, [null], [{}], [''], 'x'.repeat(300)),

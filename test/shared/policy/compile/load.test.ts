@@ -37,7 +37,7 @@ function yaml(text: string, name = 'a.yaml') {
 }
 
 describe('loadPolicies', () => {
-  test('names every fault of a document at once, each with its place', async () => {
+  test('names every error of a document at once, each with its place', async () => {
     const text = `apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
@@ -165,7 +165,7 @@ spec:
     expect(errors.map(({ path }) => path)).toEqual(['items[2].items[0]'])
   })
 
-  test('two policies of one name are a fault that names both places', async () => {
+  test('two policies of one name are an error that names both places', async () => {
     const files = [
       { name: 'one.yaml', text: GOOD },
       { name: 'two.yaml', text: `\n\n${GOOD}` },
@@ -177,7 +177,7 @@ spec:
     ])
   })
 
-  test('a fault in one document does not cost the others', async () => {
+  test('an error in one document does not cost the others', async () => {
     const { policies, errors } = await load([
       policyDocument({ images: 1 }, 'a'),
       policyDocument({}, 'b'),
@@ -290,20 +290,20 @@ describe('text that is not a document', () => {
     { name: 'a tab as indentation', text: 'a:\n\tb: 1\n', line: 2 },
     { name: 'an open bracket', text: 'a: [1\n', line: 2 },
     { name: 'an unknown tag', text: 'a: !secret x\n', line: 1 },
-  ])('$name is a fault at its line', async ({ text, line }) => {
+  ])('$name is an error at its line', async ({ text, line }) => {
     const { policies, errors } = await yaml(text)
     expect(policies).toEqual([])
     expect(errors[0]).toMatchObject({ code: 'POLICY_INVALID', file: 'a.yaml', line })
   })
 
-  test('nesting beyond the parser is a fault, and a short list of them', async () => {
+  test('nesting beyond the parser is an error, and a short list of them', async () => {
     const { policies, errors } = await yaml('['.repeat(100_000))
     expect(policies).toEqual([])
     expect(errors.length).toBeGreaterThan(0)
     expect(errors.length).toBeLessThanOrEqual(MAX_LISTED_ERRORS)
   })
 
-  test('a document with endless faults has a list of a thousand', async () => {
+  test('a document with endless errors has a list of a thousand', async () => {
     const images = Array.from({ length: 2000 }, () => ({}))
     const { policies, errors } = await load([policyDocument({ images })])
     expect(policies).toEqual([])

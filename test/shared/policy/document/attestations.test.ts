@@ -134,7 +134,7 @@ describe('spec.attestations', () => {
       path: at(''),
       message: 'Invalid value: "object": must be of type array',
     },
-  ])('with $name is a fault', async ({ attestations, path, message }) => {
+  ])('with $name is an error', async ({ attestations, path, message }) => {
     const { policies, errors } = await load([policyDocument({ attestations })])
     expect(policies).toEqual([])
     expect(said(errors)).toEqual([{ code: 'POLICY_INVALID', path, message }])

@@ -19,7 +19,7 @@ const objects = (matchLabels: object, ...matchExpressions: object[]) =>
   constraints({ objectSelector: { matchLabels, matchExpressions } })
 const namespaces = (...matchExpressions: object[]) => ({ namespaceSelector: { matchExpressions } })
 
-describe('a policy that can never match is a fault', () => {
+describe('a policy that can never match is an error', () => {
   const LABEL = never('matchConstraints.objectSelector', 'no value of label "a" is allowed')
   const NAMESPACE = never(
     'matchConstraints.namespaceSelector',

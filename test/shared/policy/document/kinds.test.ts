@@ -60,7 +60,7 @@ describe('an object of a folder', () => {
     { kind: 'PolicyException', apiVersion: 'kyverno.io/v2' },
     { kind: 'ConfigMap', apiVersion: 'v1' },
     { kind: 'toString', apiVersion: `${GROUP}/v1` },
-  ])('$kind of $apiVersion is a fault, or left out with a note', async ({ kind, apiVersion }) => {
+  ])('$kind of $apiVersion is an error, or left out with a note', async ({ kind, apiVersion }) => {
     const at = { path: 'kind' }
     const message = `${kind} of ${apiVersion}: ${ONLY}${ADVICE}`
     expect(await loaded({ kind, apiVersion })).toEqual({
@@ -95,7 +95,7 @@ describe('an object of a folder', () => {
     })
   })
 
-  test('without a kind is a fault, whatever is ignored', async () => {
+  test('without a kind is an error, whatever is ignored', async () => {
     const { errors } = await loaded({ kind: 7, apiVersion: null }, { ignoreOtherKinds: true })
     expect(errors).toEqual([
       { code: 'POLICY_INVALID', path: 'apiVersion', message: 'Required value' },
@@ -160,7 +160,7 @@ describe('a namespaced policy', () => {
     ])
   })
 
-  test('of one name twice in one namespace is a fault', async () => {
+  test('of one name twice in one namespace is an error', async () => {
     const { policies, errors } = await load([namespaced('a'), namespaced('a')])
     expect(policies).toHaveLength(1)
     expect(errors.map(({ path, message }) => ({ path, message }))).toEqual([

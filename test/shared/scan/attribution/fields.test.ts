@@ -149,7 +149,7 @@ const RULES: Record<string, [expression: string, fields: string][]> = {
 }
 
 describe.each(Object.entries(RULES))('%s', (_, rows) => {
-  test.each(rows)('%s blames %j', (expression, fields) => {
+  test.each(rows)('%s is attributed to %j', (expression, fields) => {
     expect(attributed(expression)).toBe(fields)
   })
 })

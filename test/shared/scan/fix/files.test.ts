@@ -117,7 +117,12 @@ test.each([
   ['it is a Helm template', POD.replace('web:1', '"{{ .Values.image }}"'), [user], 'is a template'],
   ['it holds an action', POD.replace('web:1', '"{{ image }}"'), [user], 'template actions'],
   ['it is a ytt template', `#@ load("a", "b")\n${POD}`, [user], 'is a template'],
-  ['the finding is waived', `# countersign-ignore user until=2027-01-01 why\n${POD}`, [user], ''],
+  [
+    'the finding is suppressed',
+    `# countersign-ignore user until=2027-01-01 why\n${POD}`,
+    [user],
+    '',
+  ],
 ])('a manifest stays as it is if %s', async (_, text, policies, why) => {
   expect(await fixed(text, policies)).toMatchObject({
     changes: [],
@@ -153,7 +158,7 @@ test('a file that may not be edited is told once', async () => {
 })
 
 test.each([
-  ['the next scan still blames the field', 0, 'would still fail'],
+  ['the next scan still attributes the finding to the field', 0, 'would still fail'],
   ['the report leaves objects out', 1, 'too large'],
 ])('nothing changes if %s', async (_, unlisted, why) => {
   const report = { ...(await scanned(POD, [user])), unlisted }

@@ -214,7 +214,7 @@ describe('workloads', () => {
   )
   test.each([
     [
-      'a fault of the workload is not told again for its Pod',
+      'a violation of the workload is not reported again for its Pod',
       [policy('p', 'false')],
       ['fail p validations[0]'],
     ],
@@ -225,7 +225,7 @@ describe('workloads', () => {
       ['fail p validations[0] via Pod'],
     ],
     [
-      'a refused workload does not hide the fault of its Pod',
+      'a refused workload does not hide the violation of its Pod',
       [policy('a', 'false'), policy('p', "object.kind != 'Pod'")],
       ['fail a validations[0]', 'fail p validations[0] via Pod'],
     ],

@@ -88,7 +88,7 @@ describe('files', () => {
   })
 })
 
-describe('faults', () => {
+describe('errors', () => {
   test.each([
     ['a tab', 'a:\n\tb: hunter2', 4, 'tabs'],
     ['a tab after spaces', 'a:\n  b: 1\n  \tc: hunter2', 5, 'tabs'],
@@ -128,7 +128,7 @@ describe('faults', () => {
     expect(JSON.stringify(found[0])).not.toContain('hunter')
   })
 
-  test('a flood of faults ends with one that says so', () => {
+  test('a flood of errors ends with one that says so', () => {
     const found = read('a: b\n---\n'.repeat(2 * MAX_ERRORS))
     expect(found.slice(MAX_ERRORS - 1)).toMatchObject([
       { message: expect.stringContaining('not read') },

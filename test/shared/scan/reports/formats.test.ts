@@ -41,7 +41,7 @@ const RED: Record<ReportFormat, RegExp> = {
 test.each([
   ['a pass', false, pod('a'), [NO_PRIVILEGE, UNUSED], {}],
   ['a warning', false, pod('a'), NO_LATEST, {}],
-  ['a waived failure', false, SUPPRESSION + pod('a', PRIVILEGED), [NO_PRIVILEGE], {}],
+  ['a suppressed failure', false, SUPPRESSION + pod('a', PRIVILEGED), [NO_PRIVILEGE], {}],
   ['a failure', true, pod('a', PRIVILEGED), [NO_PRIVILEGE], {}],
   ['an unknown', true, pod('a'), [BY_USER], {}],
   ['no objects', true, '', [NO_PRIVILEGE], {}],
@@ -104,7 +104,7 @@ describe.each([
   ['plain', everything],
   ['hostile', hostile],
 ])('with %s names', (_, scan) => {
-  test('JUnit is well-formed, and counts faults and unknowns as errors', async () => {
+  test('JUnit is well-formed, and counts bad input and unknowns as errors', async () => {
     const elements = elementsOf(await rendered('junit', scan))
     const count = (tag: string) => elements.filter(({ name }) => name === tag).length
     expect(elements[0]!.attributes).toMatchObject({

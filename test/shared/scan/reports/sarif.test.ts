@@ -15,7 +15,7 @@ const WEB = pod('web', PRIVILEGED)
 const runOf = async (scan: Promise<Sample>) =>
   JSON.parse(await rendered('sarif', await scan)).runs[0]
 
-test('findings are results, waivers suppressions, and faults notifications', async () => {
+test('findings are results, with their suppressions, and errors are notifications', async () => {
   const { results, invocations, tool } = await runOf(mixed())
   const of = (id: string) => results.filter(({ ruleId }: { ruleId: string }) => ruleId === id)
   const region = { startLine: 9, startColumn: 9, endColumn: 25 }
@@ -41,7 +41,7 @@ const lenient = (level: string) => ['no-privilege:non-blocking', level, undefine
 
 test.each([
   ['a failure', WEB, 'Deny', false, [BLOCKING]],
-  ['a waived one', SUPPRESSION + WEB, 'Deny', false, [lenient('note')]],
+  ['a suppressed one', SUPPRESSION + WEB, 'Deny', false, [lenient('note')]],
   [
     'both',
     `${WEB}---\n${SUPPRESSION}${pod('gpu', PRIVILEGED)}`,

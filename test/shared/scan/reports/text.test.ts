@@ -121,7 +121,7 @@ test('the most common cause comes first', async () => {
 })
 
 describe('settings', () => {
-  test('quiet has a line for each finding and fault, and none for a pass', async () => {
+  test('quiet has a line for each finding and error, and none for a pass', async () => {
     const lines = (await rendered('text', everything, { detail: 'quiet' })).trimEnd().split('\n')
     expect(
       lines

@@ -89,7 +89,7 @@ test.each([
   ['a merge conflict', TEXT.replace('  "files"', '<<<<<<<'), 'line 3'],
   ['another format', TEXT.replace('v1', 'v2'), 'its format is not'],
   ['an unknown verdict', TEXT.replace('fail', 'unknown'), 'Unsupported value'],
-])('a baseline with %s waives nothing', async (_, text, why) => {
+])('a baseline with %s suppresses nothing', async (_, text, why) => {
   expect(await scanned(POD, POLICIES, using(text))).toMatchObject({
     exitCode: 2,
     counts: { waived: 0 },
@@ -117,7 +117,7 @@ test.each(['Deny', 'Warn'])(
   },
 )
 
-test('a fault that a policy finds in a template and in its Pod is one finding', async () => {
+test('a violation that a policy finds in a template and in its Pod is one finding', async () => {
   const checks = [
     "object.kind != 'Pod' || !has(object.spec.hostNetwork)",
     "object.kind == 'Pod' || !has(object.spec.template.spec.hostNetwork)",

@@ -48,7 +48,7 @@ describe('a comment', () => {
     expectOutcome(await scanned(`# countersign${rest}\n${podText()}`, POLICIES), exitCode, remark)
   })
 
-  test('waives for its own object only', async () => {
+  test('suppresses for its own object only', async () => {
     const report = await scanned(
       `${podText('a')}---\n${COMMENT}${podText('b')}---\n${podText('c')}`,
       POLICIES,

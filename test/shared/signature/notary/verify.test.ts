@@ -832,7 +832,7 @@ describe('revocation', () => {
       expected: `inconclusive: REVOCATION_UNKNOWN: ${notKnown}`,
     },
     {
-      name: 'softfail with a fault of our own cannot be told',
+      name: 'softfail with an error of our own cannot be told',
       revocation: { mode: 'softfail', source: failing(new TypeError('a bug')) },
       expected: 'inconclusive: INTERNAL: revocation: TypeError: a bug',
     },

@@ -515,7 +515,7 @@ describe('how often somebody is asked', () => {
     { blamed: 'itself', waitedMs: 999, isCutShort: true },
     { blamed: 'the responder', waitedMs: 1000, isCutShort: undefined },
   ])(
-    'a review that ends after $waitedMs ms cannot tell, and blames $blamed',
+    'a review that ends after $waitedMs ms cannot tell, and attributes that to $blamed',
     async ({ waitedMs, isCutShort }) => {
       const ending = new AbortController()
       let now = NOW

@@ -257,7 +257,7 @@ describe('what does not check, and where', () => {
     expect(outcome(source)).toBe(errors)
   })
 
-  test('an unknown name does not bring further faults with it', () => {
+  test('an unknown name does not bring further errors with it', () => {
     expect(outcome('x.y(z).all(v, v + 1 > q)')).toBe(
       [
         "1:1 undeclared reference to 'x' (in container '')",
@@ -268,7 +268,7 @@ describe('what does not check, and where', () => {
     )
   })
 
-  test('faults are printed as cel-go prints them', () => {
+  test('errors are printed as cel-go prints them', () => {
     const source = "i +\n\t'ä😀' + x"
     const result = compile(source, environment)
     expect(result.ok ? '' : formatIssues(source, result.issues)).toBe(

@@ -200,7 +200,7 @@ describe('what is refused, and where', () => {
     else expect(parsed(source)).toMatch(issues)
   })
 
-  test('every fault is reported, each at its own place', () => {
+  test('every error is reported, each at its own place', () => {
     expect(parsed('[1e999, f(, 2), {a b: 1}, has(c),\n 9223372036854775808]').split('\n')).toEqual([
       '1:2 invalid double literal',
       expect.stringMatching(/^1:11 Syntax error/),
@@ -210,7 +210,7 @@ describe('what is refused, and where', () => {
     ])
   })
 
-  test('at most a hundred faults are reported', () => {
+  test('at most a hundred errors are reported', () => {
     const result = parseOnly(`[${new Array(300).fill('1e999').join(', ')}]`, environment)
     expect(result.ok ? 0 : result.issues.length).toBe(100)
   })
