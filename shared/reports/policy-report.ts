@@ -2,22 +2,25 @@ import { wellFormed } from '../bytes.ts'
 import { jsonText } from './escape.ts'
 
 /** The two APIs of policy reports. */
-export type ReportApi = keyof typeof APIS
+export type ReportApi = keyof typeof REPORT_APIS
 
-const APIS = {
+export const REPORT_APIS = {
   policyreport: {
     apiVersion: 'wgpolicyk8s.io/v1alpha2',
+    resource: 'policyreports',
     namespaced: 'PolicyReport',
     cluster: 'ClusterPolicyReport',
   },
   openreports: {
     apiVersion: 'openreports.io/v1alpha1',
+    resource: 'reports',
     namespaced: 'Report',
     cluster: 'ClusterReport',
   },
 } as const
 
 const STATUSES = ['pass', 'fail', 'warn', 'error', 'skip'] as const
+const SEVERITIES = ['critical', 'high', 'medium', 'low', 'info']
 
 /** Undefined members are left out. */
 type Texts = Readonly<Record<string, string | undefined>>
@@ -27,6 +30,8 @@ export interface PolicyReportResult {
   rule?: string | undefined
   result: (typeof STATUSES)[number]
   message: string | undefined
+  category?: string | undefined
+  /** Left out unless the APIs allow it, in any case. */
   severity?: string | undefined
   /** Milliseconds since the epoch. */
   time: number
@@ -46,60 +51,82 @@ export interface PolicyReport {
   results: readonly PolicyReportResult[]
 }
 
+/** A report as an object of the API. Undefined members are left out when it is written. */
+export function toReportObject(api: ReportApi, report: PolicyReport) {
+  const { name, namespace, labels, annotations, owner, source, scope, results } = report
+  const { apiVersion, namespaced, cluster } = REPORT_APIS[api]
+  const count = (status: string) => results.filter(({ result }) => result === status).length
+  return {
+    apiVersion,
+    kind: namespace === undefined ? cluster : namespaced,
+    metadata: {
+      name,
+      namespace,
+      labels: { 'app.kubernetes.io/managed-by': 'countersign', ...labels },
+      annotations,
+      ownerReferences: owner && [owner],
+    },
+    source: api === 'openreports' ? source : undefined,
+    scope,
+    summary: Object.fromEntries(STATUSES.map((status) => [status, count(status)])),
+    results: results.map((result) => toResultObject(result, source)),
+  }
+}
+
+function toResultObject(each: PolicyReportResult, source: string) {
+  const { policy, rule, result, message, category, time, properties } = each
+  const seconds = Math.floor(time / 1000)
+  return {
+    result,
+    policy,
+    rule,
+    message,
+    category,
+    severity: SEVERITIES.find((known) => known === each.severity?.toLowerCase()),
+    source,
+    scored: result !== 'warn',
+    timestamp: { seconds, nanos: (time - seconds * 1000) * 1_000_000 },
+    properties,
+  }
+}
+
 /**
  * Writes one YAML document, without its last line break. The text is written directly, because a
  * syntax tree for 100,000 results takes longer to build than the results themselves.
  */
 export function writePolicyReport(api: ReportApi, report: PolicyReport): string {
-  const { name, namespace, labels, annotations, owner, source, scope, results } = report
-  const { apiVersion, namespaced, cluster } = APIS[api]
-  let text = `---\napiVersion: ${apiVersion}\nkind: ${namespace === undefined ? cluster : namespaced}`
-  text += formatMap('', 'metadata', { name, namespace })
-  text += formatMap('  ', 'labels', { 'app.kubernetes.io/managed-by': 'countersign', ...labels })
-  text += formatMap('  ', 'annotations', annotations)
-  if (owner) text += `\n  ownerReferences:${formatItem('    ', owner)}`
-  if (api === 'openreports') text += formatEntries('', { source })
-  text += `${formatMap('', 'scope', scope)}\nsummary:`
-  for (const status of STATUSES)
-    text += `\n  ${status}: ${results.filter(({ result }) => result === status).length}`
-  if (results.length === 0) return `${text}\nresults: []`
-  return `${text}\nresults:${results.map((result) => formatResult(result, source)).join('')}`
+  return `---${formatEntries('', toReportObject(api, report))}`
 }
 
-function formatResult(each: PolicyReportResult, source: string): string {
-  const { policy, rule, result, message, severity, time, properties } = each
-  const seconds = Math.floor(time / 1000)
-  return `${formatItem('  ', { result, policy, rule, message, severity, source })}
-    scored: ${result !== 'warn'}
-    timestamp:
-      seconds: ${seconds}
-      nanos: ${(time - seconds * 1000) * 1_000_000}${formatMap('    ', 'properties', properties)}`
-}
-
-/** A map under a key, or nothing if the map is empty. */
-function formatMap(indent: string, key: string, texts: Texts = {}): string {
-  const entries = formatEntries(`${indent}  `, texts)
-  return entries && `\n${indent}${key}:${entries}`
-}
-
-/** A map as an item of a list. */
-function formatItem(indent: string, texts: Texts): string {
-  return `\n${indent}- ${formatEntries(`${indent}  `, texts).trimStart()}`
-}
+type Value = string | number | boolean | undefined | Members | Members[]
+type Members = { readonly [name: string]: Value }
 
 /** YAML's limit for a key without `?`, characters. */
 const MAX_IMPLICIT_KEY = 1024
 
-/** Each entry starts with a line break. */
-function formatEntries(indent: string, texts: Texts): string {
+/** Each entry starts with a line break. Empty maps are left out. */
+function formatEntries(indent: string, members: Members): string {
   let lines = ''
-  for (const [name, value] of Object.entries(texts)) {
-    if (value === undefined) continue
+  for (const [name, value] of Object.entries(members)) {
+    const text = formatValue(indent, value)
+    if (text === '') continue
     const key = formatScalar(name)
     const written = key.length < MAX_IMPLICIT_KEY ? key : `? ${key}\n${indent}`
-    lines += `\n${indent}${written}: ${formatScalar(value)}`
+    lines += `\n${indent}${written}:${text}`
   }
   return lines
+}
+
+/** What follows the colon of a key at this indentation. */
+function formatValue(indent: string, value: Value): string {
+  if (value === undefined) return ''
+  if (typeof value === 'string') return ` ${formatScalar(value)}`
+  if (typeof value !== 'object') return ` ${value}`
+  if (!Array.isArray(value)) return formatEntries(`${indent}  `, value)
+  if (value.length === 0) return ' []'
+  return value
+    .map((item) => `\n${indent}  - ${formatEntries(`${indent}    `, item).trimStart()}`)
+    .join('')
 }
 
 /** Text that needs no quotes in any version of YAML, unless it is one of `KEYWORD`. */

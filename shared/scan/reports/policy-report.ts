@@ -21,7 +21,6 @@ const RESULTS = {
   skip: 'skip',
   waived: 'skip',
 } as const
-const SEVERITIES = ['critical', 'high', 'medium', 'low', 'info']
 const NAMESPACE = /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/
 
 /** A wgpolicyk8s.io report for the scan itself and one for each object. */
@@ -96,7 +95,7 @@ function getResult(
     rule: listed(findings.map(({ check }) => check)),
     result: status === 'warn' && failsOnWarnings ? 'fail' : RESULTS[status],
     message: shown(message),
-    severity: SEVERITIES.find((known) => known === about?.severity?.toLowerCase()),
+    severity: about?.severity,
     time,
     properties: {
       controlId: shown(about?.control),
