@@ -1,0 +1,37 @@
+import { REPORT_APIS } from '../../reports/policy-report.ts'
+import { POD_OWNERS } from './owners.ts'
+
+/** A rule of a Role or ClusterRole. */
+export interface RbacRule {
+  apiGroups: readonly string[]
+  resources: readonly string[]
+  verbs: readonly string[]
+}
+
+function toRules(
+  collections: readonly { apiVersion: string; resource: string }[],
+  verbs: readonly string[],
+): RbacRule[] {
+  const byGroup = new Map<string, string[]>()
+  for (const { apiVersion, resource } of collections) {
+    const group = apiVersion.split('/').at(-2) ?? ''
+    byGroup.set(group, [...(byGroup.get(group) ?? []), resource])
+  }
+  return [...byGroup].map(([group, resources]) => ({ apiGroups: [group], resources, verbs }))
+}
+
+const REPORTS = Object.values(REPORT_APIS)
+
+/** What `writeReports` needs. */
+export const WRITE_REPORTS_RULES = toRules(REPORTS, ['list', 'create', 'patch', 'delete'])
+
+/** What the `kubernetes` event sink needs for Events. */
+export const SINK_EVENTS_RULES: readonly RbacRule[] = [
+  { apiGroups: ['events.k8s.io'], resources: ['events'], verbs: ['create'] },
+]
+
+/** What the sink needs for reports as well. It gets workloads to find the top owner. */
+export const SINK_REPORTS_RULES = [
+  ...toRules(REPORTS, ['get', 'create', 'patch']),
+  ...toRules(POD_OWNERS, ['get']),
+]

@@ -1,0 +1,96 @@
+import { vi } from 'vitest'
+import type { RbacRule } from '#shared/fleet/reports/rights.ts'
+import { REPORT_APIS, type ReportApi } from '#shared/reports/policy-report.ts'
+import type { ControlPlane } from './control-plane.ts'
+
+const text = { type: 'string' }
+const integer = { type: 'integer' }
+const oneOf = (...words: string[]) => ({ type: 'string', enum: words })
+const object = (properties: object, required?: string[]) => ({
+  type: 'object',
+  properties,
+  required,
+})
+const all = (schema: object, ...names: string[]) =>
+  Object.fromEntries(names.map((name) => [name, schema]))
+
+const STATUSES = ['pass', 'fail', 'warn', 'error', 'skip']
+
+const RESULT = object(
+  {
+    ...all(text, 'source', 'policy', 'rule', 'category', 'message'),
+    severity: oneOf('critical', 'high', 'low', 'medium', 'info'),
+    timestamp: object(all(integer, 'seconds', 'nanos'), ['seconds', 'nanos']),
+    result: oneOf(...STATUSES),
+    scored: { type: 'boolean' },
+    properties: { type: 'object', additionalProperties: text },
+  },
+  ['policy'],
+)
+
+/**
+ * A CRD with the names of a report API, and the fields of its published schema that we write. The
+ * APIs are those of the Kubernetes Policy Working Group and of OpenReports.
+ */
+function reportCrd(api: ReportApi) {
+  const { apiVersion, resource, namespaced } = REPORT_APIS[api]
+  const [group, version] = apiVersion.split('/')
+  const openAPIV3Schema = object({
+    ...(api === 'openreports' && { source: text }),
+    scope: {
+      ...object(all(text, 'apiVersion', 'kind', 'name', 'namespace', 'uid')),
+      'x-kubernetes-map-type': 'atomic',
+    },
+    summary: object(all(integer, ...STATUSES)),
+    results: { type: 'array', items: RESULT },
+  })
+  return {
+    metadata: { name: `${resource}.${group}` },
+    spec: {
+      group,
+      scope: 'Namespaced',
+      names: { plural: resource, kind: namespaced },
+      versions: [{ name: version, served: true, storage: true, schema: { openAPIV3Schema } }],
+    },
+  }
+}
+
+/** Installs the CRD of a report API, and waits until it is served. */
+export async function installReportCrd({ api }: ControlPlane, which: ReportApi): Promise<void> {
+  const { apiVersion, resource } = REPORT_APIS[which]
+  await api('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', reportCrd(which))
+  await vi.waitFor(async () => {
+    await api('GET', `/apis/${apiVersion}/${resource}`)
+    await api('GET', `/apis/${apiVersion}`)
+    if (!(await api('GET', '/apis')).includes(apiVersion)) throw new Error('not in discovery yet')
+  }, 60_000)
+}
+
+/** The token of a new service account that has exactly these rights, once they are in force. */
+export async function createLogin(
+  { api }: ControlPlane,
+  name: string,
+  rules: readonly RbacRule[],
+): Promise<string> {
+  const rbac = 'rbac.authorization.k8s.io'
+  const accounts = '/api/v1/namespaces/default/serviceaccounts'
+  const metadata = { name }
+  await api('POST', accounts, { metadata })
+  await api('POST', `/apis/${rbac}/v1/clusterroles`, { metadata, rules })
+  await api('POST', `/apis/${rbac}/v1/clusterrolebindings`, {
+    metadata,
+    roleRef: { apiGroup: rbac, kind: 'ClusterRole', name },
+    subjects: [{ kind: 'ServiceAccount', namespace: 'default', name }],
+  })
+  for (const { apiGroups, resources, verbs } of rules.slice(0, 1)) {
+    const resourceAttributes = { group: apiGroups[0], resource: resources[0], verb: verbs[0] }
+    const spec = { user: `system:serviceaccount:default:${name}`, resourceAttributes }
+    await vi.waitFor(async () => {
+      const review = await api('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', {
+        spec,
+      })
+      if (!JSON.parse(review).status.allowed) throw new Error('not allowed yet')
+    }, 60_000)
+  }
+  return JSON.parse(await api('POST', `${accounts}/${name}/token`, { spec: {} })).status.token
+}
