@@ -9,7 +9,7 @@ import { concurrency } from './middleware/concurrency.ts'
 import { deadline } from './middleware/deadline.ts'
 import type { Env } from './middleware/http.ts'
 import { log } from './middleware/log.ts'
-import { evaluate, reportUnknownPolicies, respondWithReview, review } from './middleware/review.ts'
+import { evaluate, reportStaleWebhook, respondWithReview, review } from './middleware/review.ts'
 
 /** The mutating webhook. It allows, with a patch that pins digests and adds the outcomes and their seal. */
 export function createMutateApp(services: Services, mutate = createMutate(services.instance)) {
@@ -23,7 +23,7 @@ export function createMutateApp(services: Services, mutate = createMutate(servic
     review(services, 'mutate', denyIfMalformed),
     async (c) => {
       const { decision, error } = await evaluate(c, mutate, allowUnchanged)
-      return respondWithReview(c, reportUnknownPolicies(decision, c.get('unknownPolicies')), error)
+      return respondWithReview(c, reportStaleWebhook(c, decision), error)
     },
   )
   return app

@@ -10,7 +10,7 @@ import { log } from './middleware/log.ts'
 import {
   denyUnchecked,
   evaluate,
-  reportUnknownPolicies,
+  reportStaleWebhook,
   respondWithReview,
   review,
 } from './middleware/review.ts'
@@ -30,9 +30,8 @@ export function createValidateApp(
     review(services, 'validate', errorDecision),
     async (c) => {
       const { decision, error } = await evaluate(c, validate, denyUnchecked)
-      // The operator relies on every policy that the URL names, so a missing one denies.
-      const checked = reportUnknownPolicies(decision, c.get('unknownPolicies'), denied)
-      return respondWithReview(c, checked, error)
+      // Under `staleWebhooks: deny`, a policy that the URL names and the functions lack denies.
+      return respondWithReview(c, reportStaleWebhook(c, decision, denied), error)
     },
   )
   return app

@@ -10,6 +10,8 @@ export interface Config {
   /** This and `exceptions` are used only when policies are loaded. */
   ignoreOtherKinds?: boolean
   exceptions?: ExceptionOptions
+  /** What a webhook gets that was generated from other policies. `deny` when absent. */
+  staleWebhooks?: 'evaluate' | 'deny'
   /** One base URL for all functions, or one for each. See `expandEndpoint`. */
   endpoint: string | { mutate: string; validate: string; imageReview?: string }
   outcomes: {

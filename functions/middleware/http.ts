@@ -41,6 +41,8 @@ export interface Bindings {
   waitedMs?: number | undefined
   /** Set if there are no valid policies: the review fails with this error, unevaluated. */
   refused?: AdmissionError | undefined
+  /** Set if no policy bundle has been loaded, so that the embedded policies stand in for it. */
+  isFallback?: boolean | undefined
   /** Set if `/readyz` should fail, to the reason. */
   notReady?: string | undefined
   /** Registers background work with the runtime. If absent, the work runs detached. */

@@ -8,7 +8,7 @@ export const METRICS_NAMESPACE = 'Countersign'
 /** The environment variable that holds the deployment's stage. */
 export const STAGE_VARIABLE = 'COUNTERSIGN_STAGE'
 
-/** The inputs of the metrics. Only `calls` and `seal` of the decision's record are read. */
+/** The inputs of the metrics. Only `calls`, `seal` and `staleWebhook` of the decision's record are read. */
 interface Measured {
   decision?: EngineDecision
   error?: AdmissionError | undefined
@@ -30,6 +30,12 @@ const DEFINITION = [
   },
 ]
 
+/** Only a stale webhook's review has this metric, so that others are not billed for it. */
+const STALE_DEFINITION = DEFINITION.map((each) => ({
+  ...each,
+  Metrics: [...each.Metrics, { Name: 'staleWebhooks', Unit: 'Count' }],
+}))
+
 /**
  * The fields that add metrics, in CloudWatch's embedded metric format, to a decision's log record.
  * A separate line would repeat the dimensions and be billed and stored again.
@@ -40,7 +46,7 @@ export function embeddedMetrics(
   { decision, error }: Measured,
   time: number,
 ): Record<string, unknown> {
-  const { calls, seal } = decision?.record ?? {}
+  const { calls, seal, staleWebhook } = decision?.record ?? {}
   // The engine writes numbers; a decision that it did not make has no calls.
   const { registry = 0, kms = 0 } = (calls ?? {}) as { registry?: number; kms?: number }
   return {
@@ -49,7 +55,8 @@ export function embeddedMetrics(
     kmsCalls: kms,
     sealUsed: seal === 'open' ? 1 : 0,
     faults: error === undefined ? 0 : 1,
-    _aws: { Timestamp: time, CloudWatchMetrics: DEFINITION },
+    ...(staleWebhook === true && { staleWebhooks: 1 }),
+    _aws: { Timestamp: time, CloudWatchMetrics: staleWebhook ? STALE_DEFINITION : DEFINITION },
   }
 }
 

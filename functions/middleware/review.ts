@@ -9,24 +9,30 @@ import { errorDecision, type Phase, toReview } from '#shared/admission/response.
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
 import { type EngineCall, type EngineDecision, getPinScope } from '#shared/engine/types.ts'
-import {
-  type AdmissionError,
-  type ErrorCode,
-  toAdmissionError,
-  toPublicError,
-} from '#shared/errors.ts'
+import { AdmissionError, type ErrorCode, toAdmissionError, toPublicError } from '#shared/errors.ts'
 import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
+import { lazy } from '#shared/lazy.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
+import { URL_HASH_SUFFIX } from '#shared/policy/url-hashes.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
-import { type Env, jsonReply, respond, textReply } from './http.ts'
+import { type Bindings, type Env, jsonReply, respond, textReply } from './http.ts'
 import type { LogVariables, Outcome } from './log.ts'
+import type { ReadStaleUrl, StaleUrl } from './stale-webhook.ts'
 
 /** The audit annotation on every response: a hash prefix of the policies and exceptions in force. */
 export const AUDIT_POLICY_SET = 'image-policy-set'
 /** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
 export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
+/** The audit annotation of a response to a stale webhook under `staleWebhooks: evaluate`. */
+export const AUDIT_STALE_WEBHOOK = 'image-policy-stale-webhook'
+
+/** The same for every webhook, so that the API server shows it once. */
+const STALE_WARNING =
+  'the webhooks were generated from other policies than the deployed ones: an operator has to finish the deployment, or run `countersign sync`'
+
+const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
 
 export interface ReviewOptions {
   deployment: Deployment
@@ -64,20 +70,30 @@ export function review(
   onUnreadable: (error: AdmissionError) => Decision,
 ): MiddlewareHandler<Env<ReviewVariables>> {
   const clusterPolicies = perCluster((cluster) => getClusterPolicies(deployment, cluster, hash))
+  const evaluatesStale = deployment.config.staleWebhooks === 'evaluate'
+  const staleReaders = new Map<ClusterPolicies, ReadStaleUrl>()
+  const getStaleReader = async (granted: ClusterPolicies) => {
+    const { createStaleUrlReader } = await loadStaleWebhook()
+    const read = staleReaders.get(granted) ?? createStaleUrlReader(deployment, granted, hash)
+    staleReaders.set(granted, read)
+    return read
+  }
   return async (c, next) => {
     const parsed = parseBody(await readReviewBody(c, maxBodyBytes))
     const granted = clusterPolicies(c.get('cluster'))
-    const call = engineCall(c, granted)
-    const { scope, policies } = call
+    const { policies, hashes } = parseWebhookPath(c.req.path)
+    const call = engineCall(c, granted, policies)
+    const { scope } = call
     c.set('call', call)
     c.set('phase', phase)
     c.set('policySet', granted.policySet)
     if ('request' in parsed) {
       c.set('request', parsed.request)
-      c.set(
-        'unknownPolicies',
-        policies.filter((name) => !granted.names[scope].has(name)),
-      )
+      const unknown = policies.filter((name) => !granted.names[scope].has(name))
+      c.set('unknownPolicies', unknown)
+      const url = { scope, policies, hashes, hasUnknownPolicies: unknown.length > 0 }
+      if (evaluatesStale && isStale(url, granted, c.env))
+        call.stale = (await getStaleReader(granted))(url)
       return next()
     }
     const { uid, error } = parsed
@@ -86,6 +102,22 @@ export function review(
     c.set('outcome', { scope, policies, policySet: granted.policySet, httpStatus, error })
     return respond(textReply(httpStatus, `${error.message}\n`))
   }
+}
+
+/**
+ * True if the URL is not one that these policies would be given. A URL with names and without hashes
+ * is from before `evaluate`, and may lack a policy. Embedded policies, which deny a stale webhook,
+ * answer it as they did then.
+ */
+function isStale(
+  { policies, hashes, hasUnknownPolicies }: StaleUrl,
+  { policySet }: ClusterPolicies,
+  { isFallback }: Bindings,
+): boolean {
+  if (hasUnknownPolicies) return true
+  return hashes === undefined
+    ? policies.length > 0 && !isFallback
+    : !hashes.startsWith(`${policySet}-`)
 }
 
 /** Caches a value for each cluster of the config. */
@@ -124,13 +156,17 @@ function parseBody(
   }
 }
 
-function engineCall(c: ReviewContext, { granted, exceptions }: ClusterPolicies): EngineCall {
+function engineCall(
+  c: ReviewContext,
+  { granted, exceptions }: ClusterPolicies,
+  policies: readonly string[],
+): EngineCall {
   const cluster = c.get('cluster')
   const { signal, timeMs } = c.get('deadline')
   return {
     cluster: cluster.name,
     scope: c.req.param('scope') === 'nivpol' ? 'nivpol' : 'ivpol',
-    policies: parsePolicyNames(c.req.path),
+    policies,
     webhookSelects: cluster.api === undefined,
     pin: getPinScope(cluster),
     signal,
@@ -146,11 +182,18 @@ function engineCall(c: ReviewContext, { granted, exceptions }: ClusterPolicies):
  * everything.
  */
 export function parsePolicyNames(path: string): string[] {
-  return path
+  return parseWebhookPath(path).policies
+}
+
+/** Splits a webhook's path into its policy names and the last segment, if that holds the hashes. */
+export function parseWebhookPath(path: string): { policies: string[]; hashes: string | undefined } {
+  const policies = path
     .split('/')
     .slice(6)
     .filter((segment) => segment !== '')
     .map(decodeSegment)
+  const hashes = policies.at(-1)?.endsWith(URL_HASH_SUFFIX) ? policies.pop() : undefined
+  return { policies, hashes }
 }
 
 function decodeSegment(segment: string): string {
@@ -180,6 +223,12 @@ export async function evaluate(
   try {
     const refused = c.get('slot').refused ?? c.env.refused
     if (refused !== undefined) throw refused
+    // The embedded policies may be far older than those that the webhook was generated from.
+    if (c.env.isFallback && c.get('call').stale) {
+      const message =
+        'the policy bundle is not available, and the webhooks need other policies than the built-in ones; see the function log'
+      throw new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', message)
+    }
     return { decision: await c.get('deadline').race(engine(c.get('request'), c.get('call'))) }
   } catch (thrown) {
     const error = toAdmissionError(thrown, `evaluating the ${c.get('phase')} phase`)
@@ -193,10 +242,30 @@ export function denyUnchecked(error: AdmissionError): Decision {
 }
 
 /**
+ * Reports a webhook that does not fit the policies. Where not all policies were evaluated instead,
+ * `onAllowed` may turn an admission into a denial.
+ */
+export function reportStaleWebhook(
+  c: ReviewContext,
+  decision: EngineDecision,
+  onAllowed?: (message: string) => Decision,
+): EngineDecision {
+  const unknown = c.get('unknownPolicies')
+  if (c.get('call').stale === undefined) return reportUnknownPolicies(decision, unknown, onAllowed)
+  const { auditAnnotations, record } = reportUnknownPolicies(decision, unknown)
+  return {
+    ...decision,
+    warnings: [...decision.warnings, STALE_WARNING],
+    auditAnnotations: { ...auditAnnotations, [AUDIT_STALE_WEBHOOK]: STALE_WARNING },
+    record: { ...record, staleWebhook: true },
+  }
+}
+
+/**
  * Adds a warning about policy names that the cluster does not have, which Kyverno would ignore.
  * `onAllowed` may also turn an admission into a denial.
  */
-export function reportUnknownPolicies(
+function reportUnknownPolicies(
   decision: EngineDecision,
   names: readonly string[],
   onAllowed?: (message: string) => Decision,

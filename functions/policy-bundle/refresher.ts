@@ -111,7 +111,8 @@ class PolicyRefresher implements RefreshableApp {
     const refused = isUnavailable ? policiesUnavailable() : undefined
     // A refusal must not carry the policy set hash of an expired policy bundle.
     const app = refused === undefined ? this.#app() : this.#embedded
-    const reply = await app.fetch(request, { ...bindings, waitedMs, refused })
+    const isFallback = app === this.#embedded
+    const reply = await app.fetch(request, { ...bindings, waitedMs, refused, isFallback })
     if (refresh !== undefined) bindings.waitUntil?.(refresh, leftMs())
     return reply
   }

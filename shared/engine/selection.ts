@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { matchesConstraints } from '../policy/match.ts'
 import { loadRuntime, type PreparedPolicy, preparePolicy } from '../policy/prepare.ts'
-import { onlyName, selectorKey } from '../policy/selector.ts'
+import { matchesNamespace, onlyName, selectorKey } from '../policy/selector.ts'
 import { type CompiledPolicy, compareTexts, policyKey } from '../policy/types.ts'
 import type { EngineCall } from './types.ts'
 
@@ -23,12 +23,11 @@ export function createPolicySelector(
   }
 
   return async (request, call) => {
-    const matching = (byNamespace.get(namespaceOf(request, call)) ?? []).filter(
+    const matching = listCandidates(byNamespace, request, call).filter(
       ({ key, policy }) =>
         isCalled(key, policy, call) && matchesConstraints(policy.matchConstraints, request),
     )
-    const isSelected = isSelectedByWebhook(matching, call)
-    const chosen = matching.map((each) => (isSelected ? each.selected : each.policy))
+    const chosen = applyWebhookSelector(matching, request, call)
     const known = chosen.map((policy) => prepared.get(policy))
     if (known.every((each) => each !== undefined)) return known
     return Promise.all(chosen.map((policy) => prepared.get(policy) ?? prepare(policy)))
@@ -55,6 +54,26 @@ function keyed(policy: CompiledPolicy): Keyed {
       : policy,
     selector: selectorKey(own),
   }
+}
+
+/** Takes from the policies what the calling webhook's namespace selector has already decided. */
+function applyWebhookSelector(
+  matching: readonly Keyed[],
+  request: AdmissionRequest,
+  call: EngineCall,
+): CompiledPolicy[] {
+  const { stale } = call
+  if (stale === undefined || !call.webhookSelects) {
+    const isSelected = isSelectedByWebhook(matching, call)
+    return matching.map((each) => (isSelected ? each.selected : each.policy))
+  }
+  return matching.flatMap(({ policy, selected, selector }) => {
+    const isDecided = matchesNamespace(policy.matchConstraints.namespaceSelector, request)
+    if (isDecided || policy.namespace !== undefined) return policy
+    if (selector === stale.selector) return selected
+    // A policy that keeps a selector which nobody can decide ends in an error.
+    return stale.hasOtherSelectors ? [] : policy
+  })
 }
 
 /**
@@ -90,15 +109,21 @@ function grouped(policies: readonly CompiledPolicy[]): Map<string | undefined, K
   return groups
 }
 
-/** The group to search. A cluster-scoped object gets `''`, which holds no namespaced policy. */
-function namespaceOf({ namespace }: AdmissionRequest, { scope }: EngineCall): string | undefined {
-  return scope === 'ivpol' ? undefined : (namespace ?? '')
+/** The groups to search. A cluster-scoped object gets `''`, which holds no namespaced policy. */
+function listCandidates(
+  byNamespace: ReadonlyMap<string | undefined, Keyed[]>,
+  { namespace = '' }: AdmissionRequest,
+  { scope, stale }: EngineCall,
+): Keyed[] {
+  if (stale) return [undefined, namespace].flatMap((each) => byNamespace.get(each) ?? [])
+  return byNamespace.get(scope === 'ivpol' ? undefined : namespace) ?? []
 }
 
 function isCalled(
   key: string,
   { name }: CompiledPolicy,
-  { policies, granted }: EngineCall,
+  { policies, granted, stale }: EngineCall,
 ): boolean {
-  return (policies.length === 0 || policies.includes(name)) && (granted?.has(key) ?? true)
+  const isNamed = stale !== undefined || policies.length === 0 || policies.includes(name)
+  return isNamed && (granted?.has(key) ?? true)
 }

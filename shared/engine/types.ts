@@ -20,6 +20,8 @@ export interface EngineCall {
    * that names the policies.
    */
   webhookSelects?: boolean
+  /** Set if the webhook is stale. The policies of both scopes are then evaluated, whatever it names. */
+  stale?: StaleWebhook | undefined
   /** Keys (`policyKey`) of the policies of this cluster; absent means all. */
   granted?: ReadonlySet<string>
   /** The exceptions enabled for this cluster, as `namespace/name`; absent means all. */
@@ -33,6 +35,14 @@ export interface EngineCall {
   signal: AbortSignal
   /** Milliseconds from the start of the call to that deadline; unlimited when absent. */
   timeMs?: number
+}
+
+/** What a webhook that was generated from other policies still proves under `webhookSelects`. */
+export interface StaleWebhook {
+  /** The `selectorKey` of a namespace selector that the API server has found to match. */
+  selector: string | undefined
+  /** Policies that select by other labels have webhooks that send them all that they need. */
+  hasOtherSelectors: boolean
 }
 
 /** Derives `EngineCall.pin` from a cluster's config. */

@@ -1,7 +1,10 @@
+import { sha256, toHex, utf8 } from '../bytes.ts'
 import { loadRegex } from '../cel/regex/load.ts'
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../limits/review.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '../limits/webhook.ts'
+import { selectorKey } from '../policy/selector.ts'
 import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
+import { describeLabelWebhooks, formatUrlHashes, URL_HASH_CHARS } from '../policy/url-hashes.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
@@ -42,8 +45,9 @@ export async function generateWebhooks(
   const notes: WebhookNote[] = []
   const environment = webhookEnvironment(options.minor, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
-  const mutating = await buildConfiguration('mutate', inMutate(prepared, options), options)
-  const validating = await buildConfiguration('validate', prepared, options)
+  const hashes = await hashUrls(sources, options)
+  const mutating = await buildConfiguration('mutate', inMutate(prepared, options), options, hashes)
+  const validating = await buildConfiguration('validate', prepared, options, hashes)
   for (const configuration of [mutating, validating]) {
     errors.push(...validateWebhookConfiguration(configuration, options))
     errors.push(...longUrls(configuration))
@@ -78,6 +82,25 @@ export async function listNeededWebhooks(
   return needed
 }
 
+/** The last segment of the URLs that name each policy. Empty without `policySet`. */
+async function hashUrls(
+  sources: readonly PolicySource[],
+  { policySet }: WebhookOptions,
+): Promise<Map<PolicySource, string>> {
+  const segments = new Map<PolicySource, string>()
+  if (policySet === undefined) return segments
+  const digest = async (text: string) => toHex(await sha256(utf8(text))).slice(0, URL_HASH_CHARS)
+  const forms = sources.flatMap(({ base, variants }) => [base, ...variants])
+  const labelWebhooks = await digest(describeLabelWebhooks(forms))
+  for (const source of sources) {
+    // The webhook of a namespaced policy does not have the policy's selector.
+    const own = source.route === 'ivpol' ? source.base.matchConstraints.namespaceSelector : {}
+    const selector = await digest(selectorKey(own))
+    segments.set(source, formatUrlHashes({ policySet, selector, labelWebhooks }))
+  }
+  return segments
+}
+
 function inMutate(policies: readonly Prepared[], { onMissing }: WebhookOptions): Prepared[] {
   const sources = policies.map(({ source }) => source)
   const needing = onMissing === 'deny' ? sources : ivpolsNeedingMutation(sources)
@@ -93,6 +116,7 @@ async function buildConfiguration(
   phase: WebhookPhase,
   policies: readonly Prepared[],
   options: WebhookOptions,
+  hashes?: ReadonlyMap<PolicySource, string>,
 ): Promise<WebhookConfiguration> {
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
   const entries = await groupIntoEntries(policies)
@@ -102,7 +126,11 @@ async function buildConfiguration(
     baseName,
   )
   const webhooks = entries
-    .map((entry, index) => buildWebhook(entry, names[index] ?? '', phase, options))
+    .map((entry, index) => {
+      // The policies of one entry have the same selector, and so the same segment.
+      const segment = entry.sources[0] && hashes?.get(entry.sources[0])
+      return buildWebhook(entry, { name: names[index] ?? '', segment }, phase, options)
+    })
     .filter(({ rules }) => rules.length > 0)
     .sort((a, b) => compareTexts(a.name, b.name))
   const hasExtractors = policies.some(({ source }) => source.base.images.length > 0)
@@ -129,7 +157,7 @@ function sortedByKey(map: Readonly<Record<string, string>>): Record<string, stri
 
 function buildWebhook(
   entry: Entry,
-  name: string,
+  { name, segment }: { name: string; segment: string | undefined },
   phase: WebhookPhase,
   options: WebhookOptions,
 ): Webhook {
@@ -137,7 +165,7 @@ function buildWebhook(
   const conditions = getConditions(entry, phase, options)
   return {
     name,
-    clientConfig: getClientConfig(entry, phase, options),
+    clientConfig: getClientConfig(entry, segment, phase, options),
     rules: phase === 'mutate' ? mutatingRules(rules) : rules,
     failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
     matchPolicy,
@@ -164,10 +192,11 @@ function getTimeout(
 
 function getClientConfig(
   { identity, policies }: Entry,
+  segment: string | undefined,
   phase: WebhookPhase,
   { target, caBundle }: WebhookOptions,
 ): ClientConfig {
-  const path = `/${identity.route}/${phase}/${policies.join('/')}`
+  const path = `/${identity.route}/${phase}/${policies.concat(segment ?? []).join('/')}`
   const ca = caBundle === undefined ? {} : { caBundle }
   const below = (base: ByPhase) => {
     const start = typeof base === 'string' ? base : base[phase]

@@ -61,6 +61,11 @@ export type WebhookTarget =
 
 export interface WebhookOptions {
   target: WebhookTarget
+  /**
+   * The hash of the cluster's policies and exceptions, under `staleWebhooks: evaluate`. With it, each
+   * URL ends in a segment by which the functions recognize a stale webhook.
+   */
+  policySet?: string | undefined
   /** The suffix of generated names. `kyverno.svc` selects Kyverno's naming scheme. */
   baseName?: string
   /** Base64 of PEM. If absent, the system roots are trusted. */

@@ -20,6 +20,7 @@ interface Decided {
   cause?: string
   ms: number
   seal?: string
+  staleWebhook?: boolean
   calls?: { registry?: number; kms?: number }
   policies?: readonly { policy: string; status: string }[]
 }
@@ -53,6 +54,11 @@ export class WorkerMetrics {
     [...PHASE, 'policy', 'status'],
   )
   readonly #seals = this.#all.counter('seals_total', 'Reviews by seal status.', [...PHASE, 'seal'])
+  readonly #staleWebhooks = this.#all.counter(
+    'stale_webhooks_total',
+    'Reviews from webhooks that were generated from other policies.',
+    PHASE,
+  )
   readonly #registryCalls = this.#all.counter('registry_calls_total', 'Calls to registries.', PHASE)
   readonly #kmsCalls = this.#all.counter('kms_calls_total', 'Calls to key services.', PHASE)
   readonly #refused = this.#all.counter('refused_total', 'Requests that failed authentication.', [
@@ -94,7 +100,7 @@ export class WorkerMetrics {
   /**
    * Series used in alerts start at zero, because `rate` misses the first increment of a new one.
    */
-  constructor({ clusters, policyBundle, events }: Config) {
+  constructor({ clusters, policyBundle, events, staleWebhooks }: Config) {
     for (const { name: cluster, imageReview } of clusters) {
       for (const phase of ['mutate', 'validate', ...(imageReview ? ['image-review'] : [])]) {
         const labels = { cluster, phase }
@@ -102,6 +108,8 @@ export class WorkerMetrics {
         this.#duration.zero(labels)
         this.#registryCalls.inc(labels, 0)
         this.#kmsCalls.inc(labels, 0)
+        if (staleWebhooks === 'evaluate' && phase !== 'image-review')
+          this.#staleWebhooks.inc(labels, 0)
       }
     }
     this.#errors.inc(0)
@@ -146,6 +154,7 @@ export class WorkerMetrics {
     cause = 'none',
     ms,
     seal,
+    staleWebhook,
     calls,
     policies = [],
   }: Decided): void {
@@ -156,6 +165,7 @@ export class WorkerMetrics {
     if (seal !== undefined) this.#seals.inc({ cluster, phase, seal: seal.split(':', 1)[0] ?? '' })
     // The clock may be set back during a review.
     this.#duration.observe({ cluster, phase }, Math.max(0, ms) / 1000)
+    if (staleWebhook) this.#staleWebhooks.inc({ cluster, phase })
     if (calls?.registry) this.#registryCalls.inc({ cluster, phase }, calls.registry)
     if (calls?.kms) this.#kmsCalls.inc({ cluster, phase }, calls.kms)
   }

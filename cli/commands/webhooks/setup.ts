@@ -3,7 +3,11 @@ import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
+import {
+  type Deployment,
+  getClusterPolicies,
+  getUrlPolicySet,
+} from '#functions/deployment/deployment.ts'
 import {
   type Endpoints,
   expandEndpoint,
@@ -86,6 +90,7 @@ export async function setUpCluster(
     credentials: getCredentials(cluster),
     policies: selectPolicies(deployment, cluster),
     onMissing: deployment.config.outcomes.onMissing,
+    policySet: getUrlPolicySet(deployment, cluster, nodeHash),
     ...(checked?.minor !== undefined && { minor: checked.minor }),
     ...(ca && { caBundle: ca.base64 }),
   }
@@ -147,6 +152,7 @@ interface SetupInputs {
   credentials: readonly CallerCredential[]
   policies: readonly CompiledPolicy[]
   onMissing: Config['outcomes']['onMissing']
+  policySet: string | undefined
   minor?: number
   caBundle?: string
 }
@@ -181,6 +187,7 @@ async function getParts(inputs: SetupInputs, token: string): Promise<Parts> {
   const webhookOptions = toWebhookOptions(options, cluster, {
     target,
     onMissing,
+    policySet: inputs.policySet,
     ...(minor !== undefined && { minor }),
     ...ca,
   })
@@ -242,13 +249,18 @@ export function getDefaultNeeds(
 }
 
 function defaults(
-  { config }: Deployment,
+  deployment: Deployment,
   cluster: ClusterConfig,
   more: Pick<WebhookOptions, 'target' | 'minor'>,
   safeSelectors = true,
 ): WebhookOptions {
-  const { onMissing } = config.outcomes
-  return toWebhookOptions({ flavour: 'url', safeSelectors }, cluster, { ...more, onMissing })
+  const { onMissing } = deployment.config.outcomes
+  const policySet = getUrlPolicySet(deployment, cluster, nodeHash)
+  return toWebhookOptions({ flavour: 'url', safeSelectors }, cluster, {
+    ...more,
+    onMissing,
+    policySet,
+  })
 }
 
 function selectPolicies(deployment: Deployment, cluster: ClusterConfig): CompiledPolicy[] {
@@ -264,7 +276,7 @@ function toWebhookOptions(
     flavour,
   }: Omit<SetupOptions, 'config' | 'cluster' | 'serverFolder'>,
   { name, webhooks = {}, timeouts }: ClusterConfig,
-  more: Pick<WebhookOptions, 'target' | 'onMissing' | 'minor' | 'caBundle'>,
+  more: Pick<WebhookOptions, 'target' | 'onMissing' | 'policySet' | 'minor' | 'caBundle'>,
 ): WebhookOptions {
   const safe = safeSelectors ? SAFE_NAMESPACES : undefined
   const namespaceSelector = mergeSelectors(webhooks.namespaceSelector, safe)

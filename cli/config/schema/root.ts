@@ -63,6 +63,12 @@ export const CONFIG = z
     pin: PIN.exactOptional().describe(
       'Where tags are pinned to digests. With pods, a workload keeps the images that were written wherever the same policy pins its Pods. Defaults to workloads.',
     ),
+    staleWebhooks: z
+      .enum(['evaluate', 'deny'])
+      .exactOptional()
+      .describe(
+        "What the functions do when a webhook was generated from other policies than theirs. With evaluate, URLs carry a hash of the policies, and such a webhook gets all of the cluster's policies evaluated, so you can deploy and sync in either order. With deny, a URL that names an unknown policy is denied. Defaults to deny.",
+      ),
     endpoint: ENDPOINT.describe(
       'Where clusters reach the functions: one `https://host[:port][/path]` for all, or one for each function, as with Function URLs.',
     ),

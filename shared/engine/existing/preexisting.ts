@@ -60,7 +60,8 @@ function failedBefore(
   // A failure that names an image means missing evidence. That is a known breach only if
   // verification was attempted and conclusive.
   const isSure =
-    old.image === undefined || (callCache.evidence(old.image) === 'attempted' && !isInDoubt)
+    old.image === undefined ||
+    (callCache.evidence(old.prepared.policy, old.image) === 'attempted' && !isInDoubt)
   if (old.status === 'fail' && isSure) return true
   if (old.status !== found.status || old.message !== found.message) return false
   if (!isInDoubt) return true

@@ -111,8 +111,8 @@ export async function ofAllWebhooks(
   { call, instance: { select } }: EngineRun,
 ): Promise<PreparedPolicy[]> {
   return [
-    ...(await select(request, { ...call, scope: 'ivpol', policies: [] })),
-    ...(await select(request, { ...call, scope: 'nivpol', policies: [] })),
+    ...(await select(request, { ...call, scope: 'ivpol', policies: [], stale: undefined })),
+    ...(await select(request, { ...call, scope: 'nivpol', policies: [], stale: undefined })),
   ]
 }
 

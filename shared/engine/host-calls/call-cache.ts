@@ -44,6 +44,8 @@ export interface CallCacheOptions {
   isSealed: (image: string) => boolean
 }
 
+type Evidence = 'verified' | 'attempted'
+
 /**
  * The host calls of one request: which are pending, and the answers so far. Answers CEL
  * synchronously; `Resolver` does the waiting.
@@ -54,8 +56,9 @@ export class CallCache {
   readonly #inputs = new Map<string, AttestorInputs>()
   readonly #values = new Map<string, JsonValue | AdmissionError>()
   readonly #pending = new Map<string, Question>()
-  readonly #attempted = new Set<string>()
-  readonly #verified = new Set<string>()
+  /** Tenants write namespaced policies, whose evidence must not satisfy a cluster-wide one. */
+  readonly #clusterEvidence = new Map<string, Evidence>()
+  readonly #namespacedEvidence = new Map<string, Evidence>()
   readonly #facts: FactSet
   readonly #options: CallCacheOptions
   #count = 0
@@ -100,10 +103,13 @@ export class CallCache {
     return this.#settled.about(policy, image)
   }
 
-  /** Whether any policy of this request tried to verify this exact image string, and whether one succeeded. */
-  evidence(image: string): 'verified' | 'attempted' | 'none' {
-    if (this.#verified.has(image)) return 'verified'
-    return this.#attempted.has(image) ? 'attempted' : 'none'
+  /** Whether any policy of this one's scope tried to verify this exact image string, and whether one succeeded. */
+  evidence(policy: CompiledPolicy, image: string): Evidence | 'none' {
+    return this.#evidenceOf(policy).get(image) ?? 'none'
+  }
+
+  #evidenceOf({ namespace }: CompiledPolicy): Map<string, Evidence> {
+    return namespace === undefined ? this.#clusterEvidence : this.#namespacedEvidence
   }
 
   /**
@@ -252,7 +258,7 @@ export class CallCache {
     )
     if (found.includes('too many')) return TOO_MANY
     if (found.includes('pending')) return { kind: 'pending' }
-    this.#record(image, found)
+    this.#record(policy, image, found)
     if (found.every(isGood)) return { kind: 'value', value: found.length }
     const unusable = findUnusable(who, found)
     if (unusable !== undefined) return unusable
@@ -330,10 +336,11 @@ export class CallCache {
    * Notes evidence for `required`: real successes only, whatever the pass's bound, and never
    * withdrawn.
    */
-  #record(image: string, found: readonly AnswerState[]): void {
+  #record(policy: CompiledPolicy, image: string, found: readonly AnswerState[]): void {
     if (found.length === 0 || this.#isPeeking) return
-    this.#attempted.add(image)
-    if (found.some(isGood)) this.#verified.add(image)
+    const evidence = this.#evidenceOf(policy)
+    if (found.some(isGood)) evidence.set(image, 'verified')
+    else if (!evidence.has(image)) evidence.set(image, 'attempted')
   }
 }
 

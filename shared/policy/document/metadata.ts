@@ -1,4 +1,5 @@
 import { isRecord } from '../../json.ts'
+import { URL_HASH_SUFFIX } from '../url-hashes.ts'
 import { isNamespace, isSubdomain } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
@@ -24,8 +25,17 @@ export function named(isRight: (name: string) => boolean, what: string): Shape<s
   }
 }
 
+const subdomain = named(isSubdomain, 'must be a DNS-1123 subdomain')
+const unreserved = named(
+  (name) => !name.endsWith(URL_HASH_SUFFIX),
+  `names that end in ${URL_HASH_SUFFIX} are reserved for the hashes in webhook URLs`,
+)
+
+const objectName: Shape<string> = (value, path, errors) =>
+  subdomain(value, path, errors) && unreserved(value, path, errors)
+
 const fields = {
-  name: required(named(isSubdomain, 'must be a DNS-1123 subdomain')),
+  name: required(objectName),
   labels: optional(mapOf(text)),
   annotations: optional(mapOf(text)),
   // The API server adds these, so documents read back from a cluster have them.

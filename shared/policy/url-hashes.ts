@@ -1,0 +1,57 @@
+import { goJson, type JsonValue } from '../json.ts'
+import { asksLabels } from './selector.ts'
+import type { CompiledPolicy } from './types.ts'
+
+/** What a webhook's URL says about the policies that it was generated from: prefixes of SHA-256 hex. */
+export interface UrlHashes {
+  /** Of the cluster's policies and exceptions. */
+  policySet: string
+  /** Of the `selectorKey` that the webhook's namespaceSelector has from its policies. */
+  selector: string
+  /** Of `describeLabelWebhooks`. */
+  labelWebhooks: string
+}
+
+/** The length of each hash. */
+export const URL_HASH_CHARS = 12
+
+/**
+ * Ends the path segment with the hashes. The API server takes only DNS subdomains in the path of a
+ * Service, and so any segment could be a name. Policies may not end in this one.
+ */
+export const URL_HASH_SUFFIX = '.hash.countersign.dev'
+
+/** Writes the hashes as one segment of a path. */
+export function formatUrlHashes({ policySet, selector, labelWebhooks }: UrlHashes): string {
+  return `${policySet}-${selector}-${labelWebhooks}${URL_HASH_SUFFIX}`
+}
+
+/** Reads a segment that ends in `URL_HASH_SUFFIX`. A missing part is empty, and equals no hash. */
+export function parseUrlHashes(segment: string): UrlHashes {
+  const [policySet = '', selector = '', labelWebhooks = ''] = segment
+    .slice(0, -URL_HASH_SUFFIX.length)
+    .split('-')
+  return { policySet, selector, labelWebhooks }
+}
+
+/** True for a cluster-wide policy whose webhook selects namespaces by more than their name. */
+export function selectsByLabels({ namespace, matchConstraints }: CompiledPolicy): boolean {
+  return namespace === undefined && asksLabels(matchConstraints.namespaceSelector ?? {})
+}
+
+/**
+ * Describes the requests that policies which select by labels need to be sent. While this stays the
+ * same, webhooks generated from other policies still send each of them all that it needs.
+ */
+export function describeLabelWebhooks(policies: readonly CompiledPolicy[]): string {
+  const needs = policies.filter(selectsByLabels).map((policy) => {
+    const conditions = policy.matchConditions.map(({ expression }) => expression.source)
+    // Constraints are JSON by construction; interfaces just have no index signature.
+    return goJson([
+      policy.matchConstraints as unknown as JsonValue,
+      conditions,
+      policy.failurePolicy,
+    ])
+  })
+  return [...new Set(needs)].sort().join('\n')
+}
