@@ -3,7 +3,7 @@ import { toBase64, utf8 } from '../../bytes.ts'
 import { escapeHtml, html, type Markup } from './template.ts'
 import { THEME } from './theme.ts'
 
-interface HeadParts {
+export interface HeadParts {
   title: string
   version: string
   /** CSS beyond the theme. */
@@ -29,6 +29,12 @@ export function renderMasthead(command: string, controls?: Markup): Markup {
     </h1>
     ${controls}
   </header>`
+}
+
+/** Renders the time of a page for its masthead, from epoch milliseconds or RFC 3339. */
+export function renderTime(at: number | string): Markup {
+  const time = new Date(at).toISOString()
+  return html`<time class="muted" datetime="${time}">${time.slice(0, 16).replace('T', ' ')} UTC</time>`
 }
 
 /** Renders everything before the body, for a page that streams its body. */

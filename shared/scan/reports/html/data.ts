@@ -24,29 +24,8 @@ export const COLUMNS = [
 
 type Row = { [Column in (typeof COLUMNS)[number]]?: string }
 
-/**
- * A row for each finding, pass and skip. Most texts repeat, so each is written where it first
- * occurs, and from then on as its number.
- */
-export function* packRows(
-  report: ScanReport,
-  settings: ReportSettings,
-): Generator<(string | number)[]> {
-  const numbers = new Map<string, number>()
-  for (const row of getRows(report, settings)) {
-    const cells: (string | number)[] = []
-    for (const column of COLUMNS) {
-      const text = row[column]
-      if (text === undefined) break
-      const number = numbers.get(text)
-      if (number === undefined) numbers.set(text, numbers.size)
-      cells.push(number ?? text)
-    }
-    yield cells
-  }
-}
-
-function* getRows(report: ScanReport, { files }: ReportSettings): Generator<Row> {
+/** A row for each finding, pass and skip. */
+export function* getRows(report: ScanReport, { files }: ReportSettings): Generator<Row> {
   const excerpts = new Excerpts(files)
   const titleOf = createPolicyTitles(report)
   for (const scanned of report.objects) {

@@ -1,9 +1,9 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
-import { formatJsonItems, toChunks } from '../../../reports/chunks.ts'
 import { printable } from '../../../reports/escape.ts'
-import { renderHead, renderMasthead } from '../../../reports/html/page.ts'
+import { type DrillDown, renderDrillDown, renderPageWithRows } from '../../../reports/html/drill-down/page.ts'
+import { renderMasthead, renderTime } from '../../../reports/html/page.ts'
 import { html, type Markup, renderList } from '../../../reports/html/template.ts'
 import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
 import { createPolicyTitles, formatFindingLine, formatPlace, getWebUrl } from '../common/format.ts'
@@ -18,8 +18,7 @@ import {
   type ScanSummary,
   summarize,
 } from '../common/summary.ts'
-import { COLUMNS, packRows } from './data.ts'
-import { runPage } from './script.ts'
+import { COLUMNS, getRows } from './data.ts'
 import { STYLE } from './style.ts'
 
 /** The theme's classes, with the most severe verdict first. */
@@ -39,10 +38,7 @@ const OUTCOME_TONES: Readonly<Record<ScanOutcome, string>> = {
   incomplete: 'undecided',
 }
 
-/** The templates that the script copies and fills in. */
-const TEMPLATES = html`<template id="group"><details class="card"><summary><b></b></summary></details></template>
-  <template id="more"><button class="more" type="button"></button></template>
-  <template id="row"><article class="row" tabindex="-1">
+const ROW = html`<article class="row" tabindex="-1">
     <header>
       <span class="badge" data-cell="status"></span> <b data-cell="object"></b>
       <code class="muted"><span data-cell="file"></span><span data-cell="at"></span></code>
@@ -51,30 +47,29 @@ const TEMPLATES = html`<template id="group"><details class="card"><summary><b></
     <pre><span data-cell="before"></span><mark data-cell="marked"></mark><span data-cell="after"></span></pre>
     <code data-cell="details"></code>
     <p class="source muted"><span data-cell="policy"></span><i> · </i><span data-cell="check"></span></p>
-  </article></template>`
-
-const SCRIPT = `(${runPage})(${JSON.stringify(COLUMNS)})`
+  </article>`
 
 /** One page that needs no other file and makes no request. */
 export function renderHtml(report: ScanReport, settings: ReportSettings): Iterable<string> {
-  return toChunks(renderLines(report, settings))
-}
-
-function* renderLines(report: ScanReport, settings: ReportSettings): Generator<string> {
   const summary = summarize(report)
-  const time = new Date(settings.now).toISOString()
-  const stamp = html`<time class="muted" datetime="${time}">${time.slice(0, 16).replace('T', ' ')} UTC</time>`
+  const hasFindings = report.objects.some(({ findings }) => findings.length > 0)
+  const shown = hasFindings ? ['fail', 'unknown', 'warn'] : ['waived', 'pass']
+  const drillDown: DrillDown<(typeof COLUMNS)[number]> = {
+    columns: COLUMNS,
+    noun: 'results',
+    hasLineNumbers: true,
+    statuses: Object.entries(TONES).map(([name, tone]) => ({ name, tone, isHidden: !shown.includes(name) })),
+    groupBy: ['policy', 'file', 'namespace'],
+    template: ROW,
+    rows: getRows(report, settings),
+  }
   const title = `${summary.sentence} · countersign scan`
-  yield renderHead({ title, version: settings.version, style: STYLE, script: SCRIPT })
-  yield html`<body>${renderMasthead('scan', stamp)}${renderMain(report, summary)}${TEMPLATES}`.html
-  yield '<script type="application/json" id="rows">['
-  for (const line of formatJsonItems(packRows(report, settings)))
-    yield line.replaceAll('<', '\\u003c')
-  yield `]</script>\n<script>${SCRIPT}</script>\n</body>\n</html>`
+  const body = html`${renderMasthead('scan', renderTime(settings.now))}${renderMain(report, summary, drillDown)}`
+  return renderPageWithRows({ title, version: settings.version, style: STYLE }, body, drillDown)
 }
 
 /** The part of the page that needs no script, which some CI systems block. */
-function renderMain(report: ScanReport, summary: ScanSummary): Markup {
+function renderMain(report: ScanReport, summary: ScanSummary, drillDown: DrillDown): Markup {
   const titleOf = createPolicyTitles(report)
   const policies = report.policies.filter(({ name }) => name !== API_SERVER)
   const found = listFindings(report)
@@ -87,9 +82,7 @@ function renderMain(report: ScanReport, summary: ScanSummary): Markup {
     ${renderDiagnostics('Errors', 'failed', listProblems(report))}
     ${renderDiagnostics('Notices', 'skipped', listPlainNotices(report))}
     ${renderCard('Policies', 'skipped', policies.length, renderList('lines', policies, renderPolicy))}
-    <div id="plain">${renderCard('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain)}</div>
-    ${renderFilters(found.length > 0 ? ['fail', 'unknown', 'warn'] : ['waived', 'pass'])}
-    <div id="groups"></div>
+    ${renderDrillDown(drillDown, renderCard('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain))}
   </main>`
 }
 
@@ -125,23 +118,4 @@ function renderPolicy(policy: ScanReport['policies'][number]): Markup {
   return html`<p>${url ? html`<a href="${url}" rel="noreferrer">${title}</a>` : title}</p>
     ${description && html`<p>${printable(description)}</p>`}
     <p class="muted">${printable(facts.filter(Boolean).join(' · '))}</p>`
-}
-
-function renderFilters(checked: readonly string[]): Markup {
-  const radios = ['policy', 'file', 'namespace'].map(
-    (by, index) =>
-      html`<label><input type="radio" name="by" value="${by}" ${index === 0 && 'checked'}>By ${by}</label>`,
-  )
-  const boxes = Object.entries(TONES).map(
-    ([status, tone]) => html`<label class="${tone}">
-      <input type="checkbox" name="status" value="${status}" data-tone="${tone}" ${checked.includes(status) && 'checked'}>
-      ${status} <b></b>
-    </label>`,
-  )
-  return html`<form id="filters" role="search" autocomplete="off" hidden>
-    <input type="search" name="search" aria-label="Search" aria-keyshortcuts="/" placeholder="Search (press /)">
-    <fieldset aria-label="Grouping">${radios}</fieldset>
-    <fieldset aria-label="Verdicts">${boxes}</fieldset>
-    <p id="shown" class="muted" role="status"></p>
-  </form>`
 }

@@ -1,11 +1,20 @@
+/** What the script must know about the rows. The controls of the page say the rest. */
+export interface ScriptSettings {
+  columns: readonly string[]
+  /** What the rows are, in the plural. */
+  noun: string
+  /** Whether `:12` is a search word of its own, because a file and its line are two cells. */
+  hasLineNumbers: boolean
+}
+
 /**
  * The page's script: it filters and groups the rows, and draws those of open groups. The page gets
  * this function's source text, so the function must use nothing from outside but the DOM. It sets
  * only `textContent`, so no row can inject markup.
  */
-export function runPage(columns: readonly string[]): void {
-  /** One index into `texts` for each column. */
-  type Row = number[]
+export function runDrillDown({ columns, noun, hasLineNumbers }: ScriptSettings): void {
+  /** `cells` has an index into `texts` for each column, and `rank` one into `boxes`. */
+  type Row = { cells: number[]; rank: number }
   type Group = { name: string; members: Row[]; counts: number[] }
 
   /** How many groups or rows are drawn at a time, so that typing in the search stays smooth. */
@@ -22,34 +31,45 @@ export function runPage(columns: readonly string[]): void {
   const form = find<HTMLFormElement>('#filters')
   const search = find<HTMLInputElement>('[name=search]', form)
   const boxes = [...form.querySelectorAll<HTMLInputElement>('[name=status]')]
+  const selects = [...form.querySelectorAll('select')]
 
   const texts: string[] = []
+  const getText = (cells: number[], column = '') => texts[cells[columns.indexOf(column)] ?? -1] ?? ''
   const packed: (string | number)[][] = JSON.parse(find('#rows').textContent)
-  const rows: Row[] = packed.map((cells) =>
-    cells.map((cell) => (typeof cell === 'number' ? cell : texts.push(cell) - 1)),
-  )
+  const statuses = boxes.map((box) => box.value)
+  const rows: Row[] = packed
+    .map((cells) => cells.map((cell) => (typeof cell === 'number' ? cell : texts.push(cell) - 1)))
+    .map((cells) => ({ cells, rank: statuses.indexOf(getText(cells, 'status')) }))
+    .sort((a, b) => a.rank - b.rank)
   const lowered = texts.map((text) => text.toLowerCase())
-  const getCell = (row: Row, column = '') => texts[row[columns.indexOf(column)] ?? -1] ?? ''
-  const ranks = new Map(boxes.map((box, at) => [box.value, at]))
-  const getRank = (row: Row) => ranks.get(getCell(row, 'status')) ?? 0
-  rows.sort((a, b) => getRank(a) - getRank(b))
 
-  function findRows(query: string): Row[] {
-    const words = query.toLowerCase().split(/\s+|(?=:\d)/)
+  /** Returns the rows that match every control but those for the statuses. */
+  function findRows(): Row[] {
+    const words = search.value.toLowerCase().split(hasLineNumbers ? /\s+|(?=:\d)/ : /\s+/)
     const hits = words.map((word) => lowered.map((text) => text.includes(word)))
-    return rows.filter((row) => hits.every((hit) => row.some((index) => hit[index])))
+    const wanted = [...selects, ...form.querySelectorAll<HTMLInputElement>('.only :checked')]
+      .map(({ name, value }) => ({ name, value }))
+      .filter(({ value }) => value !== '')
+    return rows.filter(
+      ({ cells }) =>
+        wanted.every(({ name, value }) => getText(cells, name) === value) &&
+        hits.every((hit) => cells.some((index) => hit[index])),
+    )
   }
 
   function countByStatus(some: Row[]): number[] {
-    return boxes.map((_, rank) => some.filter((row) => getRank(row) === rank).length)
+    const counts = boxes.map(() => 0)
+    for (const { rank } of some) counts[rank] = (counts[rank] ?? 0) + 1
+    return counts
   }
 
-  /** Groups rows by a column, with the most severe group first. */
+  /** Groups rows by each line of a column, with the most severe group first. */
   function groupRows(some: Row[], column: string): Group[] {
     const groups = new Map<string, Row[]>()
     for (const row of some) {
-      const name = getCell(row, column)
-      if (!groups.get(name)?.push(row)) groups.set(name, [row])
+      for (const name of getText(row.cells, column).split('\n')) {
+        if (!groups.get(name)?.push(row)) groups.set(name, [row])
+      }
     }
     return [...groups]
       .map(([name, members]) => ({ name, members, counts: countByStatus(members) }))
@@ -58,9 +78,9 @@ export function runPage(columns: readonly string[]): void {
 
   function renderRow(row: Row): HTMLElement {
     const view = copyTemplate('row')
-    view.className += ` ${boxes[getRank(row)]?.dataset.tone}`
+    view.className += ` ${boxes[row.rank]?.dataset.tone}`
     for (const slot of view.querySelectorAll<HTMLElement>('[data-cell]')) {
-      slot.textContent = getCell(row, slot.dataset.cell)
+      slot.textContent = getText(row.cells, slot.dataset.cell)
     }
     return view
   }
@@ -97,20 +117,24 @@ export function runPage(columns: readonly string[]): void {
   }
 
   function draw(): void {
-    const found = findRows(search.value)
+    const found = findRows()
     const counts = countByStatus(found)
     for (const [at, label] of form.querySelectorAll('label b').entries()) {
       label.textContent = formatNumber(counts[at] ?? 0)
     }
-    const shown = found.filter((row) => boxes[getRank(row)]?.checked)
+    const shown = found.filter((row) => boxes[row.rank]?.checked)
     const groups = groupRows(shown, find<HTMLInputElement>('[name=by]:checked', form).value)
     const isOpen = shown.length <= BATCH || groups.length === 1
     find('#shown').textContent =
-      `${formatNumber(shown.length)} of ${formatNumber(rows.length)} results`
+      `${formatNumber(shown.length)} of ${formatNumber(rows.length)} ${noun}`
     find('#groups').replaceChildren()
     drawBatch(find('#groups'), groups, (group) => renderGroup(group, isOpen))
   }
 
+  for (const select of selects) {
+    const names = new Set(rows.map(({ cells }) => getText(cells, select.name)))
+    for (const name of [...names].sort()) select.add(new Option(name, name))
+  }
   form.oninput = draw
   form.onsubmit = (event) => event.preventDefault()
   document.onkeydown = (event) => {
