@@ -1,8 +1,9 @@
-import type { BrowserContextOptions, Page } from 'playwright-core'
+import type { BrowserContextOptions } from 'playwright-core'
 import { expect, test } from 'vitest'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign, MARKUP, tabTo, visit } from './browser.ts'
+import { findingsOf, groupsOf, tableOf as rows, textsOf, tilesOf as totals } from './findings.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 
 const at = (minute: number) => new Date(Date.UTC(2026, 10, 30, 10, minute)).toISOString()
@@ -53,12 +54,6 @@ function open(records: readonly unknown[], more = '', options?: BrowserContextOp
   return visit(ran.urlOf('page.html'), options)
 }
 
-const rows = async (page: Page, id: string) =>
-  (await page.locator(`#${id} tbody tr:visible`).allInnerTexts()).map((text) =>
-    text.replaceAll(/\s+/g, ' ').trim(),
-  )
-const totals = (page: Page) => page.locator('.tiles b').allInnerTexts()
-
 test.each([
   ['in order', LOG],
   ['backwards', LOG.toReversed()],
@@ -67,13 +62,13 @@ test.each([
   expect(await totals(page)).toEqual(['1', '1', '3', '1'])
   expect(await rows(page, 'policy')).toEqual(['signed 1 1 2 2', 'sbom 0 0 2 0'])
   expect(await rows(page, 'cluster')).toEqual(['prod 1 0 3 1', 'dev 0 1 0 0'])
-  expect(await rows(page, 'image')).toEqual([
-    'registry.example.com/web:1 1 0 3 1',
-    'b.example/bin:1 0 1 0 0',
-  ])
   expect(await page.locator('#audit').innerText()).toContain('1 more review would')
-  expect(await rows(page, 'audit')).toEqual([
-    'prod/shop/Deployment/web Audit sbom: no SBOM registry.example.com/web:1 1 2026-11-30 10:01',
+  expect((await findingsOf(page)).toSorted()).toEqual([
+    'denied Deployment shop/web prod · 1 review signed registry.example.com/web:1',
+    'denied by an error Deployment shop/web dev · 1 review signed b.example/bin:1',
+    'only reported Deployment shop/web prod · 1 review sbom registry.example.com/web:1',
+    'only reported Deployment shop/web prod · 2 reviews signed registry.example.com/web:1',
+    'would be denied Deployment shop/web prod · Audit · 1 review sbom registry.example.com/web:1',
   ])
   expect(await rows(page, 'registries')).toEqual([
     'b.example 1 4,000 ms 4,000 ms 4,000 ms',
@@ -90,10 +85,26 @@ test('a denial has its workload, message and reason, and not the signed sidecar'
     reasons: [{ image: 'app:1', attestor: 'release', reason: 'not by this key' }],
   })
   const page = await open([event, { ...event, uid: 'again', time: at(5) }])
-  expect(await rows(page, 'denied')).toEqual([
-    'prod/shop/Deployment/web signed: must be signed app:1 attestor release: not by this key 2 2026-11-30 10:05',
+  await page.locator('.row summary').click()
+  expect(await findingsOf(page)).toEqual([
+    'denied Deployment shop/web prod · 2 reviews signed app:1 must be signed attestor release: not by this key Last seen 2026-11-30 10:05 UTC',
   ])
-  expect(await rows(page, 'image')).toEqual(['app:1 2 0 0 0', 'sidecar:1 0 0 0 2'])
+})
+
+test('findings are grouped, filtered and searched', async () => {
+  const page = await open(LOG)
+  expect(await groupsOf(page)).toEqual([
+    'prod 1 denied 1 would be denied 2 only reported',
+    'dev 1 denied by an error',
+  ])
+  await page.getByLabel('By image').check()
+  await page.getByLabel('only reported').uncheck()
+  expect(await groupsOf(page)).toEqual([
+    'registry.example.com/web:1 1 denied 1 would be denied',
+    'b.example/bin:1 1 denied by an error',
+  ])
+  await page.getByRole('searchbox').fill('no sbom')
+  expect(await groupsOf(page)).toEqual(['registry.example.com/web:1 1 would be denied'])
 })
 
 test('bars are as high as their counts', async () => {
@@ -124,7 +135,9 @@ test.each([
 
 test('a cut log without reviews is not shown as a quiet day', async () => {
   const page = await open(['{"level":"warn","event":"pol'])
-  expect(await page.locator('main').innerText()).toMatch(/^Incomplete.*log:1: .* cut.*No reviews/s)
+  expect(await page.locator('main').innerText()).toMatch(
+    /^Incomplete.*log:1: .* truncated.*No reviews/s,
+  )
 })
 
 test.each(SCREENS)(
@@ -142,15 +155,15 @@ test.each(SCREENS)(
     const refused = eventWith({ ...tainted, ...denied, uid: 'refused' })
     const page = await open([...LOG, eventWith(tainted), refused, '{"cut'], '', screen)
     expect(await legibilityOf(page)).toEqual({ scheme: screen.colorScheme, faint: [], cutOff: [] })
-    for (const id of ['denied', 'audit', 'policy', 'cluster', 'image']) {
+    for (const id of ['groups', 'audit', 'policy', 'cluster']) {
       expect(await page.locator(`#${id}`).innerText()).toContain(MARKUP)
     }
-    expect(await page.locator('marquee, script').count()).toBe(0)
+    expect(await page.locator('marquee').count()).toBe(0)
     expect(await page.content()).not.toContain('\u202e')
   },
 )
 
-test('of 20,000 workloads over years a few are listed, and the keyboard shows more', async () => {
+test('of 20,000 workloads over years a few are drawn, and all are searched', async () => {
   const many = Array.from({ length: 20_000 }, (_, index) =>
     eventWith({
       ...audited,
@@ -162,10 +175,17 @@ test('of 20,000 workloads over years a few are listed, and the keyboard shows mo
   )
   const page = await open(many)
   expect(await totals(page)).toEqual(['0', '0', '20,000', '0'])
-  expect((await page.content()).length).toBeLessThan(250_000)
-  expect(await rows(page, 'audit')).toHaveLength(8)
-  await tabTo(page.locator('#audit').getByLabel('Show 100 rows'))
+  expect(await findingsOf(page)).toHaveLength(50)
+  await page.keyboard.type('/api:12345')
+  expect(await textsOf(page.locator('[data-cell=workload]'))).toEqual(['Deployment shop/web-12345'])
+})
+
+test('of 150 clusters a few are listed, and the keyboard shows more', async () => {
+  const many = Array.from({ length: 150 }, (_, index) => eventWith({ cluster: `c${index}` }))
+  const page = await open(many)
+  expect(await rows(page, 'cluster')).toHaveLength(8)
+  await tabTo(page.getByLabel('Show 100 rows'))
   await page.keyboard.press('Space')
-  expect(await rows(page, 'audit')).toHaveLength(100)
-  expect(await page.locator('#audit').innerText()).toContain('19,900 more are not listed')
+  expect(await rows(page, 'cluster')).toHaveLength(100)
+  expect(await page.locator('#cluster').innerText()).toContain('50 more are not listed')
 })

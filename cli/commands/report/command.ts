@@ -60,7 +60,7 @@ export function reportCommand(cli: Cli): Command {
         .hideHelp(),
     )
     .addOption(outputFileOption())
-    .option('--html <file>', 'write an HTML page with verdicts over time and what Audit admits')
+    .option('--html <file>', 'write an HTML page with verdicts over time and searchable findings')
     .option('--since <time>', 'ignore older decisions: 24h, or 2026-11-30T00:00:00Z')
     .option('--cluster <name...>', 'these clusters only')
     .option('--policy <name...>', 'these policies only, by name or namespace/name')
@@ -121,7 +121,7 @@ async function report(io: Io, files: readonly string[], options: ReportOptions):
   const results = fold?.results() ?? []
   const gaps = [...describeGaps(read), ...coverage.gaps()]
   for (const file of pages) {
-    if (tally) await writeOutput(io, file, () => [renderPage(tally, filters, gaps)])
+    if (tally) await writeOutput(io, file, () => renderPage(tally, filters, gaps))
   }
   if (writer) await writeOutput(io, outputFile, (to) => writer(to, results))
   io.err(escapeOutput(io, notes(fold?.omitted, gaps, results, options)))

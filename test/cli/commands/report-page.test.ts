@@ -40,11 +40,11 @@ describe('the page of a log', () => {
     expect([code, out]).toEqual([0, expect.stringContaining('77 ms')])
   })
 
-  test('escapes a message, and names the first images of a workload', async () => {
+  test('escapes a message, and names every failing image of a workload', async () => {
     const images = [...'abcde'].map((image) => ({ image, verifiedBy: [] }))
     const { out } = await pageOf([eventWith({ ...AUDITED, images, message: '<b>"\u202e' })])
-    expect(out).toContain('signed: &#60;b&#62;&#34;\\u202e</p>')
-    expect(out).toMatch(/>a<.*>b<.*>c<.*and 2 more images/s)
+    expect(out).toContain('>&#60;b&#62;&#34;\\u202e</p>')
+    expect(out).toMatch(/>a<.*>b<.*>c<.*>d<.*>e</s)
   })
 
   const SIDECAR = { image: 'app:10', verifiedBy: ['release'] }
@@ -74,23 +74,20 @@ describe('the page of a log', () => {
     for (const ordered of [events, events.toReversed()]) {
       const tally = new Tally({})
       for (const event of ordered) tally.add(event)
-      for (const [image, { denied, admitted }] of tally.images.named) {
-        expect([image, denied, admitted]).toEqual(
-          blamed.includes(image) ? [image, 1, 0] : [image, 0, 1],
-        )
-      }
+      const found = tally.findings.list().flatMap(({ images }) => images)
+      expect(found.toSorted()).toEqual(blamed.toSorted())
     }
   })
 
-  test('keeps no more of a workload than it shows', () => {
+  test('keeps no more of a finding than it shows', () => {
     const tally = new Tally({})
     const images = Array.from({ length: 50 }, (_, at) => ({
       image: `registry.example.com/shop/api-${at}:1`,
       verifiedBy: [],
     }))
     tally.add(eventWith({ ...AUDITED, images, message: 'x'.repeat(8000) }))
-    const sizes = [...tally.audited.named.values()].map((row) => JSON.stringify(row).length)
-    expect(sizes).toHaveLength(1)
-    expect(sizes[0]).toBeLessThan(1000)
+    const sizes = tally.findings.list().map((row) => JSON.stringify(row).length)
+    expect(sizes).toHaveLength(50)
+    expect(Math.max(...sizes)).toBeLessThan(1000)
   })
 })

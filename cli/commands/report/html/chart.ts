@@ -1,7 +1,8 @@
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+import { renderCard } from '#shared/reports/html/summary.ts'
 import { html, type Markup } from '#shared/reports/html/template.ts'
 import { OUTCOMES, type OutcomeCounts, type ReviewOutcome, sumCounts } from './counts.ts'
-import { formatPercent, formatTime, LABELS, renderCard } from './parts.ts'
+import { formatPercent, formatTime, LABELS } from './parts.ts'
 import { DAY_MS, HOUR_MS, MINUTE_MS, type Timeline } from './timeline.ts'
 
 interface Bar {

@@ -6,6 +6,8 @@ export const OUTCOMES = ['denied', 'undecided', 'warned', 'admitted'] as const
 export type ReviewOutcome = (typeof OUTCOMES)[number]
 export type OutcomeCounts = Record<ReviewOutcome, number>
 
+export const NO_POLICY = '(before any policy)'
+
 export function createCounts(): OutcomeCounts {
   return { denied: 0, undecided: 0, warned: 0, admitted: 0 }
 }
@@ -20,6 +22,11 @@ export function getOutcome({ status, action, verdict }: PolicyEvent): ReviewOutc
   // A violation that predates an update has the action `deny`, but is admitted.
   if (action !== 'deny' || verdict === 'allow') return 'warned'
   return status === 'fail' ? 'denied' : 'undecided'
+}
+
+/** Admitted only because of `Audit`, `Warn` or a cluster in audit mode. */
+export function isAudited({ verdict, status, action }: PolicyEvent): boolean {
+  return verdict === 'allow' && (status === 'fail' || status === 'error') && action !== 'deny'
 }
 
 export function pickWorse(a: ReviewOutcome, b: ReviewOutcome): ReviewOutcome {

@@ -1,27 +1,14 @@
 import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+import { renderCard, renderChips, renderFigure, renderTable } from '#shared/reports/html/summary.ts'
 import { html, type Markup } from '#shared/reports/html/template.ts'
 import { OUTCOMES, type OutcomeCounts, type Rows, sumCounts } from './counts.ts'
-import {
-  formatPercent,
-  formatTime,
-  LABELS,
-  renderCard,
-  renderFigure,
-  renderTable,
-  shorten,
-} from './parts.ts'
-import type { FailingWorkload, Tally } from './tally.ts'
+import { formatPercent, LABELS, shorten } from './parts.ts'
+import type { Tally } from './tally.ts'
 
-/** How many policies are listed above the table of workloads. */
-const SOME = 12
+const advice = 'Narrow the report with --since, --cluster or --policy, or use -o csv.'
 
-/** Outcomes by policy, cluster or image, worst first. */
-export function renderCounts(
-  noun: string,
-  note: string,
-  rows: Rows<OutcomeCounts>,
-  labels = LABELS,
-): Markup {
+/** Outcomes by policy or cluster, worst first. */
+export function renderCounts(noun: string, note: string, rows: Rows<OutcomeCounts>): Markup {
   const refused = ({ denied, undecided }: OutcomeCounts) => denied + undecided
   const sorted = [...rows.named].sort(
     ([name, a], [other, b]) =>
@@ -36,74 +23,23 @@ export function renderCounts(
         html`<i class="${each}" style="width:${formatPercent(counts[each], sumCounts(counts))}"></i>`,
     )
     return html`<th scope="row">${shorten(name)}<span class="meter">${shares}</span></th>
-      ${OUTCOMES.map((each) => renderFigure(labels[each], numberText(counts[each]), counts[each] > 0 ? each : 'none'))}`
+      ${OUTCOMES.map((each) => renderFigure(LABELS[each], numberText(counts[each]), counts[each] > 0 ? each : 'none'))}`
   }
-  const columns = [noun, ...OUTCOMES.map((each) => labels[each])]
-  const body =
-    sorted.length > 0 && renderTable({ columns, rows: sorted, cells, isFull: rows.isFull })
+  const columns = [noun, ...OUTCOMES.map((each) => LABELS[each])]
+  const body = sorted.length > 0 && renderTable({ columns, rows: sorted, cells, advice })
   return renderCard(noun.toLowerCase(), `By ${noun.toLowerCase()}`, note, body)
 }
 
-/** Returns false if no review was denied. */
-export function renderDenied({ denied }: Tally): Markup | false {
-  if (denied.named.size === 0) return false
-  const note =
-    'As cluster/namespace/kind/name, with the last message of each policy. A workload may have been fixed since.'
-  return renderCard('denied', 'Denied workloads', note, renderWorkloadTable(denied, 'denied'))
-}
-
-export function renderAudit({ audited, wouldDeny, wouldDenyBy }: Tally): Markup {
+export function renderAudit({ wouldDeny, wouldDenyBy }: Tally): Markup {
   const title = 'If Audit became Deny'
   if (wouldDeny === 0) {
     const note =
       'Nothing more would be denied: no review in this log was admitted only by Audit, Warn or audit mode.'
     return renderCard('audit', title, note, false)
   }
-  const note = `${counted(wouldDeny, 'more review')} would have been denied. Audit, Warn or audit mode admitted them. An update that brings no new image may pass even under Deny, and a workload may have been fixed since.`
-  const policies = [...wouldDenyBy.named].sort(([, a], [, b]) => b.reviews - a.reviews)
-  const badges = policies
-    .slice(0, SOME)
-    .map(([name, { reviews }]) => html`<li>${shorten(name)} <b>${numberText(reviews)}</b></li>`)
-  return renderCard(
-    'audit',
-    title,
-    note,
-    html`<ul class="chips warned">${badges}${policies.length > SOME && html`<li>and ${numberText(policies.length - SOME)} more</li>`}</ul>
-      ${renderWorkloadTable(audited, 'warned')}`,
-  )
-}
-
-function renderWorkloadTable(workloads: Rows<FailingWorkload>, tone: 'denied' | 'warned'): Markup {
-  return renderTable({
-    columns: ['Workload', 'Reviews', 'Last seen'],
-    rows: [...workloads.named.values()].sort((a, b) => b.reviews - a.reviews || b.time - a.time),
-    cells: (row) => html`${renderWorkloadCell(row)}
-      ${renderFigure('Reviews', numberText(row.reviews), tone)}${renderFigure('Last seen', formatTime(row.time))}`,
-    isFull: workloads.isFull,
-  })
-}
-
-function renderWorkloadCell({
-  workload,
-  last,
-  message,
-  images,
-  imageCount,
-}: FailingWorkload): Markup {
-  const { policy = '', status, operation, action, mode } = last
-  const by = mode === 'audit' ? 'audit mode' : action === 'warn' ? 'Warn' : 'Audit'
-  const imageLines = images.map(
-    ({ image, reasons }) => html`<p><code class="muted">${shorten(image)}</code></p>
-      ${reasons.map((reason) => html`<p class="reason muted">${reason}</p>`)}`,
-  )
-  return html`<th scope="row">
-      <b>${shorten(workload)}</b> ${action !== 'deny' && html`<span class="badge warned">${by}</span>`}
-      ${status === 'error' && html`<span class="badge undecided">error</span>`}
-      ${operation === 'UPDATE' && html`<span class="badge skipped">update</span>`}
-      <p>${shorten(policy)}${message !== '' && `: ${message}`}</p>
-      ${imageLines}
-      ${imageCount > images.length && html`<p class="muted">and ${counted(imageCount - images.length, 'more image')}</p>`}
-    </th>`
+  const note = `${counted(wouldDeny, 'more review')} would have been denied. Audit, Warn or audit mode admitted them. An update that brings no new image may pass even under Deny, and a workload may have been fixed since. The findings marked "would be denied" name the workloads.`
+  const policies = [...wouldDenyBy.named].map(([name, { reviews }]) => [name, reviews] as const)
+  return renderCard('audit', title, note, renderChips('warned', policies))
 }
 
 export function renderRegistries({ registries: { called, verified } }: Tally): Markup {
@@ -125,6 +61,7 @@ export function renderRegistries({ registries: { called, verified } }: Tally): M
   const body = renderTable({
     columns: ['Registry', 'Reviews', 'Median', '95th percentile', 'Slowest'],
     rows,
+    advice,
     cells: ({ registry, reviews, median, p95, max }) =>
       html`<th scope="row">${shorten(registry)}<span class="meter"><i class="changed" style="width:${formatPercent(p95, longest)}"></i></span></th>
         ${renderFigure('Reviews', numberText(reviews))}${renderFigure('Median', ms(median))}

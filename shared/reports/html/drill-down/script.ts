@@ -34,7 +34,8 @@ export function runDrillDown({ columns, noun, hasLineNumbers }: ScriptSettings):
   const selects = [...form.querySelectorAll('select')]
 
   const texts: string[] = []
-  const getText = (cells: number[], column = '') => texts[cells[columns.indexOf(column)] ?? -1] ?? ''
+  const getText = (cells: number[], column = '') =>
+    texts[cells[columns.indexOf(column)] ?? -1] ?? ''
   const packed: (string | number)[][] = JSON.parse(find('#rows').textContent)
   const statuses = boxes.map((box) => box.value)
   const rows: Row[] = packed

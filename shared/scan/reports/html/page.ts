@@ -2,7 +2,11 @@ import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { printable } from '../../../reports/escape.ts'
-import { type DrillDown, renderDrillDown, renderPageWithRows } from '../../../reports/html/drill-down/page.ts'
+import {
+  type DrillDown,
+  renderDrillDown,
+  renderPageWithRows,
+} from '../../../reports/html/drill-down/page.ts'
 import { renderMasthead, renderTime } from '../../../reports/html/page.ts'
 import { html, type Markup, renderList } from '../../../reports/html/template.ts'
 import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
@@ -58,7 +62,11 @@ export function renderHtml(report: ScanReport, settings: ReportSettings): Iterab
     columns: COLUMNS,
     noun: 'results',
     hasLineNumbers: true,
-    statuses: Object.entries(TONES).map(([name, tone]) => ({ name, tone, isHidden: !shown.includes(name) })),
+    statuses: Object.entries(TONES).map(([name, tone]) => ({
+      name,
+      tone,
+      isHidden: !shown.includes(name),
+    })),
     groupBy: ['policy', 'file', 'namespace'],
     template: ROW,
     rows: getRows(report, settings),
