@@ -1,0 +1,69 @@
+import { describe, expect, test } from 'vitest'
+import { attest } from '#cli/emulators/publish/sign.ts'
+import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
+import { callFor, podWith, requestFor } from '#test/fakes/world.ts'
+import {
+  attested,
+  byKey,
+  image,
+  only,
+  PROVENANCE,
+  policy,
+  SLSA,
+  useWorld,
+  verdict,
+  world,
+} from './setup.ts'
+
+useWorld()
+
+describe('what an instance remembers', () => {
+  test('an attestation that verified, with its payload', async () => {
+    const one = await attested()
+    const engine = await world.engine([policy()])
+    const pinned = podWith([one.pinned])
+    expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(true)
+    world.registry.requests.length = 0
+    expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(true)
+    expect(world.registry.requests).toEqual([])
+  })
+
+  test('that there was none, for a moment only', async () => {
+    const one = await image()
+    const engine = await world.engine([policy()])
+    const pinned = podWith([one.pinned])
+    const admits = async () => (await engine.validate(requestFor(pinned), callFor())).allowed
+    expect(await admits()).toBe(false)
+    await attest(one.target, one, world.signers.release, PROVENANCE)
+    expect(await admits()).toBe(false)
+    world.clock.now += REJECTION_TTL_MS
+    expect(await admits()).toBe(true)
+  })
+
+  test('nothing of an outage', async () => {
+    const one = await attested()
+    const engine = await world.engine([policy()])
+    const pinned = podWith([one.pinned])
+    const heal = world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
+    expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(false)
+    heal()
+    expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(true)
+  })
+
+  test('nothing of one type for another, or of one attestor for another', async () => {
+    const one = await attested()
+    const count = (attestation: string, attestor: string) =>
+      `verifyAttestationSignatures(images.containers[0], attestations.${attestation}, [attestors.${attestor}])`
+    const text = policy({
+      attestors: [byKey('release'), byKey('audit')],
+      attestations: [
+        { name: 'slsa', intoto: { type: SLSA } },
+        { name: 'vuln', intoto: { type: 'vuln' } },
+      ],
+      ...only(
+        `[${count('slsa', 'release')}, ${count('vuln', 'release')}, ${count('slsa', 'audit')}] == [1, 0, 0]`,
+      ),
+    })
+    expect(await verdict(text, one)).toBe('admitted')
+  })
+})

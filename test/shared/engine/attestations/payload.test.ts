@@ -1,0 +1,208 @@
+import { describe, expect, test } from 'vitest'
+import { type Attested, createAttestationLayer } from '#cli/emulators/publish/formats.ts'
+import { attest, pushAttestationTag } from '#cli/emulators/publish/sign.ts'
+import { said } from '#test/fakes/world.ts'
+import {
+  attested,
+  byKey,
+  decide,
+  image,
+  only,
+  PROVENANCE,
+  policy,
+  SLSA,
+  useWorld,
+  VULN,
+  verdict,
+  world,
+} from './setup.ts'
+
+useWorld()
+
+const BUILDER = 'https://ci.example.com/builder'
+
+/** Nobody can say whether this one signed: there is no KMS here. */
+const UNKNOWN = {
+  name: 'unknown',
+  cosign: {
+    key: { kms: 'awskms:///arn:aws:kms:eu-west-1:111122223333:alias/a' },
+    ctlog: { insecureIgnoreTlog: true },
+  },
+}
+
+describe('extractPayload', () => {
+  const PAYLOAD = 'extractPayload(images.containers[0], attestations.slsa)'
+  const COUNT =
+    'verifyAttestationSignatures(images.containers[0], attestations.slsa, [attestors.release])'
+  const builtBy = (id: string): Partial<Attested> => ({ predicate: { builder: { id } } })
+  const NOT_BEFORE =
+    'Policy built error: failed to evaluate policy: failed to get payload: intoto attestation payload cannot be fetch before verifying intoto attestation'
+
+  test.each([
+    { name: 'without a verification', expression: `${PAYLOAD}.predicate.runs == 3` },
+    {
+      name: 'before the verification',
+      expression: `${PAYLOAD}.predicate.runs == 3 && ${COUNT} > 0`,
+    },
+    {
+      name: 'after verifying another attestation',
+      expression: `verifyAttestationSignatures(images.containers[0], attestations.vuln, [attestors.release]) == 0 && ${PAYLOAD}.predicate.runs == 3`,
+    },
+  ])('is an error $name', async ({ expression }) => {
+    const one = await attested()
+    const attestations = [
+      { name: 'slsa', intoto: { type: SLSA } },
+      { name: 'vuln', intoto: { type: VULN } },
+    ]
+    expect(await verdict(policy({ ...only(expression), attestations }), one)).toBe(NOT_BEFORE)
+  })
+
+  test('is an error after a verification that nobody passed', async () => {
+    const one = await attested({}, 'other')
+    const found = await verdict(
+      policy(only(`${COUNT} == 0 && ${PAYLOAD}.predicate.runs == 3`)),
+      one,
+    )
+    expect(found.split(' | ')[0]).toBe(NOT_BEFORE)
+  })
+
+  test('waits for a verification that something else made unnecessary', async () => {
+    const one = await attested()
+    const validations = [
+      { expression: `${COUNT} > 0 || true` },
+      { expression: `${PAYLOAD}.predicate.runs == 3` },
+    ]
+    expect(await verdict(policy({ validations }), one)).toBe('admitted')
+  })
+
+  test('works in variables, messages and audit annotations', async () => {
+    const one = await attested()
+    const spec = {
+      variables: [
+        { name: 'count', expression: COUNT },
+        { name: 'payload', expression: PAYLOAD },
+      ],
+      auditAnnotations: [
+        { key: 'builder', valueExpression: 'string(variables.payload.predicate.builder.id)' },
+      ],
+    }
+    const expression = 'variables.count > 0 && variables.payload.predicate.runs == 3'
+    const { validated } = await decide(policy({ ...only(expression), spec }), one)
+    expect(said(validated)).toBe('admitted')
+    expect(JSON.stringify(validated.auditAnnotations)).toContain(BUILDER)
+  })
+
+  describe('of several that verify', () => {
+    test('is the last layer of the .att tag', async () => {
+      const one = await image()
+      const layers = await Promise.all(
+        ['https://a.example.com', 'https://b.example.com', BUILDER].map((id) =>
+          createAttestationLayer(one, world.signers.release, { ...PROVENANCE, ...builtBy(id) }),
+        ),
+      )
+      await pushAttestationTag(one.target, one.digest, layers)
+      expect(await verdict(policy(), one)).toBe('admitted')
+      await pushAttestationTag(one.target, one.digest, layers.toReversed())
+      expect(await verdict(policy(), one)).toBe('Policy built failed: built elsewhere')
+    })
+
+    test('is the last bundle of the listing, before any layer', async () => {
+      const one = await attested(builtBy('https://tag.example.com'))
+      for (const id of ['https://a.example.com', BUILDER]) {
+        const layout = 'dsse'
+        await attest(one.target, one, world.signers.release, {
+          ...PROVENANCE,
+          ...builtBy(id),
+          layout,
+        })
+      }
+      expect(await verdict(policy(), one)).toBe('admitted')
+    })
+
+    test('is the last of more layers than are looked at', async () => {
+      const one = await image()
+      const old = { ...PROVENANCE, ...builtBy('https://old.example.com') }
+      const before = await createAttestationLayer(one, world.signers.release, old)
+      const ours = await createAttestationLayer(one, world.signers.release, PROVENANCE)
+      await pushAttestationTag(one.target, one.digest, [...Array(1010).fill(before), ours])
+      expect(await verdict(policy(), one)).toBe('admitted')
+    })
+
+    test('is the last that verifies, whoever attached others', async () => {
+      const one = await image()
+      const ours = await createAttestationLayer(one, world.signers.release, PROVENANCE)
+      const evil = { ...PROVENANCE, ...builtBy('https://evil.example.com') }
+      const theirs = await createAttestationLayer(one, world.signers.other, evil)
+      await pushAttestationTag(one.target, one.digest, [theirs, ours, theirs, theirs, theirs])
+      expect(await verdict(policy(), one)).toBe('admitted')
+    })
+
+    test('is none while one that might come first cannot be read', async () => {
+      const one = await image()
+      const layers = await Promise.all(
+        ['https://old.example.com', 'https://new.example.com'].map((id) =>
+          createAttestationLayer(one, world.signers.release, { ...PROVENANCE, ...builtBy(id) }),
+        ),
+      )
+      await pushAttestationTag(one.target, one.digest, layers)
+      world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\/referrers\// })
+      const validations = [{ expression: `${COUNT} > 0` }, { expression: `${PAYLOAD} != null` }]
+      expect(await verdict(policy({ validations }), one)).toMatch(
+        /^Policy built error: registry \S+ is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor release: .*answered 500/,
+      )
+      expect(await verdict(policy(only(`${COUNT} > 0`)), one)).toBe('admitted')
+    })
+
+    test('is that of the attestor who was asked first', async () => {
+      const one = await image()
+      const layers = [
+        await createAttestationLayer(one, world.signers.release, PROVENANCE),
+        await createAttestationLayer(one, world.signers.audit, {
+          ...PROVENANCE,
+          ...builtBy('https://audit.example.com'),
+        }),
+      ]
+      await pushAttestationTag(one.target, one.digest, layers)
+      const text = (list: string, id: string) =>
+        policy({
+          attestors: [byKey('release'), byKey('audit')],
+          ...only(
+            `verifyAttestationSignatures(images.containers[0], attestations.slsa, [${list}]) == 2 && ${PAYLOAD}.predicate.builder.id == "${id}"`,
+          ),
+        })
+      expect(await verdict(text('attestors.release, attestors.audit', BUILDER), one)).toBe(
+        'admitted',
+      )
+      expect(
+        await verdict(text('attestors.audit, attestors.release', 'https://audit.example.com'), one),
+      ).toBe('admitted')
+    })
+  })
+
+  test('is an error while an attestor that was asked cannot be told, though another is good', async () => {
+    const one = await attested()
+    const count = `verifyAttestationSignatures(images.containers[0], attestations.slsa, [attestors.unknown, attestors.release])`
+    const attestors = [byKey('release'), UNKNOWN]
+    expect(await verdict(policy({ attestors, ...only(`${count} > 0`) }), one)).toBe('admitted')
+    const both = `${count} > 0 && ${PAYLOAD}.predicate.runs == 3`
+    expect(await verdict(policy({ attestors, ...only(both) }), one)).toMatch(
+      /^Policy built error: the key service is unavailable: failed to evaluate policy: could not verify image \S+, attestation slsa, attestor unknown: no KMS here/,
+    )
+    // Nor while a signature is left out of a count: with it the payload might not have been asked for.
+    const signed = await world.push('attested/signed', ['release'])
+    const stored = { mediaType: '', digest: signed.digest, size: 1 }
+    const target = { url: world.registry.url, repository: 'attested/signed' }
+    await attest(target, { descriptor: stored, reference: '' }, world.signers.release, PROVENANCE)
+    const signature = `verifyImageSignatures(images.containers[0], [attestors.unknown, attestors.release]) > 0`
+    const onlyOurs = `${COUNT} > 0 && ${PAYLOAD}.predicate.runs == 3`
+    expect(
+      await verdict(policy({ attestors, ...only(`${signature} && ${onlyOurs}`) }), signed),
+    ).toMatch(/^Policy built error: .* attestor unknown: no KMS here/)
+    expect(
+      await verdict(policy({ attestors, ...only(`${onlyOurs} && ${signature}`) }), signed),
+    ).toBe('admitted')
+    expect(await verdict(policy({ attestors, ...only(`${count} > 1`) }), one)).toMatch(
+      /^Policy built error: .*attestor unknown: no KMS here/,
+    )
+  })
+})

@@ -1,0 +1,195 @@
+import { describe, expect, test } from 'vitest'
+import {
+  createAttestation,
+  createAttestationLayer,
+  envelopeBundle,
+  toBundleReferrer,
+  toBytes,
+} from '#cli/emulators/publish/formats.ts'
+import { pushReferrer } from '#cli/emulators/publish/push.ts'
+import { attest, pushAttestationTag } from '#cli/emulators/publish/sign.ts'
+import type { EngineOptions } from '#shared/engine/instance.ts'
+import type { Engine } from '#shared/engine/types.ts'
+import { SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { attestationTag } from '#shared/signature/layouts/cosign.ts'
+import { callFor, type PushedImage, patched, podWith, requestFor, said } from '#test/fakes/world.ts'
+import {
+  attested,
+  image,
+  only,
+  PROVENANCE,
+  policy,
+  RIGHT,
+  SLSA,
+  useWorld,
+  VERIFIED,
+  world,
+} from './setup.ts'
+
+useWorld()
+
+describe('what the seal carries', () => {
+  /** The object as mutate leaves it, and engines that know nothing. */
+  async function handedOver(
+    one: PushedImage,
+    text: string,
+    options?: Partial<EngineOptions>,
+  ): Promise<{
+    final: ReturnType<typeof podWith>
+    fresh: Engine
+    warm: Engine
+  }> {
+    const warm = await world.engine([text], options)
+    const pod = podWith([one.tagged])
+    const mutated = await warm.mutate(requestFor(pod), callFor())
+    const final = patched(pod, mutated)
+    world.registry.requests.length = 0
+    return { final, warm, fresh: await world.engine([text], options) }
+  }
+  const urls = () =>
+    world.registry.requests.map(({ url }) => url.replace(/^\/v2\/attested\/\d+/, ''))
+  const validate = (engine: Engine, final: ReturnType<typeof podWith>) =>
+    engine.validate(requestFor(final), callFor())
+  const verifyOnly = () => policy(only(VERIFIED))
+  const blobOf = (one: PushedImage) => {
+    const stored = world.registry.repositories.get(one.target.repository)
+    const manifest = stored?.manifest(attestationTag(one.digest))
+    return JSON.parse(manifest?.bytes.toString() ?? '{}').layers.at(-1).digest as string
+  }
+  const STRICT = { outcomes: { onMissing: 'deny' as const, lifetimeMs: 120_000 } }
+
+  test.each([
+    { mode: 'verify', options: {} },
+    { mode: 'deny', options: STRICT },
+  ])('a verification needs no outside call in validate (onMissing: $mode)', async ({ options }) => {
+    const one = await attested()
+    const { final } = await handedOver(one, verifyOnly(), options)
+    const offline = await world.engine([verifyOnly()], {
+      ...options,
+      live: () => Promise.reject(new Error('nothing may be found out live')),
+    })
+    const validated = await validate(offline, final)
+    expect(said(validated)).toBe('admitted')
+    expect(validated.record).toMatchObject({ seal: 'open', calls: { registry: 0, kms: 0 } })
+    expect(urls()).toEqual([])
+  })
+
+  test.each([
+    { mode: 'verify', options: {} },
+    { mode: 'deny', options: STRICT },
+  ])('a payload takes one blob, by its digest (onMissing: $mode)', async ({ options }) => {
+    const one = await attested()
+    const { final, fresh } = await handedOver(one, policy(), options)
+    expect(said(await validate(fresh, final))).toBe('admitted')
+    expect(urls()).toEqual([`/blobs/${blobOf(one)}`])
+  })
+
+  test('a payload in a bundle, and that of a referrer, too', async () => {
+    const one = await attested({ layout: 'dsse' })
+    const { final, fresh } = await handedOver(one, policy())
+    expect(said(await validate(fresh, final))).toBe('admitted')
+    expect(urls()).toHaveLength(1)
+  })
+
+  describe('a second payload beside the signed one is never read', () => {
+    const elsewhere = { ...PROVENANCE, predicate: { builder: { id: 'https://evil.example.com' } } }
+    const forged = Buffer.from(JSON.stringify({ predicate: RIGHT })).toString('base64')
+    const denial = async (one: PushedImage) => {
+      const { final, fresh } = await handedOver(one, policy())
+      return said(await validate(fresh, final))
+    }
+    const REFUSED = /^Policy built failed: no provenance .*both a payload and a dsseEnvelope/
+
+    test.each(['dsseEnvelope', 'dsseEnv\\u0065lope'])('as %s in an envelope', async (name) => {
+      const one = await image()
+      const layer = await createAttestationLayer(one, world.signers.release, elsewhere)
+      const signed = JSON.parse(Buffer.from(layer.bytes).toString())
+      const text = JSON.stringify({ ...signed, dsseEnvelope: { ...signed, payload: forged } })
+      const bytes = Buffer.from(text.replace('dsseEnvelope', name))
+      await pushAttestationTag(one.target, one.digest, [{ ...layer, bytes }])
+      expect(await denial(one)).toMatch(REFUSED)
+    })
+
+    test.each(['dsseEnvelope', 'dsseEnv\\u0065lope'])('beside the %s of a bundle', async (name) => {
+      const one = await image()
+      const statement = toBytes(createAttestation(one, elsewhere))
+      const signed = await envelopeBundle(statement, world.signers.release)
+      const text = JSON.stringify({ payload: forged, ...signed }).replace('dsseEnvelope', name)
+      const referrer = toBundleReferrer(signed, 'dsse', SLSA)
+      const layers = referrer.layers.map((layer) => ({ ...layer, bytes: Buffer.from(text) }))
+      await pushReferrer(one.target, one.descriptor, { ...referrer, layers })
+      expect(await denial(one)).toMatch(REFUSED)
+    })
+  })
+
+  test('an instance that has the payload asks nobody', async () => {
+    const one = await attested()
+    const { final, warm } = await handedOver(one, policy())
+    expect(said(await validate(warm, final))).toBe('admitted')
+    expect(urls()).toEqual([])
+  })
+
+  test('another attestation in the place of the sealed one is not read', async () => {
+    const one = await attested()
+    const { final, fresh } = await handedOver(one, policy())
+    const evil = { ...PROVENANCE, predicate: { builder: { id: 'https://new.example.com' } } }
+    await attest(one.target, one, world.signers.release, evil)
+    expect(said(await validate(fresh, final))).toBe('admitted')
+  })
+
+  test('other bytes under the digest of the sealed blob are refused', async () => {
+    const one = await attested()
+    const { final, fresh } = await handedOver(one, policy())
+    world.registry.failures.add({ kind: 'wrong-bytes' }, { on: /\/blobs\// })
+    expect(said(await validate(fresh, final))).toMatch(
+      /^Policy built error: failed to evaluate policy: failed to get payload: .*(hashes to sha256:|expected sha256:|not \d+ bytes)/,
+    )
+  })
+
+  test.each([
+    { mode: 'verify', options: {} },
+    { mode: 'deny', options: STRICT },
+  ])(
+    'a sealed blob that is gone is refused, nothing else is looked for (onMissing: $mode)',
+    async ({ options }) => {
+      const one = await attested()
+      const { final, fresh } = await handedOver(one, policy(), options)
+      world.registry.repositories.get(one.target.repository)?.blobs.delete(blobOf(one))
+      expect(said(await validate(fresh, final))).toMatch(
+        /^Policy built error: failed to evaluate policy: failed to get payload: .*does not exist$/,
+      )
+      expect(urls()).toHaveLength(1)
+    },
+  )
+
+  test('a seal with another digest in it does not open, and everything is found out live', async () => {
+    const one = await attested()
+    const { final, fresh } = await handedOver(one, policy())
+    const annotations = (final.metadata as { annotations: Record<string, string> }).annotations
+    const [version, kid, body = '', mac] = annotations[SEAL_ANNOTATION]?.split('.') ?? []
+    const text = Buffer.from(body, 'base64url').toString()
+    expect(text).toContain(blobOf(one))
+    const forged = Buffer.from(text.replace(blobOf(one), `sha256:${'d'.repeat(64)}`)).toString(
+      'base64url',
+    )
+    annotations[SEAL_ANNOTATION] = [version, kid, forged, mac].join('.')
+    const validated = await validate(fresh, final)
+    expect(said(validated)).toBe('admitted')
+    expect(validated.record).toMatchObject({
+      seal: 'refused: its MAC does not match this object',
+    })
+  })
+
+  test('under the strict contract an attestation that the seal does not cover is refused', async () => {
+    const one = await attested({}, 'other')
+    const { final, fresh } = await handedOver(one, verifyOnly(), STRICT)
+    expect(said(await validate(fresh, final))).toBe('Policy built failed: it is false')
+    expect(urls()).toEqual([])
+  })
+
+  test('a reinvoked mutate keeps the seal to the letter', async () => {
+    const one = await attested()
+    const { final, fresh } = await handedOver(one, policy())
+    expect((await fresh.mutate(requestFor(final), callFor())).patch).toEqual([])
+  })
+})

@@ -1,0 +1,71 @@
+import { describe, expect, test } from 'vitest'
+import { applyPatch } from '#shared/admission/patch.ts'
+import { podWith, policyText, requestFor } from '#test/fakes/world.ts'
+import { decodePatch, setUp, signed, unsigned, useSignedImages, world } from './setup.ts'
+
+useSignedImages()
+
+describe('required', () => {
+  const noop = (spec = '') =>
+    policyText(world.keys, {
+      name: 'noop',
+      validations: '    - expression: "true"',
+      spec: `  validationConfigurations: {verifyDigest: false}\n${spec}`,
+    })
+  const real = () =>
+    policyText(world.keys, {
+      name: 'real',
+      spec: `  validationConfigurations: {verifyDigest: false}\n  matchImageReferences: [{glob: "*/shop/signed*"}]`,
+    })
+
+  test.each([
+    { name: 'is met by another policy', images: () => [signed.tagged], met: true },
+    { name: 'names what nobody checked', images: () => [unsigned.tagged], met: false },
+    { name: 'looks at every image', images: () => [signed.tagged, unsigned.tagged], met: false },
+  ])('$name, in any order of policies', async ({ images, met }) => {
+    const expected = met
+      ? undefined
+      : `Policy noop failed: image ${unsigned.tagged} is not verified: no policy performed a signature or attestation check on it`
+    for (const texts of [
+      [noop(), real()],
+      [real(), noop()],
+      [real().replace('name: real', 'name: a'), noop()],
+    ]) {
+      const call = await setUp(texts)
+      const { status } = await call('ivpol/validate', requestFor(podWith(images())))
+      expect(status?.message).toBe(expected)
+    }
+  })
+
+  test('evidence of one request is none for the next', async () => {
+    const call = await setUp([noop(), real()])
+    await call('ivpol/validate', requestFor(podWith([signed.tagged])))
+    const alone = await call('ivpol/validate/noop', requestFor(podWith([signed.tagged])))
+    expect(alone.status.message).toMatch(/no policy performed a signature or attestation check/)
+  })
+})
+
+test('one gone image costs no other its digest, and denies', async () => {
+  const gone = signed.tagged.replace('shop/signed', 'shop/gone')
+  const text = policyText(world.keys, {
+    name: 'pin',
+    spec: `  matchImageReferences: [{glob: "${world.registry.host}/*"}]`,
+    validations: '    - expression: "true"',
+  })
+  const call = await setUp([text])
+  const object = podWith([signed.tagged, gone, unsigned.pinned, 'docker.io/library/xx:1'])
+  const mutated = await call('ivpol/mutate', requestFor(object))
+  const patch = decodePatch(mutated.patch).filter(({ path }) => path.startsWith('/spec'))
+  expect(patch).toEqual([{ op: 'replace', path: '/spec/containers/0/image', value: signed.pinned }])
+  const final = applyPatch(object, decodePatch(mutated.patch))
+  const again = await call('ivpol/mutate', requestFor(final))
+  expect(again.patch).toBeUndefined()
+  const validated = await call('ivpol/validate', requestFor(final))
+  const { message } = validated.status
+  expect(message).toMatch(
+    /^Policy pin error: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: .*tag 1\.0 not found$/,
+  )
+  expect(validated.status.details.causes).toEqual([
+    { reason: 'ImageVerificationError', field: `pin[${gone}]`, message },
+  ])
+})

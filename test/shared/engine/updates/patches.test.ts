@@ -1,0 +1,131 @@
+import { describe, expect, test } from 'vitest'
+import type { Engine } from '#shared/engine/types.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { callFor, patched, policyText, requestFor, said } from '#test/fakes/world.ts'
+import {
+  about,
+  aboutPods,
+  OWNED,
+  objectOf,
+  other,
+  signed,
+  unsigned,
+  useSignedImages,
+  world,
+  write,
+} from './setup.ts'
+
+useSignedImages()
+
+describe('several webhooks on one UPDATE', () => {
+  async function throughAll(engine: Engine, sent: JsonObject, oldObject: JsonObject) {
+    let object = sent
+    const request = () => requestFor(object, { operation: 'UPDATE', oldObject })
+    for (const name of ['first', 'second']) {
+      object = patched(object, await engine.mutate(request(), callFor({ policies: [name] })))
+    }
+    return { object, said: said(await engine.validate(request(), callFor())) }
+  }
+
+  test('verify nothing in a manifest whose tags each of them has pinned one of', async () => {
+    const texts = [
+      ['first', 'signed'],
+      ['second', 'other'],
+    ].map(([name, image]) =>
+      aboutPods({ name, spec: `  matchImageReferences: [{glob: "*/${image}*"}]` }),
+    )
+    const manifest = objectOf('Deployment', { a: signed.tagged, b: other.tagged })
+    const { stored } = await write(await world.engine(texts), manifest)
+    world.reset()
+    expect(await throughAll(await world.engine(texts), manifest, stored)).toEqual({
+      object: stored,
+      said: 'admitted',
+    })
+    expect(world.registry.requests.map(({ method, url }) => `${method} ${url}`).sort()).toEqual([
+      'HEAD /v2/shop/other/manifests/1.0',
+      'HEAD /v2/shop/signed/manifests/1.0',
+    ])
+  })
+
+  test('leave the seal of one whose extractor alone sees the new image', async () => {
+    const spec = '  images:\n    - {name: containers, expression: "[string(object.spec.tool)]"}'
+    const texts = ['first', 'second'].map((name) =>
+      policyText(world.keys, { name, spec: name === 'first' ? spec : '' }),
+    )
+    const engine = await world.engine(texts, {
+      outcomes: { onMissing: 'deny', lifetimeMs: 120_000 },
+    })
+    const using = (tool: string) => objectOf('Pod', { c: signed.pinned }, { spec: { tool } })
+    expect((await throughAll(engine, using(other.pinned), using(signed.pinned))).said).toBe(
+      'admitted',
+    )
+  })
+})
+
+describe('what must not be patched', () => {
+  const mirror = (image: string) =>
+    objectOf(
+      'Pod',
+      { c: image },
+      { metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } },
+    )
+  const by = (group: string, object: JsonObject) => ({
+    ...requestFor(object),
+    userInfo: { username: 'one', groups: [group] },
+  })
+
+  test.each([
+    { name: "a node's mirror Pod is judged by its tag", image: () => signed, says: 'admitted' },
+    { name: 'an unsigned one is refused', image: () => unsigned, says: 'must be signed' },
+    {
+      name: 'so is one of which nobody can tell',
+      image: () => signed,
+      isDown: true,
+      says: 'is unavailable',
+    },
+  ])('$name', async ({ image, isDown, says }) => {
+    if (isDown) world.registry.failures.add({ kind: 'down' })
+    const engine = await world.engine([aboutPods()])
+    const request = by('system:nodes', mirror(image().tagged))
+    expect((await engine.mutate(request, callFor())).patch).toEqual([])
+    expect(said(await engine.validate(request, callFor()))).toContain(says)
+  })
+
+  test('the annotation of a mirror Pod means nothing from anybody else', async () => {
+    const engine = await world.engine([aboutPods()])
+    const request = by('people', mirror(signed.tagged))
+    expect(JSON.stringify((await engine.mutate(request, callFor())).patch)).toContain(signed.pinned)
+    expect(said(await engine.validate(request, callFor()))).toContain('does not have a digest')
+  })
+
+  test.each([
+    ['authentication.k8s.io', 'TokenReview'],
+    ['authorization.k8s.io', 'SubjectAccessReview'],
+  ])('a question to %s gets no annotations from a policy about everything', async (group, kind) => {
+    const engine = await world.engine([about('*', '"*"')])
+    const request = requestFor({ apiVersion: `${group}/v1`, kind, metadata: {}, spec: {} })
+    expect((await engine.mutate(request, callFor())).patch).toEqual([])
+  })
+
+  test('a field of a later Kubernetes stays as it is', async () => {
+    const pod = (image: string) => objectOf('Pod', { c: image }, { spec: { later: [{ a: null }] } })
+    const { stored, said } = await write(await world.engine([aboutPods()]), pod(signed.tagged))
+    expect([said, stored.spec]).toEqual(['admitted', pod(signed.pinned).spec])
+  })
+
+  test('a container keeps its tag when another one is given the same', async () => {
+    const engine = await world.engine([aboutPods()])
+    const pod = (b: string) => objectOf('Pod', { a: signed.tagged, b })
+    const { stored, said } = await write(engine, pod(signed.tagged), pod(other.tagged))
+    expect([said, stored.spec]).toEqual(['admitted', pod(signed.pinned).spec])
+  })
+
+  test('whoever owns an object that a policy judges itself is told to name the digest', async () => {
+    const engine = await world.engine([about('apps', 'statefulsets')])
+    const { said } = await write(
+      engine,
+      objectOf('StatefulSet', { c: signed.tagged }, { metadata: OWNED }),
+    )
+    expect(said).toMatch(/does not have a digest: .* set the digest in the owner$/)
+  })
+})

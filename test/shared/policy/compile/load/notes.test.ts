@@ -1,0 +1,103 @@
+import { describe, expect, test } from 'vitest'
+import { load, policyDocument, said } from '../../documents.ts'
+
+describe('notes', () => {
+  const rule = (changes: object) => ({
+    matchConstraints: {
+      resourceRules: [
+        {
+          apiGroups: [''],
+          apiVersions: ['v1'],
+          operations: ['CREATE', 'UPDATE'],
+          resources: ['pods'],
+          ...changes,
+        },
+      ],
+    },
+  })
+  const DEBUG =
+    'pods/ephemeralcontainers is not among the resources: containers added by kubectl debug are not checked'
+  const OWN = `${DEBUG}; match it in a separate policy, because adding it here turns off autogen for Pod controllers`
+  const UPDATE =
+    'UPDATE is not among the operations for pods: the image of a running Pod can be changed without a check'
+  const OFF = { autogen: { podControllers: { controllers: [] } } }
+
+  test.each<{ name: string; spec: object; notes: string[] }>([
+    { name: 'a policy about Pods and their controllers', spec: rule({}), notes: [OWN] },
+    { name: 'generation switched off', spec: { ...rule({}), ...OFF }, notes: [DEBUG] },
+    {
+      name: 'controllers that are none',
+      spec: { ...rule({}), autogen: { podControllers: { controllers: ['all', 'jobs'] } } },
+      notes: [
+        OWN,
+        '"all" is not a Pod controller and is ignored; supported values: daemonsets, deployments, replicasets, statefulsets, jobs, cronjobs',
+      ],
+    },
+    {
+      name: 'controllers of a policy that is not about Pods alone',
+      spec: {
+        ...rule({ resources: ['pods', 'pods/ephemeralcontainers'] }),
+        autogen: { podControllers: { controllers: ['jobs'] } },
+      },
+      notes: [
+        'no rules are generated for Pod controllers: autogen needs a single resource rule for v1 pods only, without names, excluded rules or an object selector',
+      ],
+    },
+    {
+      name: 'a policy that does not deny',
+      spec: { ...rule({}), ...OFF, validationActions: ['Audit'] },
+      notes: [],
+    },
+    {
+      name: 'CREATE alone',
+      spec: {
+        ...rule({ operations: ['CREATE'], resources: ['pods', 'pods/ephemeralcontainers'] }),
+      },
+      notes: [UPDATE],
+    },
+    { name: 'every subresource', spec: rule({ resources: ['pods/*'] }), notes: [] },
+    {
+      name: 'everything',
+      spec: rule({ apiGroups: ['*'], operations: ['*'], resources: ['*/*'] }),
+      notes: [],
+    },
+    {
+      name: 'every resource without subresources',
+      spec: rule({ resources: ['*'] }),
+      notes: [DEBUG],
+    },
+    {
+      name: 'another resource',
+      spec: rule({ apiGroups: ['apps'], resources: ['deployments'] }),
+      notes: [],
+    },
+    {
+      name: 'listed names, which are not extended',
+      spec: rule({ resourceNames: ['a'] }),
+      notes: [DEBUG],
+    },
+  ])('$name', async ({ spec, notes }) => {
+    const { policies, errors, warnings } = await load([policyDocument(spec)])
+    expect(errors).toEqual([])
+    expect(policies.filter(({ autogen }) => autogen === undefined)).toHaveLength(1)
+    expect(warnings.map(({ message }) => message).sort()).toEqual([...notes].sort())
+    for (const { code } of warnings) expect(code).toBe('POLICY_NOTE')
+  })
+
+  test('a policy that is switched off at admission is left out, and that is said', async () => {
+    const { policies, errors, warnings } = await load([
+      policyDocument({
+        evaluation: { admission: { enabled: false }, background: { enabled: true } },
+      }),
+    ])
+    expect(policies).toEqual([])
+    expect(errors).toEqual([])
+    expect(said(warnings)).toEqual([
+      {
+        code: 'POLICY_NOTE',
+        path: 'spec.evaluation.admission.enabled',
+        message: 'the policy is switched off at admission, so it is left out',
+      },
+    ])
+  })
+})

@@ -1,0 +1,423 @@
+import { describe, expect, test } from 'vitest'
+import { localSigner } from '#cli/emulators/publish/evidence.ts'
+import {
+  dsseBundle,
+  envelopeBundle,
+  messageBundle,
+  oci11Referrer,
+  signStatement,
+  tagLayer,
+} from '#cli/emulators/publish/formats.ts'
+import {
+  OCI_INDEX,
+  OCI_MANIFEST,
+  pushBlob,
+  pushManifest,
+  pushReferrer,
+} from '#cli/emulators/publish/push.ts'
+import { signImage } from '#cli/emulators/publish/sign.ts'
+import { BUNDLE_V03 } from '#shared/signature/layouts/bundle.ts'
+import { derOf, detailsOf, keyPair } from '../../setup.ts'
+import {
+  attestor,
+  type Bundle,
+  bytesOf,
+  fallback,
+  hexOf,
+  type Image,
+  message,
+  OTHER_HEX,
+  ours,
+  push,
+  stage,
+  statement,
+  useRegistries,
+} from './setup.ts'
+
+useRegistries()
+
+const theirs = localSigner(keyPair('P-256', 'theirs').privateKey)
+const NOT_OURS = 'signature does not match this ECDSA P-256 key'
+const OTHER = `sha256:${'b'.repeat(64)}`
+
+const dsse = async (image: Image, change: (bundle: Bundle) => object) =>
+  change((await dsseBundle(image, ours)) as Bundle)
+
+describe('a Sigstore bundle does not count when', () => {
+  const base64 = 'DSSE payload is not strict base64'
+  test.each<{
+    name: string
+    bundle: (image: Image) => Promise<object>
+    detail: string | ((image: Image) => string)
+  }>([
+    {
+      name: 'another key made its DSSE signature',
+      bundle: (image) => dsseBundle(image, theirs),
+      detail: NOT_OURS,
+    },
+    {
+      name: 'another key made its message signature',
+      bundle: (image) => messageBundle(image, theirs),
+      detail: NOT_OURS,
+    },
+    {
+      name: 'its statement is about another image',
+      bundle: statement({ subject: [{ digest: { sha256: OTHER_HEX } }] }),
+      detail: (image) => `statement is for sha256 "${OTHER_HEX}", expected ${hexOf(image)}`,
+    },
+    {
+      name: 'its statement has no subject',
+      bundle: statement({ subject: [] }),
+      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
+    },
+    {
+      name: 'its statement has an object for its subjects',
+      bundle: (image) => statement({ subject: { digest: { sha256: hexOf(image) } } })(image),
+      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
+    },
+    {
+      name: 'its subject spells the digest in upper case',
+      bundle: (image) =>
+        statement({ subject: [{ digest: { sha256: hexOf(image).toUpperCase() } }] })(image),
+      detail: (image) =>
+        `statement is for sha256 "${hexOf(image).toUpperCase()}", expected ${hexOf(image)}`,
+    },
+    {
+      name: 'its subject has the digest under another algorithm',
+      bundle: (image) => statement({ subject: [{ digest: { sha512: hexOf(image) } }] })(image),
+      detail: (image) => `statement is for sha256 nothing, expected ${hexOf(image)}`,
+    },
+    {
+      name: 'its statement is of an unknown version',
+      bundle: statement({ _type: 'https://in-toto.io/Statement/v2' }),
+      detail:
+        'statement type is "https://in-toto.io/Statement/v2", expected an in-toto Statement v0.1 or v1',
+    },
+    {
+      name: 'its payload is not JSON',
+      bundle: () => envelopeBundle(Buffer.from('signed'), ours),
+      detail: expect.any(String) as unknown as string,
+    },
+    {
+      name: 'its payload type is another, signed as such',
+      bundle: (image) =>
+        envelopeBundle(bytesOf(signStatement(image.descriptor.digest)), ours, 'application/json'),
+      detail: 'DSSE payload type is "application/json", expected application/vnd.in-toto+json',
+    },
+    {
+      name: 'its payload type was changed after signing',
+      bundle: async (image) => {
+        const bundle = (await envelopeBundle(
+          bytesOf(signStatement(image.descriptor.digest)),
+          ours,
+          'text/plain',
+        )) as Bundle
+        return {
+          ...bundle,
+          dsseEnvelope: { ...bundle.dsseEnvelope, payloadType: 'application/vnd.in-toto+json' },
+        }
+      },
+      detail: NOT_OURS,
+    },
+    {
+      name: 'its signature is over the payload and not over its pre-authentication encoding',
+      bundle: (image) =>
+        dsse(image, (bundle) => bundle).then(async (bundle) => {
+          const { dsseEnvelope } = bundle as Bundle
+          const sig = await ours.sign(Buffer.from(dsseEnvelope.payload, 'base64'))
+          const signatures = [{ sig: Buffer.from(sig).toString('base64') }]
+          return { ...bundle, dsseEnvelope: { ...dsseEnvelope, signatures } }
+        }),
+      detail: NOT_OURS,
+    },
+    {
+      name: 'its payload was changed after signing',
+      bundle: (image) =>
+        dsse(image, (bundle) => {
+          const { predicate: _, ...rest } = signStatement(image.descriptor.digest) as {
+            predicate: object
+          }
+          const payload = bytesOf({ ...rest, predicate: { a: 1 } }).toString('base64')
+          return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, payload } }
+        }),
+      detail: NOT_OURS,
+    },
+    {
+      name: 'its envelope has two signatures, ours first',
+      bundle: (image) =>
+        dsse(image, (bundle) => {
+          const [signature] = bundle.dsseEnvelope.signatures
+          const signatures = [signature, signature]
+          return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, signatures } }
+        }),
+      detail: 'DSSE envelope has 2 signatures, expected one',
+    },
+    {
+      name: 'its envelope has no signature',
+      bundle: (image) =>
+        dsse(image, (bundle) => ({
+          ...bundle,
+          dsseEnvelope: { ...bundle.dsseEnvelope, signatures: [] },
+        })),
+      detail: 'DSSE envelope has 0 signatures, expected one',
+    },
+    ...[
+      {
+        name: 'has a line break',
+        change: (payload: string) => `${payload.slice(0, 8)}\n${payload.slice(8)}`,
+      },
+      {
+        name: 'has junk in it',
+        change: (payload: string) => `${payload.slice(0, 8)}*${payload.slice(8)}`,
+      },
+      { name: 'is unpadded', change: (payload: string) => `${payload.replaceAll('=', '')}AA` },
+      { name: 'is base64url', change: (payload: string) => `-${payload.slice(1)}` },
+    ].map(({ name, change }) => ({
+      name: `the base64 of its payload ${name}`,
+      bundle: (image: Image) =>
+        dsse(image, (bundle) => {
+          const payload = change(bundle.dsseEnvelope.payload)
+          return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, payload } }
+        }),
+      detail: base64,
+    })),
+    {
+      name: 'its payload is larger than any real one',
+      bundle: (image) =>
+        dsse(image, (bundle) => ({
+          ...bundle,
+          dsseEnvelope: { ...bundle.dsseEnvelope, payload: 'A'.repeat(1_500_000) },
+        })),
+      detail: 'DSSE payload is larger than 1048576 bytes',
+    },
+    {
+      name: 'its payload is missing',
+      bundle: (image) =>
+        dsse(image, (bundle) => ({
+          ...bundle,
+          dsseEnvelope: { ...bundle.dsseEnvelope, payload: null },
+        })),
+      detail: 'DSSE payload is missing',
+    },
+    {
+      name: 'the base64 of its signature is not strict',
+      bundle: (image) =>
+        dsse(image, (bundle) => {
+          const signatures = [{ sig: `${bundle.dsseEnvelope.signatures[0]?.sig} ` }]
+          return { ...bundle, dsseEnvelope: { ...bundle.dsseEnvelope, signatures } }
+        }),
+      detail: 'DSSE signature is not base64 of at most 2048 bytes',
+    },
+    {
+      name: 'its message digest is of another manifest',
+      bundle: (image) =>
+        message(image, (bundle) => ({
+          ...bundle,
+          messageSignature: {
+            ...bundle.messageSignature,
+            messageDigest: { algorithm: 'SHA2_256', digest: Buffer.alloc(32).toString('base64') },
+          },
+        })),
+      detail: 'message digest is not the digest of the image manifest',
+    },
+    {
+      name: 'its message digest is of an unknown algorithm',
+      bundle: (image) =>
+        message(image, (bundle) => ({
+          ...bundle,
+          messageSignature: {
+            ...bundle.messageSignature,
+            messageDigest: { algorithm: 'SHA1', digest: '' },
+          },
+        })),
+      detail: 'message digest algorithm is "SHA1"',
+    },
+    {
+      name: 'its message signature is of another image',
+      bundle: async (image) => {
+        const other = (await messageBundle(await stage.image(), ours)) as Bundle
+        const { messageDigest } = ((await messageBundle(image, ours)) as Bundle).messageSignature
+        return { ...other, messageSignature: { ...other.messageSignature, messageDigest } }
+      },
+      detail: NOT_OURS,
+    },
+    {
+      name: 'it holds an envelope and a message signature',
+      bundle: async (image) => ({
+        ...(await messageBundle(image, ours)),
+        ...(await dsseBundle(image, ours)),
+      }),
+      detail: 'bundle holds both of dsseEnvelope and messageSignature, expected one',
+    },
+    {
+      name: 'it holds neither an envelope nor a message signature',
+      bundle: (image) => dsse(image, (bundle) => ({ ...bundle, dsseEnvelope: null })),
+      detail: 'bundle holds neither of dsseEnvelope and messageSignature, expected one',
+    },
+    {
+      name: 'it is of an unknown version',
+      bundle: (image) =>
+        dsse(image, (bundle) => ({
+          ...bundle,
+          mediaType: 'application/vnd.dev.sigstore.bundle.v0.4+json',
+        })),
+      detail:
+        'bundle media type is "application/vnd.dev.sigstore.bundle.v0.4+json", expected versions 0.1 to 0.3',
+    },
+    {
+      name: 'its hint names the key that made it',
+      bundle: (image) => dsseBundle(image, { ...theirs, hint: ours.hint }),
+      detail: NOT_OURS,
+    },
+    {
+      name: 'it brings a public key where a certificate belongs',
+      bundle: async (image) => ({
+        ...(await dsseBundle(image, theirs)),
+        verificationMaterial: {
+          certificate: {
+            rawBytes: Buffer.from(derOf(keyPair('P-256', 'theirs').publicKey)).toString('base64'),
+          },
+        },
+      }),
+      detail: NOT_OURS,
+    },
+    {
+      name: 'it is not an object',
+      bundle: async () => [],
+      detail: 'bundle media type is nothing, expected versions 0.1 to 0.3',
+    },
+  ])('$name', async ({ bundle, detail }) => {
+    const image = await stage.image()
+    const pushed = await push(stage, image, await bundle(image))
+    const verification = await stage.verify(image, attestor)
+    expect(verification.status).toBe('rejected')
+    expect(verification.candidates).toEqual([
+      {
+        source: 'bundle',
+        location: pushed.digest,
+        verified: false,
+        detail: typeof detail === 'function' ? detail(image) : detail,
+      },
+    ])
+  })
+
+  test('its bytes are not JSON', async () => {
+    const image = await stage.image()
+    const layers = [
+      { mediaType: BUNDLE_V03, bytes: bytesOf(await dsseBundle(image, ours)).subarray(0, 200) },
+    ]
+    await push(stage, image, {}, { layers })
+    expect((await stage.verify(image, attestor)).status).toBe('rejected')
+  })
+
+  test('its manifest has two layers, or one of another type', async () => {
+    const image = await stage.image()
+    const bytes = bytesOf(await dsseBundle(image, ours))
+    const layer = { mediaType: BUNDLE_V03, bytes }
+    await push(stage, image, {}, { layers: [layer, layer] })
+    await push(stage, image, {}, { layers: [{ ...layer, mediaType: 'application/json' }] })
+    const verification = await stage.verify(image, attestor)
+    expect(verification.status).toBe('rejected')
+    expect(detailsOf(verification).sort()).toEqual([
+      'bundle manifest does not have exactly one layer',
+      'layer media type is "application/json", expected a Sigstore bundle',
+    ])
+  })
+
+  test('the registry gives other bytes for its manifest or for its content', async () => {
+    for (const on of ['manifests', 'blobs']) {
+      const image = await stage.image()
+      const [pushed] = await signImage(stage.target, image, [ours], 'dsse')
+      const place = on === 'blobs' ? /blobs/ : new RegExp(pushed?.digest ?? '')
+      const heal = stage.registry.failures.add({ kind: 'wrong-bytes' }, { on: place })
+      const verification = await stage.verify(image, attestor)
+      heal()
+      expect(verification.status).toBe('inconclusive')
+      expect(detailsOf(verification)).toEqual([expect.stringMatching(/content hashes to|bytes$/)])
+    }
+  })
+
+  const onlyAttested = (type: string) => ({
+    status: 'rejected',
+    reason: expect.stringContaining(
+      `: it has only attestations, of type ${type}, and an attestation is not an image signature`,
+    ),
+    candidates: [],
+  })
+
+  test.each([
+    { predicateType: 'https://slsa.dev/provenance/v1', named: '"https://slsa.dev/provenance/v1"' },
+    { predicateType: undefined, named: 'nothing' },
+  ])('its statement is of the predicate type $named', async ({ predicateType, named }) => {
+    const image = await stage.image()
+    await push(stage, image, await statement({ predicateType })(image))
+    expect(await stage.verify(image, attestor)).toMatchObject(onlyAttested(named))
+  })
+
+  test('the annotation of its manifest says it is something else', async () => {
+    const image = await stage.image()
+    const predicateType = 'https://cyclonedx.org/bom'
+    await push(stage, image, await dsseBundle(image, ours), {
+      annotations: { 'dev.sigstore.bundle.predicateType': predicateType },
+    })
+    stage.registry.requests.length = 0
+    const verification = await stage.verify(image, attestor)
+    expect(verification.status).toBe('rejected')
+    expect(verification).toMatchObject(onlyAttested(`"${predicateType}"`))
+    expect(stage.registry.requests.filter(({ url }) => url.includes('/blobs/'))).toEqual([])
+  })
+
+  test('the listing names a referrer of another image', async () => {
+    const image = await fallback.image()
+    const other = await fallback.image()
+    // Our signature of this image in a referrer of the other one: only its subject is wrong.
+    const pushed = await push(fallback, other, await dsseBundle(image, ours))
+    await list(image, [pushed])
+    const verification = await fallback.verify(image, attestor)
+    expect(verification.status).toBe('rejected')
+    expect(detailsOf(verification)).toEqual([
+      `referrer has subject "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
+    ])
+  })
+
+  test('the listing names a signature of another image, as cosign writes them by OCI 1.1', async () => {
+    const image = await fallback.image()
+    const other = await fallback.image()
+    const referrer = oci11Referrer([await tagLayer(image, ours)])
+    await list(image, [await pushReferrer(fallback.target, other.descriptor, referrer)])
+    expect(detailsOf(await fallback.verify(image, attestor))).toEqual([
+      `referrer has subject "${other.descriptor.digest}", expected ${image.descriptor.digest}`,
+    ])
+  })
+
+  test('the listing names something that has no subject', async () => {
+    const image = await fallback.image()
+    const bytes = bytesOf(await dsseBundle(image, ours))
+    const manifest = {
+      schemaVersion: 2,
+      mediaType: OCI_MANIFEST,
+      artifactType: BUNDLE_V03,
+      config: await pushBlob(fallback.target, Buffer.from('{}')),
+      layers: [await pushBlob(fallback.target, bytes, BUNDLE_V03)],
+    }
+    await list(image, [await pushManifest(fallback.target, manifest)])
+    expect(detailsOf(await fallback.verify(image, attestor))).toEqual([
+      `referrer has subject nothing, expected ${image.descriptor.digest}`,
+    ])
+  })
+
+  test('the listing names a manifest that is gone', async () => {
+    const image = await fallback.image()
+    await list(image, [{ mediaType: OCI_MANIFEST, digest: OTHER, size: 100 }])
+    const verification = await fallback.verify(image, attestor)
+    expect(verification.status).toBe('rejected')
+    expect(detailsOf(verification)).toEqual(['the referrer is listed but does not exist'])
+  })
+
+  /** Writes the fallback index of an image. */
+  async function list(image: Image, manifests: readonly object[]): Promise<void> {
+    const tag = image.descriptor.digest.replace(':', '-')
+    const index = { schemaVersion: 2, mediaType: OCI_INDEX, manifests }
+    await pushManifest(fallback.target, index, { tag })
+  }
+})

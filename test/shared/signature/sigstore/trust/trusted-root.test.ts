@@ -1,0 +1,219 @@
+import { describe, expect, test } from 'vitest'
+import {
+  computeDigest,
+  exportSpki,
+  generatePair,
+  newPair,
+  signWith,
+} from '#cli/emulators/sigstore/keys.ts'
+import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
+import { importVerifyingKey } from '#shared/signature/keys/key.ts'
+import { createTrust } from '#shared/signature/sigstore/trust.ts'
+import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
+import type { SigstoreTrust } from '#shared/signature/types.ts'
+import { mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { ARTIFACT, type Json, SIGNED_AT, SigstoreWorld } from '#test/fakes/sigstore.ts'
+import { mintTsa } from '#test/fakes/tsa.ts'
+import { AT, UNWITNESSED as NO_TIME, refused } from '../setup.ts'
+import { changedRoot, judge, keyPem, OURS, pems, ROOT, type Setup, world } from './setup.ts'
+
+/** From a Sigstore instance with different keys. */
+const FOREIGN = JSON.stringify(new SigstoreWorld().trustedRoot())
+
+const FUTURE = { until: SIGNED_AT + 10_000 }
+
+describe('trust holds', () => {
+  test.each<{ name: string } & Setup>([
+    { name: 'in a trusted root', trust: { root: ROOT } },
+    { name: 'in keys and certificates alone', trust: OURS },
+    {
+      name: 'in keys and certificates in the place of a foreign root’s',
+      trust: { root: FOREIGN, ...OURS },
+    },
+    {
+      name: 'in keys and certificates, for Rekor v1 with a timestamp as well',
+      trust: OURS,
+      bundle: { timestamps: [SIGNED_AT] },
+    },
+    {
+      name: 'in a log by its key alone, whatever its checkpoints are called',
+      trust: { ...OURS, root: ROOT },
+      bundle: {
+        note: (note) => note.replace('rekor.example.com', 'log.example.org'),
+        signatures: (lines) => lines.replace('rekor.example.com', 'log.example.org'),
+      },
+    },
+    {
+      name: 'in Rekor v2 by its key alone',
+      trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
+      bundle: { rekor: 'v2' },
+    },
+    {
+      name: 'in Rekor v2 by its key alone, named together with its origin',
+      trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
+      bundle: { rekor: 'v2' },
+      change: nameByOrigin,
+    },
+    {
+      name: 'without logs, by a timestamp',
+      trust: { ...OURS, ignoreTlog: true },
+      bundle: { rekor: 'none', timestamps: [SIGNED_AT] },
+      now: AT + 1e9,
+    },
+    {
+      name: 'without logs or timestamps, while the certificate is valid',
+      trust: { ...OURS, ignoreTlog: true },
+      bundle: { rekor: 'none', timestamps: [], leaf: FUTURE },
+      now: AT + 9_000_000,
+    },
+    {
+      name: 'without logs, whatever entries say',
+      trust: { ...OURS, ignoreTlog: true },
+      change: (bundle) =>
+        Object.assign(bundle.verificationMaterial.tlogEntries[0], {
+          canonicalizedBody: 'no base64',
+        }),
+    },
+    {
+      name: 'without certificate logs',
+      trust: { root: FOREIGN, ...OURS, ctLogPubKey: '', ignoreSct: true },
+      bundle: { leaf: { sct: 'none' } },
+    },
+    {
+      name: 'in empty fields as in absent ones',
+      trust: { root: ROOT, roots: '', rekorPubKey: '', ctLogPubKey: '', tsaCertChain: '' },
+    },
+  ])('$name', async (setup) => {
+    expect(await judge(setup)).toMatchObject({ status: 'verified' })
+  })
+})
+
+describe('trust does not hold', () => {
+  const FOREIGN_ENTRIES =
+    'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root'
+  const issued =
+    'certificate is not trusted: its issuer CN=Example CA is unknown: an intermediate certificate is missing, or it is from another authority'
+  test.each<{ name: string; reason: string } & Setup>([
+    {
+      name: 'in a foreign root',
+      trust: { root: FOREIGN },
+      reason: FOREIGN_ENTRIES,
+    },
+    {
+      name: 'in foreign authorities in the place of the root’s',
+      trust: { root: ROOT, roots: pemOf(mintRoot()) },
+      reason: issued,
+    },
+    {
+      name: 'in a foreign log key in the place of the root’s',
+      trust: { root: ROOT, rekorPubKey: keyPem(newPair()) },
+      reason: FOREIGN_ENTRIES,
+    },
+    {
+      name: 'in a foreign certificate log key in the place of the root’s',
+      trust: { root: ROOT, ctLogPubKey: keyPem(newPair()) },
+      reason: 'certificate is not trusted: seen by 0 known certificate logs, expected 1',
+    },
+    {
+      name: 'in a foreign timestamp authority in the place of the root’s',
+      trust: { root: ROOT, tsaCertChain: pems(mintTsa().chain) },
+      bundle: { rekor: 'v2' },
+      reason: 'the signature has no trusted signing time: timestamp: it has a different signer',
+    },
+    {
+      name: 'in a log key alone when nobody issued the certificate',
+      trust: { rekorPubKey: keyPem(world.rekor) },
+      reason: issued,
+    },
+    {
+      name: 'without an entry unless logs are ignored',
+      trust: OURS,
+      bundle: { rekor: 'none', timestamps: [SIGNED_AT] },
+      reason: 'found in 0 trusted transparency logs, expected 1',
+    },
+    {
+      name: 'with logs ignored in a certificate that has ended',
+      trust: { ...OURS, ignoreTlog: true },
+      bundle: { rekor: 'none', timestamps: [] },
+      now: AT + 301_000,
+      reason: `certificate expired at 2025-06-15T15:11:40.000Z, and ${NO_TIME}`,
+    },
+    {
+      name: 'with logs ignored in what an entry says of the time',
+      trust: { ...OURS, ignoreTlog: true },
+      now: AT + 301_000,
+      reason: `certificate expired at 2025-06-15T15:11:40.000Z, and ${NO_TIME}`,
+    },
+    {
+      name: 'with certificate logs ignored in certificates of nobody',
+      trust: { ...OURS, roots: pemOf(mintRoot()), ignoreSct: true },
+      reason: issued,
+    },
+    {
+      name: 'in a certificate no log has seen unless that is ignored',
+      trust: OURS,
+      bundle: { leaf: { sct: 'none' } },
+      reason: 'certificate is not trusted: seen by 0 known certificate logs, expected 1',
+    },
+    {
+      name: 'in a key named together with another origin',
+      trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
+      bundle: { rekor: 'v2' },
+      change: (bundle) => {
+        nameByOrigin(bundle)
+        const { checkpoint } = bundle.verificationMaterial.tlogEntries[0].inclusionProof
+        checkpoint.envelope = checkpoint.envelope.replaceAll('log2', 'log3')
+      },
+      reason: FOREIGN_ENTRIES,
+    },
+    {
+      name: 'with more witnesses asked for than there are',
+      trust: OURS,
+      thresholds: { times: 2 },
+      reason: 'timestamps from 1 trusted sources, expected 2',
+    },
+  ])('$name', async ({ name: _, reason, ...setup }) => {
+    expect(await judge(setup)).toEqual(refused(reason))
+  })
+})
+
+describe('a key in a root that names no log', () => {
+  const signer = generatePair('P-256')
+  const root = changedRoot({ tlogs: [], ctlogs: [] })
+  const judgeKey = async (timestamps: number[], trust: SigstoreTrust) => {
+    const spki = exportSpki(signer) as Bytes
+    const bundle = world.bundle({ rekor: 'none', plainKey: true, signer, timestamps })
+    return verifyBundle(utf8(JSON.stringify(bundle)), {
+      artifact: { bytes: ARTIFACT as Bytes },
+      trust: await createTrust(trust),
+      signer: { key: await importVerifyingKey(spki), spki },
+      now: AT,
+    })
+  }
+
+  test('counts with a timestamp', async () => {
+    expect(await judgeKey([SIGNED_AT], { root })).toMatchObject({ status: 'verified' })
+  })
+
+  test('says no without one, since nobody at all has seen the signature', async () => {
+    const reason = NO_TIME
+    expect(await judgeKey([], { root })).toEqual(refused(reason))
+  })
+
+  test('counts without one where no witness is asked for', async () => {
+    expect(await judgeKey([], { root, ignoreTlog: true })).toMatchObject({ status: 'verified' })
+  })
+})
+
+/** As Rekor v2 calls itself: a hash of its origin and its Ed25519 key, of which four bytes stand before a checkpoint's signature. */
+function nameByOrigin(bundle: Json): void {
+  const [entry] = bundle.verificationMaterial.tlogEntries
+  const id = computeDigest(
+    concat(utf8('log2.example.com\n'), Uint8Array.of(1), exportSpki(world.rekor2).subarray(-32)),
+  )
+  entry.logId.keyId = toBase64(id)
+  const { checkpoint } = entry.inclusionProof
+  const [note] = checkpoint.envelope.split('\n\n')
+  const signature = signWith(utf8(`${note}\n`), world.rekor2)
+  checkpoint.envelope = `${note}\n\n— log2.example.com ${toBase64(concat(id.subarray(0, 4), signature))}\n`
+}
