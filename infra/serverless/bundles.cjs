@@ -15,7 +15,7 @@ function bundleFolders(bundles) {
 }
 
 /** Checks the function bundles in the build folder. `clusters` comes from the config. */
-function bundleFaults({ bundles, imageReview }, clusters) {
+function bundleErrors({ bundles, imageReview }, clusters) {
   const isBuilt = (name) => existsSync(path.resolve(ROOT, bundles, 'lambda', name, 'index.mjs'))
   if (/\s/.test(bundleFolders(bundles).inZip)) {
     return [
@@ -38,4 +38,4 @@ function bundleFaults({ bundles, imageReview }, clusters) {
     )
 }
 
-module.exports = { bundleFaults, bundleFolders }
+module.exports = { bundleErrors, bundleFolders }

@@ -1,8 +1,8 @@
 // Validates all parameters before packaging, and computes derived values. A typo would otherwise
 // silently omit a permission or an endpoint, or fail halfway through a deployment.
 
-const { bundleFaults, bundleFolders } = require('./bundles.cjs')
-const { variableFaults } = require('./variables.cjs')
+const { bundleErrors, bundleFolders } = require('./bundles.cjs')
+const { variableErrors } = require('./variables.cjs')
 
 const ANSWERS = {
   frontDoor: ['http-api', 'function-url'],
@@ -35,42 +35,42 @@ const ARNS = {
 /** Seconds; the default of policyBundle.maxAgeSeconds. */
 const DEFAULT_MAX_AGE = 3600
 
-function faultsOf(given, { endpoint, clusters, policyBundle, outcomes }) {
-  const faults = []
+function findErrors(given, { endpoint, clusters, policyBundle, outcomes }) {
+  const errors = []
   for (const [name, answers] of Object.entries(ANSWERS)) {
-    if (!answers.includes(given[name])) faults.push(`${name}: expected ${answers.join(' or ')}`)
+    if (!answers.includes(given[name])) errors.push(`${name}: expected ${answers.join(' or ')}`)
   }
   for (const [name, least] of Object.entries(LEAST)) {
     if (!/^[0-9]+$/.test(given[name]) || Number(given[name]) < least) {
-      faults.push(`${name}: expected a number of at least ${least}`)
+      errors.push(`${name}: expected a number of at least ${least}`)
     }
   }
   const concurrencies = ['mutateConcurrency', 'validateConcurrency']
   if (given.imageReview === 'function') concurrencies.push('imageReviewConcurrency')
   for (const name of concurrencies) {
     if (Number(given.provisioned) > Number(given[name])) {
-      faults.push(`provisioned: expected no more than ${name}, which it counts against`)
+      errors.push(`provisioned: expected no more than ${name}, which it counts against`)
     }
   }
   for (const [name, service] of Object.entries(ARNS)) {
     // Dynamic references are resolved only when CloudFormation deploys.
     if (given[name] === '' || given[name].startsWith('{{resolve:')) continue
     const wrong = given[name].split(',').filter((arn) => !isArn(arn, service))
-    if (wrong.length > 0) faults.push(`${name}: expected ARNs of ${service}, separated by commas`)
+    if (wrong.length > 0) errors.push(`${name}: expected ARNs of ${service}, separated by commas`)
   }
   if (given.registries === 'amazon' && given.ecrRepositoryArns === '') {
-    faults.push('ecrRepositoryArns: expected the repositories that registries: amazon reads')
+    errors.push('ecrRepositoryArns: expected the repositories that registries: amazon reads')
   }
   if (given.sealingKey === 'kms' && outcomes?.key?.secrets !== undefined) {
-    faults.push('sealingKey: expected none, since outcomes.key of the config is secrets')
+    errors.push('sealingKey: expected none, since outcomes.key of the config is secrets')
   }
-  faults.push(...bundleFaults(given, clusters), ...policyFaults(given, policyBundle))
-  if (given.frontDoor === 'http-api') faults.push(...domainFaults(given, endpoint))
-  return faults
+  errors.push(...bundleErrors(given, clusters), ...policyErrors(given, policyBundle))
+  if (given.frontDoor === 'http-api') errors.push(...domainErrors(given, endpoint))
+  return errors
 }
 
 /** The parameters must match the config: they set permissions, but the config sets the source. */
-function policyFaults(given, policyBundle) {
+function policyErrors(given, policyBundle) {
   if (policyBundle?.r2 !== undefined) {
     return ['policyBundle of the config: r2 is for Workers, and no function here can read it']
   }
@@ -88,7 +88,7 @@ function isArn(text, service) {
   return text.startsWith('arn:') && text.split(':')[2] === service && !text.includes(':alias/')
 }
 
-function domainFaults({ mtlsDomain }, endpoint) {
+function domainErrors({ mtlsDomain }, endpoint) {
   // domain.cjs reports an endpoint with one URL per function.
   if (typeof endpoint !== 'string') return []
   const host = /^https:\/\/([a-z0-9.-]+)\/?$/i.exec(endpoint)?.[1]
@@ -118,14 +118,14 @@ module.exports = async ({ resolveVariable }) => {
   const [endpoint, clusters] = [await part('endpoint'), (await part('clusters')) ?? []]
   const policyBundle = (await part('policyBundle')) ?? null
   const outcomes = await part('outcomes')
-  const faults = faultsOf(given, { endpoint, clusters, policyBundle, outcomes })
+  const errors = findErrors(given, { endpoint, clusters, policyBundle, outcomes })
   const environment = (await resolveVariable('self:provider.environment, null')) ?? {}
-  faults.push(...variableFaults(await resolveVariable(`file(${config})`), environment))
-  if (faults.length === 0) {
+  errors.push(...variableErrors(await resolveVariable(`file(${config})`), environment))
+  if (errors.length === 0) {
     const policyMaxAge = policyBundle?.maxAgeSeconds ?? DEFAULT_MAX_AGE
     return { busyMinute: busyMinute(given), policyMaxAge, bundles: bundleFolders(given.bundles) }
   }
-  const error = new Error(`parameters:\n  ${faults.join('\n  ')}`)
+  const error = new Error(`parameters:\n  ${errors.join('\n  ')}`)
   // osls prints the stack, and a trace of this file would not help the operator.
   error.stack = `${error.name}: ${error.message}`
   throw error

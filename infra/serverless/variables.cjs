@@ -18,7 +18,7 @@ function named(value, path = '') {
  * Reports missing variables. Those under `clusters` are left to the operator, because a build may
  * cover only some clusters.
  */
-function variableFaults({ clusters: _, ...config }, environment) {
+function variableErrors({ clusters: _, ...config }, environment) {
   return [...named(config)]
     .filter(([name]) => !name.startsWith('AWS_') && !Object.hasOwn(environment, name))
     .map(
@@ -27,4 +27,4 @@ function variableFaults({ clusters: _, ...config }, environment) {
     )
 }
 
-module.exports = { variableFaults }
+module.exports = { variableErrors }

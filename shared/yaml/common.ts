@@ -14,11 +14,11 @@ const MAX_YAML_KEY_CHARS = 1024
 export function readCommonYaml(
   text: string,
   maxValues: number,
-): { outline: SourceNode; comments: readonly number[] } | undefined {
+): { root: SourceNode; comments: readonly number[] } | undefined {
   if (!text.endsWith('\n') || /^(?:---|\.\.\.)|\ufeff/m.test(text)) return undefined
   const tokens = new CommonTokens(text)
   try {
-    return { outline: new CommonParser(tokens, maxValues).document(), comments: tokens.comments }
+    return { root: new CommonParser(tokens, maxValues).document(), comments: tokens.comments }
   } catch (thrown) {
     // A scalar of millions of words exhausts the stack of a regular expression.
     if (thrown === UNCOMMON || thrown instanceof RangeError) return undefined
@@ -85,7 +85,7 @@ class CommonParser {
       const name = this.#name(key, keyStart, fields)
       const keyEnd = tokens.at++
       fields.set(name, this.#afterKey(column, depth + 1), keyStart, keyEnd)
-      if (tokens.column !== column) return tokens.column > column ? giveUp() : fields.outline(start)
+      if (tokens.column !== column) return tokens.column > column ? giveUp() : fields.toNode(start)
       keyStart = tokens.at
     }
   }
@@ -117,7 +117,7 @@ class CommonParser {
       tokens.skip()
     } while (tokens.text[tokens.at] === ',')
     if (tokens.text[tokens.at++] !== closing) giveUp()
-    return fields?.outline(start) ?? createListNode(items, start)
+    return fields?.toNode(start) ?? createListNode(items, start)
   }
 
   #flowField(fields: SourceNodeFields, depth: number): void {

@@ -61,14 +61,14 @@ function parseYamlPart(text: string): ParsedPart {
   }
   const read = readCommonYaml(text, MAX_DOCUMENT_VALUES) ?? readUncommonYaml(text)
   if ('errors' in read) return { text, errors: read.errors }
-  return { text, value: read.outline.value, outline: () => read.outline, comments: read.comments }
+  return { text, value: read.root.value, outline: () => read.root, comments: read.comments }
 }
 
 function parseJsonPart(text: string): ParsedPart {
   try {
     const value = parseJson(text, { maxValues: MAX_DOCUMENT_VALUES })
-    let outline: SourceNode | undefined
-    return { text, value, outline: () => (outline ??= parseJsonNodes(text, value)), comments: [] }
+    let root: SourceNode | undefined
+    return { text, value, outline: () => (root ??= parseJsonNodes(text, value)), comments: [] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const [, at = 0, cause = ''] =

@@ -66,8 +66,8 @@ export function readNodes(
   maxValues: number,
 ): { value: JsonValue; outline: SourceNode; errors: readonly YamlError[] } {
   const reader = new Reader(document, maxValues)
-  const outline = reader.run()
-  return { value: outline.value, outline, errors: reader.errors }
+  const root = reader.run()
+  return { value: root.value, outline: root, errors: reader.errors }
 }
 
 /** Ends a document that has become too large. */
@@ -111,7 +111,7 @@ class Reader {
       const anchored = this.#alias(node, depth)
       return { ...anchored, start, end, anchored }
     }
-    if (isMap(node)) return this.#map(node, depth).outline(start)
+    if (isMap(node)) return this.#map(node, depth).toNode(start)
     if (!isSeq(node)) return createNode(isScalar(node) ? this.#scalar(node) : null, start, end)
     // The items of a sequence are always nodes, because they come from the parser.
     const items = node.items.map((item) => this.#read(item as Node | null, depth + 1))

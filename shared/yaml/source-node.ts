@@ -44,7 +44,7 @@ export class SourceNodeFields {
     this.#children.set(name, child)
   }
 
-  outline(start: number): SourceNode {
+  toNode(start: number): SourceNode {
     return createNode(this.#value, start, start, this.#children)
   }
 }

@@ -22,17 +22,17 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 /** Reads any one document with the library, or says what is wrong with it. */
 export function readUncommonYaml(
   text: string,
-): { outline: SourceNode; comments: readonly number[] } | { errors: readonly TextError[] } {
+): { root: SourceNode; comments: readonly number[] } | { errors: readonly TextError[] } {
   try {
     const comments = survey(text)
     if (!Array.isArray(comments)) return { errors: [comments] }
     const [document] = parseNodes(text)
-    if (document === undefined) return { outline: createNode(null, 0, 0), comments }
+    if (document === undefined) return { root: createNode(null, 0, 0), comments }
     // Later syntax errors mostly follow from the first.
     const [problem] = getProblems(document, text)
     if (problem !== undefined) return { errors: [syntaxError(problem, text)] }
-    const { outline, errors } = readNodes(document, MAX_DOCUMENT_VALUES)
-    if (errors.length === 0) return { outline, comments }
+    const { outline: root, errors } = readNodes(document, MAX_DOCUMENT_VALUES)
+    if (errors.length === 0) return { root, comments }
     const listed = errors.slice(0, MAX_LISTED_ERRORS)
     return {
       errors: listed.map(({ message, node }) => ({ message, offset: node.range?.[0] ?? 0 })),

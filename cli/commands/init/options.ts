@@ -79,17 +79,17 @@ function checkTarget({ target, endpoint, region }: InitOptions): Diagnostic[] {
 
 function checkCertificate(options: InitOptions): Diagnostic[] {
   const { target, endpoint, certificateArn } = options
-  const fault = (message: string) => [{ path: '--certificate-arn', message }]
+  const invalid = (message: string) => [{ path: '--certificate-arn', message }]
   if (target !== 'aws' || endpoint === undefined) {
-    return certificateArn === undefined ? [] : fault('requires --target aws and --endpoint')
+    return certificateArn === undefined ? [] : invalid('requires --target aws and --endpoint')
   }
   const region = CERTIFICATE_ARN.exec(certificateArn ?? '')?.[1]
   if (region === undefined) {
-    return fault(
+    return invalid(
       `expected the ARN of an ACM certificate for ${new URL(endpoint).host}; or omit --endpoint to use Function URLs, which need no certificate`,
     )
   }
   return region === resolveRegion(options)
     ? []
-    : fault(`is in ${region}, but must be in the API's region, ${resolveRegion(options)}`)
+    : invalid(`is in ${region}, but must be in the API's region, ${resolveRegion(options)}`)
 }

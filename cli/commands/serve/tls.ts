@@ -41,7 +41,7 @@ export async function followTls(
 ): Promise<void> {
   let inUse = JSON.stringify(first.pem)
   let before = inUse
-  let told: string | undefined
+  let lastReported: string | undefined
   while (await setTimeout(TLS_POLL_MS, true, { signal }).catch(() => false)) {
     try {
       const pem = await readContents(files)
@@ -56,15 +56,15 @@ export async function followTls(
         inUse = now
         log({ level: 'info', event: 'tls', outcome: 'swapped', certificate: tls.certificate })
       }
-      told = undefined
+      lastReported = undefined
     } catch (thrown) {
       const { code: found, message } = toAdmissionError(thrown, 'reading the TLS files')
       // The code in the log line is a stable format, and the TLS files are the server's config.
       const code = found === 'COMMAND_FAILED' ? 'CONFIG_INVALID' : found
-      if (message !== told) {
+      if (message !== lastReported) {
         log({ level: 'error', event: 'tls', outcome: 'refused', error: { code, message } })
       }
-      told = message
+      lastReported = message
     }
   }
 }

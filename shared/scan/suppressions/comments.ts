@@ -51,20 +51,20 @@ function isNamed(policy: ScanPolicy, name: string): boolean {
 /** The terms of a comment, or what is wrong with it. Undefined for an ordinary comment. */
 function readDirective(text: string, place: ScanRegion): GrantTerms | InputError | undefined {
   if (!ATTEMPT.test(text.trim())) return undefined
-  const fault = (why: string) => ({ message: `the comment ${why}; write "${USAGE}"`, place })
+  const invalid = (why: string) => ({ message: `the comment ${why}; write "${USAGE}"`, place })
   const [keyword, ...words] = text.trim().split(/\s+/)
-  if (keyword !== KEYWORD) return fault(`does not start with the word ${KEYWORD}`)
+  if (keyword !== KEYWORD) return invalid(`does not start with the word ${KEYWORD}`)
   const at = words.findIndex((word) => word.startsWith(UNTIL))
   const until = words[at]?.slice(UNTIL.length)
-  if (until === undefined) return fault('has no end date')
+  if (until === undefined) return invalid('has no end date')
   const names = words.slice(0, at).join(' ').split(/ ?, ?/)
   if (names.some((name) => !/^[^ *?]+$/.test(name))) {
-    return fault('must list policies or control IDs, separated by commas and without wildcards')
+    return invalid('must list policies or control IDs, separated by commas and without wildcards')
   }
   const expiresAt = lastInstant(until)
-  if (expiresAt === undefined) return fault('has an invalid end date')
+  if (expiresAt === undefined) return invalid('has an invalid end date')
   const reason = words.slice(at + 1).join(' ')
-  if (!/[\p{L}\p{N}]/u.test(reason)) return fault('gives no reason')
+  if (!/[\p{L}\p{N}]/u.test(reason)) return invalid('gives no reason')
   return { title: KEYWORD, names, expiresAt, waiver: { by: 'comment', reason, until, place } }
 }
 

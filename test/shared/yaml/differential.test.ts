@@ -31,8 +31,8 @@ test('places in JSON are those that the library finds', () => {
   const texts = new YamlTexts(2)
   for (let round = 0; round < 60; round++) {
     const text = `${JSON.stringify({ a: texts.value(), b: [-1.5, null] }, null, round % 3)}\n`
-    const outline = parseJsonNodes(text, parseJson(text))
-    deepStrictEqual({ text, outline, comments: [] }, { text, ...readUncommonYaml(text) })
+    const root = parseJsonNodes(text, parseJson(text))
+    deepStrictEqual({ text, root, comments: [] }, { text, ...readUncommonYaml(text) })
   }
 })
 
