@@ -52,6 +52,10 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     'Check manifests against admission policies',
     async () => (await import('./commands/scan/command.ts')).scanCommand,
   ],
+  audit: [
+    'Check the images that run in your clusters',
+    async () => (await import('./commands/audit/command.ts')).auditCommand,
+  ],
   simulate: [
     'Show what the API server would do with a manifest',
     async () => (await import('./commands/simulate/command.ts')).simulateCommand,

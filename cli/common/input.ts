@@ -13,11 +13,15 @@ export const STDIN = 'STDIN'
 export const MANIFEST_NAME = /\.(ya?ml|json)$/i
 
 /** The text of a file, a pipe or, for `-`, standard input. Throws `CommandError`. */
-export async function readInput(io: Io, name: string): Promise<TextFile> {
+export async function readInput(
+  io: Io,
+  name: string,
+  maxBytes = MAX_INPUT_BYTES,
+): Promise<TextFile> {
   const file = name === '-' ? STDIN : name
   try {
     const stream = name === '-' ? io.input : createReadStream(name)
-    return { file, text: decodeText(await readBoundedBytes(stream, MAX_INPUT_BYTES)) }
+    return { file, text: decodeText(await readBoundedBytes(stream, maxBytes)) }
   } catch (thrown) {
     throw badInput(`cannot read ${file}: ${fileReason(thrown)}`)
   }

@@ -126,6 +126,9 @@ const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>
   autogen: among('defaults', 'cronjobs'),
   credentials: isRecord,
   timeoutSeconds: isSeconds,
+  background: (value) => value === false,
+  category: isText,
+  severity: isText,
 }
 
 type Required = {

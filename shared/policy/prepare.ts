@@ -200,7 +200,8 @@ function byName<T>(
   return record
 }
 
-function everyExpression(policy: CompiledPolicy): CheckedExpression[] {
+/** Lists all expressions of a policy, those of its exceptions included. */
+export function everyExpression(policy: CompiledPolicy): CheckedExpression[] {
   return [
     ...policy.matchConditions.map((condition) => condition.expression),
     ...policy.matchImageReferences.flatMap((r) => ('expression' in r ? [r.expression] : [])),

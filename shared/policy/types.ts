@@ -87,6 +87,11 @@ export interface CompiledPolicy {
   exceptions: readonly CompiledException[]
   /** `webhookConfiguration.timeoutSeconds`, 1 to 30. */
   timeoutSeconds?: number
+  /** `evaluation.background.enabled: false`: an audit leaves the policy out. */
+  background?: false
+  /** The annotations `policies.kyverno.io/category` and `policies.kyverno.io/severity`. */
+  category?: string
+  severity?: string
 }
 
 /** A condition that must hold for a request. */

@@ -12,7 +12,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/scan': '* < read attribution images suppressions < cluster < judge < fix reports',
-  functions: 'deployment < adapters < events < middleware < policy-bundle < * < runtimes',
+  functions: 'deployment < adapters < events < middleware < policy-bundle fleet < * < runtimes',
   cli: 'files crypto http < config < signing < emulators < pages module < common commands < *',
 }
 

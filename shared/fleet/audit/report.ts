@@ -4,6 +4,8 @@ export interface AuditReport {
   exitCode: 0 | 1 | 2
   /** When the audit started, RFC 3339. */
   time: string
+  /** Set with `--policies`: the report is about other policies than the project's own. */
+  isWhatIf?: true
   clusters: readonly ClusterAudit[]
   policies: readonly AuditedPolicy[]
   attestors: readonly AttestorUse[]
@@ -59,9 +61,14 @@ export interface AuditFinding {
   reasons: readonly { image: string; attestor: string; reason: string }[]
   /** The workload's Pods that it is about. */
   pods: readonly string[]
-  /** Only with `--policies`: the project's own policies do not give this finding. */
+  /** Only with `--policies`: the project's own policies do not give this finding, or do not deny. */
   isNew?: boolean | undefined
+  /** `not-covered` because of the break-glass label. Other exclusions are meant to last. */
+  isBreakGlass?: boolean | undefined
 }
+
+/** A finding before it is attributed to Pods. */
+export type PodFinding = Omit<AuditFinding, 'pods'>
 
 export interface AuditedPolicy {
   /** `name` or `namespace/name`. */
@@ -71,6 +78,8 @@ export interface AuditedPolicy {
   /** From the annotations `policies.kyverno.io/category` and `policies.kyverno.io/severity`. */
   category?: string | undefined
   severity?: string | undefined
+  /** Why the audit left the policy out. */
+  skipped?: string | undefined
 }
 
 /** How many distinct running digests an attestor verifies, and how many no other attestor does. */

@@ -18,7 +18,7 @@ export interface Parts {
 
 /** The compiled policy: the document with each expression's source replaced by its checked form. */
 export function assemble(
-  { kind, apiVersion, name, namespace, spec }: PolicyDocument,
+  { kind, apiVersion, name, namespace, category, severity, spec }: PolicyDocument,
   parts: Parts,
 ): CompiledPolicy {
   const checked = (...path: (string | number)[]): CheckedExpression => {
@@ -68,5 +68,8 @@ export function assemble(
     ...spec.validationConfigurations,
     exceptions: [],
     ...(timeoutSeconds === undefined ? {} : { timeoutSeconds }),
+    ...(spec.evaluation?.background?.enabled === false && { background: false }),
+    ...(category && { category }),
+    ...(severity && { severity }),
   }
 }

@@ -163,6 +163,9 @@ export interface PolicyDocument {
   apiVersion: string
   name: string
   namespace?: string
+  /** From Kyverno's annotations, for reports. */
+  category?: string
+  severity?: string
   spec: PolicySpec
 }
 
@@ -192,17 +195,25 @@ export function readPolicy(
   if (isJson && !jsonMode) {
     errors.add([...path, 'spec', 'evaluation', 'mode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
-  const metadata: Shape<{ name: string; namespace?: string | undefined }> =
+  const metadata: Shape<{
+    name: string
+    namespace?: string | undefined
+    annotations?: Record<string, string> | undefined
+  }> =
     kind === 'ImageValidatingPolicy' ? clusterMetadata : namespacedMetadata(kind, defaultNamespace)
   const read = documentOf(metadata, isJson && jsonMode ? jsonSpec : spec)(value, path, errors)
   if (read === undefined) return undefined
-  const { name, namespace } = read.metadata
+  const { name, namespace, annotations } = read.metadata
+  const category = annotations?.['policies.kyverno.io/category']
+  const severity = annotations?.['policies.kyverno.io/severity']
   const { validationActions, ...fields } = read.spec
   return {
     kind,
     apiVersion: read.apiVersion,
     name,
     ...(namespace === undefined ? {} : { namespace }),
+    ...(category && { category }),
+    ...(severity && { severity }),
     spec: { ...fields, validationActions: actionsOf(validationActions) },
   }
 }

@@ -80,7 +80,8 @@ function readBy(expressions: readonly { expression: CheckedExpression }[]): Path
   return expressions.flatMap(({ expression }) => pathsIn(expression.ast))
 }
 
-function pathsIn(ast: Node): Path[] {
+/** The fields of the object that an expression may read. */
+export function pathsIn(ast: Node): Path[] {
   const ofRequest = findAllChains(ast, 'request').flatMap(({ steps }) => {
     const [first, ...rest] = steps
     // `request` used as a whole, or with a computed key, may read anything.
@@ -101,7 +102,7 @@ function pathOf(steps: readonly { key: string | undefined }[]): Path {
  * The value at a path, wrapped in a list that is empty if it is absent. A list or scalar met on the
  * way is returned whole.
  */
-function valueAt(object: JsonValue, path: Path): JsonValue[] {
+export function valueAt(object: JsonValue, path: Path): JsonValue[] {
   let at = object
   for (const [depth, key] of path.entries()) {
     if (!isJsonObject(at)) return [depth, at]

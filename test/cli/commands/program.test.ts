@@ -16,6 +16,7 @@ const COMMANDS = [
   'lint',
   'test',
   'scan',
+  'audit',
   'simulate',
   'sign',
   'attest',

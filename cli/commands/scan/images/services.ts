@@ -1,11 +1,11 @@
 import type { Io } from '#cli/common/io.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { ImageServices } from '#shared/scan/images/types.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
 import { getLocalVariables, toLocalDeployment } from '../../simulate/own/local.ts'
 import { createProjectClients } from '../../test/live.ts'
 import type { ScanImageOptions } from '../options.ts'
-import { deduplicateCalls } from './once.ts'
 import { createRecordedFetch } from './recorded.ts'
 
 /** The deadline for one object's calls, in milliseconds: two webhooks at the longest timeout. */

@@ -1,18 +1,18 @@
-import { Cache } from '#shared/cache.ts'
-import type { Live } from '#shared/engine/host-calls/types.ts'
-import { MAX_REMEMBERED_BYTES } from '#shared/limits/scan.ts'
-import { toRepository } from '#shared/registry/session.ts'
-import type { CredentialNames, RegistrySession } from '#shared/registry/types.ts'
-import type { Verifier } from '#shared/signature/types.ts'
+import { Cache } from '../../cache.ts'
+import { MAX_REMEMBERED_BYTES } from '../../limits/scan.ts'
+import { toRepository } from '../../registry/session.ts'
+import type { CredentialNames, RegistrySession } from '../../registry/types.ts'
+import type { Verifier } from '../../signature/types.ts'
+import type { Live } from './types.ts'
 
-/** The most responses of one kind that a scan caches: more images than a large cluster runs. */
-const MAX_REMEMBERED_ANSWERS = 5000
+/** The most responses of one kind that a run caches: more images than a large fleet runs. */
+const MAX_REMEMBERED_ANSWERS = 20_000
 
 type Answer<F extends (...args: never[]) => unknown> = Awaited<ReturnType<F>>
 
 /**
- * Wraps clients so that each call is made once, failures included, and all objects of a scan see
- * the same registry. The engine itself caches no failures, and tags only for seconds.
+ * Wraps clients so that each call is made once, failures included, and all objects of a scan or
+ * an audit see the same registry. The engine itself caches no failures, and tags only for seconds.
  */
 export function deduplicateCalls({ registry, verifier }: Live): Live {
   const descriptors = memo<Answer<RegistrySession['resolve']>['descriptor']>()

@@ -1,0 +1,102 @@
+import { Command } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import { refuseInterrupted } from '#cli/common/errors.ts'
+import { repeatable } from '#cli/common/flags.ts'
+import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
+import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { formatOption } from '#cli/common/output.ts'
+import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { escapePlain } from '#cli/common/terminal.ts'
+import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import { auditClusters } from '#functions/fleet/audit.ts'
+import { writeAuditCsv } from '#shared/fleet/audit/csv.ts'
+import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import { type InputOptions, loadInputs } from './inputs.ts'
+import { createProgress } from './progress.ts'
+import { renderText } from './text.ts'
+
+type Writer = (report: AuditReport, io: Io, options: AuditFlags) => Iterable<string>
+
+const WRITERS = {
+  text: (report, io, { verbose = false }) => [renderText(report, io, verbose)],
+  json: (report) => [`${JSON.stringify(report, null, 2)}\n`],
+  yaml: renderYaml,
+  csv: writeAuditCsv,
+} satisfies Record<string, Writer>
+
+interface AuditFlags extends InputOptions {
+  output: 'text' | 'json' | 'yaml' | 'csv'
+  outputFile?: string
+  verbose?: boolean
+}
+
+/** `countersign audit`: judges running Pods by the digests that they run. */
+export function auditCommand(cli: Cli): Command {
+  return new Command('audit')
+    .description('Check the images that run in your clusters against the policies.')
+    .addOption(configOption('required'))
+    .option('--cluster <name...>', 'these clusters only (default: all of the config)')
+    .option(...KUBECONFIG_OPTION)
+    .addOption(
+      repeatable(
+        '-f, --filename <file>',
+        'a dump of one cluster from kubectl get -o json or yaml; - is standard input',
+      ).conflicts('kubeconfig'),
+    )
+    .option('--policies <path>', 'list what would newly fail under these policies')
+    .addOption(formatOption(Object.keys(WRITERS)))
+    .addOption(outputFileOption())
+    .option('-v, --verbose', 'list every Pod and finding')
+    .addHelpText('after', HELP)
+    .action(cli.action('audit', (options: AuditFlags) => audit(cli.io, options)))
+}
+
+async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
+  const { output, outputFile = '-', config, filename = [] } = options
+  const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
+  await refuseOverwrite(outputFile === '-' ? [] : [outputFile], inputs)
+  const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
+  for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
+  const onProgress = createProgress(io, targets.length)
+  const report = await auditClusters(deployment, targets, { ...ports, onProgress }).finally(() =>
+    io.status?.(''),
+  )
+  refuseInterrupted(io.signal)
+  io.presetExitCode(report.exitCode)
+  const write: Writer = WRITERS[output]
+  await writeOutput(io, outputFile, (to) => write(report, to, options))
+  if (output !== 'text' || outputFile !== '-') {
+    for (const { name, error } of report.clusters)
+      if (error)
+        io.err(escapePlain(`countersign audit: cluster ${name} was not audited: ${error}\n`))
+  }
+  return report.exitCode
+}
+
+/** Writes one cluster at a time, because the syntax tree of a whole fleet is large. */
+function* renderYaml({ clusters, policies, attestors, ...head }: AuditReport): Generator<string> {
+  yield `${kubernetesYaml(head)}clusters:\n`
+  for (const cluster of clusters) yield kubernetesYaml([cluster])
+  yield kubernetesYaml({ policies, attestors })
+}
+
+const HELP = `
+Each Pod is judged as if it were created now, with the digest in its spec or else the one that it
+runs. A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
+
+Findings are listed by top owner:
+  fail            it fails a policy, even one that only audits
+  cannot-restart  it passes, but a new Pod would not: its tag has moved or is gone
+  not-covered     the webhooks leave it out
+  unknown         the result could not be determined
+
+Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. Of what is not
+covered, only a break-glass namespace gives 1. With --policies, only new findings do.
+
+Examples:
+  $ countersign audit
+  $ countersign audit --cluster prod-eu -o csv --output-file audit.csv
+  $ countersign audit --policies policies-next
+  $ kubectl get pods,replicasets,jobs,namespaces -A -o json | countersign audit -f - --cluster prod-eu
+`

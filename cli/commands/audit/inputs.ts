@@ -1,0 +1,123 @@
+import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { badInput, throwIfErrors } from '#cli/common/errors.ts'
+import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
+import type { Io } from '#cli/common/io.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { readConfig } from '#cli/config/files.ts'
+import { loadPolicyFolder } from '#cli/config/policy-files.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeNetwork } from '#functions/adapters/network-node.ts'
+import { getFetch, type Platform } from '#functions/adapters/ports.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { createDeployment } from '#functions/deployment/create.ts'
+import type { AuditTarget } from '#functions/fleet/audit.ts'
+import { eachObject } from '#shared/apiserver/input/stream.ts'
+import type { InputError } from '#shared/apiserver/source.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
+import { policyKeys } from '#shared/policy/types.ts'
+import { getLocalVariables, toLocalDeployment } from '../simulate/own/local.ts'
+import { createProjectClients } from '../test/live.ts'
+
+export interface InputOptions {
+  config: string
+  cluster?: string[]
+  kubeconfig?: string
+  filename?: string[]
+  policies?: string
+}
+
+/** Reads everything that `auditClusters` needs. Throws for bad input, before any cluster is called. */
+export async function loadInputs(io: Io, options: InputOptions) {
+  const { deployment } = await loadDeployment(options.config, onStderr(io, 'audit'))
+  const { config } = deployment
+  const clusters = options.cluster
+    ? [...new Set(options.cluster)].map((name) => findCluster(config, name, options.config))
+    : config.clusters
+  const [first] = clusters
+  if (first === undefined) throw badInput(`${options.config} has no cluster`)
+  const proposed =
+    options.policies === undefined
+      ? undefined
+      : await loadProposed(io, options.policies, options, clusters)
+  const dump = options.filename && (await readDump(io, options.filename, clusters))
+  const targets: AuditTarget[] = clusters.map((cluster) =>
+    dump
+      ? { cluster, objects: dump }
+      : { cluster, connect: () => connectCluster(cluster, io, options) },
+  )
+  const platform: Platform = {
+    ...nodeNetwork,
+    env: io.env,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+  }
+  // An audit needs no sealing key and no event sinks, so their variables need not be set.
+  const local = await toLocalDeployment(deployment, first)
+  const env = { ...io.env, ...getLocalVariables() }
+  const { live, notes } = await createProjectClients(
+    { fetch: getFetch(platform), env, offline: false, config: local.config },
+    true,
+  )
+  const hasNamespaces = dump?.some(({ kind }) => kind === 'Namespace') ?? true
+  const lacking = hasNamespaces
+    ? []
+    : ['the dump has no Namespaces, so break-glass labels are not seen']
+  return {
+    deployment,
+    targets,
+    proposed,
+    platform,
+    live,
+    signal: io.signal,
+    notes: [...notes, ...lacking],
+  }
+}
+
+/** Loads other policies, which have to fit the config as its own do. */
+async function loadProposed(
+  io: Io,
+  folder: string,
+  options: InputOptions,
+  clusters: readonly ClusterConfig[],
+) {
+  const { config, policyOptions } = await readConfig(options.config)
+  const { policies } = await loadPolicyFolder(folder, policyOptions, onStderr(io, 'audit'))
+  if (policies.length === 0) throw badInput(`--policies ${folder}: no policy found`)
+  const audited = config.clusters.map((each) => {
+    if (clusters.some(({ name }) => name === each.name)) return each
+    const { imageReview: _, ...other } = each
+    return { ...other, policies: [], exceptions: [] }
+  })
+  await createDeployment({ ...config, clusters: audited }, policies)
+  for (const key of policyKeys(policies)) {
+    if (clusters.some((each) => each.policies?.includes(key) ?? true)) continue
+    io.err(`countersign audit: policy ${key} is left out: no audited cluster lists it\n`)
+  }
+  return policies
+}
+
+async function readDump(io: Io, names: readonly string[], clusters: readonly ClusterConfig[]) {
+  if (clusters.length > 1) {
+    const known = clusters.map(({ name }) => name).join(', ')
+    throw badInput(`a dump is of one cluster: use --cluster with one of ${known}`)
+  }
+  refuseStdinTwice(names)
+  const objects: JsonObject[] = []
+  const errors: InputError[] = []
+  for (const name of names) {
+    const { file, text } = await readInput(io, name, MAX_SCAN_BYTES)
+    for (const each of eachObject(file, text)) {
+      if ('message' in each) errors.push(each)
+      else objects.push(each.value)
+    }
+  }
+  throwIfErrors(errors)
+  // A kubectl that failed leaves an empty dump, which must not pass for a clean cluster.
+  if (objects.some(({ apiVersion, kind }) => apiVersion === 'v1' && kind === 'Pod')) return objects
+  throw badInput(
+    `no Pods in ${names.join(', ')}: make a dump with \`kubectl get pods,replicasets,jobs,namespaces -A -o json\``,
+  )
+}

@@ -1,0 +1,24 @@
+import { setImmediate } from 'node:timers/promises'
+import type { Io } from '#cli/common/io.ts'
+import type { AuditOptions } from '#functions/fleet/audit.ts'
+import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+
+/** How often a busy audit redraws its progress and lets signals be handled, milliseconds. */
+const TICK_MS = 100
+
+/** Shows progress on standard error, if that is a terminal. */
+export function createProgress(io: Io, total: number): AuditOptions['onProgress'] {
+  const pods = { listed: 0, judged: 0 }
+  let clusters = 0
+  let tickAt = 0
+  io.status?.(`auditing: listing the Pods of ${counted(total, 'cluster')}`)
+  return (step, count) => {
+    pods[step] += count
+    if (step === 'listed') clusters++
+    if (Date.now() < tickAt) return undefined
+    tickAt = Date.now() + TICK_MS
+    const judged = `${numberText(pods.judged)} of ${counted(pods.listed, 'Pod')} judged`
+    io.status?.(`auditing: ${clusters} of ${counted(total, 'cluster')} listed, ${judged}`)
+    return setImmediate()
+  }
+}

@@ -1,0 +1,106 @@
+import type { Io } from '#cli/common/io.ts'
+import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+import { withoutDigests } from '#shared/engine/messages/reporting.ts'
+import { needsAction } from '#shared/fleet/audit/exit-code.ts'
+import { getRunningReference } from '#shared/fleet/audit/pod.ts'
+import type {
+  AuditedWorkload,
+  AuditFinding,
+  AuditFindingType,
+  AuditReport,
+  ClusterAudit,
+} from '#shared/fleet/audit/report.ts'
+import { grouped } from '#shared/grouped.ts'
+import { formatTable } from '#shared/reports/terminal/layout.ts'
+import { Printer, type Style } from '#shared/reports/terminal/printer.ts'
+
+/** The Pods of a finding that are named without `--verbose`: enough to start looking. */
+const MAX_NAMED_PODS = 3
+
+const TYPES: Readonly<Record<AuditFindingType, { style: Style; summary: string }>> = {
+  fail: { style: 'red', summary: 'failing' },
+  'cannot-restart': { style: 'yellow', summary: 'unable to restart' },
+  unknown: { style: 'magenta', summary: 'unknown' },
+  'not-covered': { style: 'cyan', summary: 'not covered' },
+}
+
+/** Formats the findings by cluster and workload, then the attestors and the totals. */
+export function renderText(report: AuditReport, io: Io, isVerbose: boolean): string {
+  const out = new Printer({ hasColor: io.colors.isColorSupported, columns: io.columns, isVerbose })
+  for (const cluster of report.clusters) printCluster(out, cluster)
+  if (report.attestors.length > 0) {
+    out.heading('Attestors', 'running images that each verifies, and that no other does')
+    const rows = report.attestors.map(({ policy, attestor, images, alone }) => [
+      ...[policy, attestor, numberText(images), numberText(alone)],
+    ])
+    for (const row of formatTable([['POLICY', 'ATTESTOR', 'IMAGES', 'ALONE'], ...rows]))
+      out.line(`  ${row}`)
+  }
+  out.gap()
+  for (const { key, skipped } of report.policies)
+    if (skipped) out.line(['dim', `Policy ${key} is not audited: ${skipped}`])
+  printSummary(out, report)
+  return out.toString()
+}
+
+function printCluster(out: Printer, { name, error, pods, workloads }: ClusterAudit): void {
+  if (error !== undefined) {
+    out.heading(name)
+    out.line('  ', ['red', 'not audited'], `  ${error}`)
+    return
+  }
+  out.heading(name, `${counted(pods, 'Pod')} in ${counted(workloads.length, 'workload')}`)
+  const all = workloads.flatMap((workload) =>
+    workload.findings.map((finding) => ({ workload, finding })),
+  )
+  for (const { workload, finding } of all) {
+    if (out.isVerbose || (needsAction(finding) && finding.type !== 'not-covered'))
+      printFinding(out, workload, finding)
+  }
+  if (out.isVerbose) return
+  // A namespace that is left out gets one line, however many workloads it has.
+  const excluded = all.filter(({ finding }) => finding.type === 'not-covered')
+  for (const [message, same] of grouped(excluded, ({ finding }) => finding.message)) {
+    const count = counted(same.flatMap(({ finding }) => finding.pods).length, 'Pod')
+    out.line('  ', [TYPES['not-covered'].style, 'not-covered'], `  ${count}: ${message}`)
+  }
+}
+
+function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFinding): void {
+  const { type, policy, message, images, reasons, pods, isNew } = finding
+  const note = `${policy === undefined ? '' : `  policy ${policy}`}${isNew ? '  (new)' : ''}`
+  const name = `  ${workload.namespace}/${workload.kind}/${workload.name}`
+  out.line('  ', [TYPES[type].style, type], ['bold', name], note)
+  out.line(`    ${message}`)
+  for (const image of images) out.line(['dim', `    ${getRunningReference(image)}`])
+  for (const { image, attestor, reason } of reasons) {
+    if (message.includes(reason)) continue
+    const about = images.length > 1 ? `${withoutDigests(image)}, ` : ''
+    out.line(`      ${about}attestor ${attestor}: ${withoutDigests(reason)}`)
+  }
+  if (out.isVerbose) {
+    for (const pod of pods) out.line(['dim', `    Pod ${pod}`])
+    return
+  }
+  const rest = pods.length - MAX_NAMED_PODS
+  const more = rest > 0 ? ` and ${numberText(rest)} more (--verbose)` : ''
+  out.line(['dim', `    Pods: ${pods.slice(0, MAX_NAMED_PODS).join(', ')}${more}`])
+}
+
+function printSummary(out: Printer, { clusters, isWhatIf }: AuditReport): void {
+  const workloads = clusters.flatMap((cluster) => cluster.workloads)
+  const count = (test: (finding: AuditFinding) => boolean) =>
+    workloads.filter(({ findings }) => findings.some(test)).length
+  const isOld = (finding: AuditFinding) => finding.type !== 'not-covered' && !needsAction(finding)
+  const parts = Object.entries(TYPES).map(([type, { summary }]) => {
+    const newly = isWhatIf && (type === 'fail' || type === 'cannot-restart') ? 'newly ' : ''
+    return `${numberText(count((each) => each.type === type && !isOld(each)))} ${newly}${summary}`
+  })
+  const unread = clusters.filter(({ error }) => error !== undefined).length
+  const where = `${counted(workloads.length, 'workload')} in ${counted(clusters.length - unread, 'cluster')}`
+  out.line(['bold', `${where}: ${parts.join(', ')}`])
+  const old = count(isOld)
+  if (old > 0)
+    out.line(`${counted(old, 'workload')} with findings under the current policies too (--verbose)`)
+  if (unread > 0) out.line(['red', `${counted(unread, 'cluster')} could not be audited`])
+}

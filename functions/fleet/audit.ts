@@ -1,0 +1,89 @@
+import pLimit from 'p-limit'
+import { createContextPorts } from '#functions/adapters/cluster-access.ts'
+import { createLive } from '#functions/adapters/live.ts'
+import { createKms, type Platform } from '#functions/adapters/ports.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { toAdmissionError } from '#shared/errors.ts'
+import { AttestorTally } from '#shared/fleet/audit/attestors.ts'
+import { auditCluster, type ClusterOptions } from '#shared/fleet/audit/cluster.ts'
+import { getExitCode } from '#shared/fleet/audit/exit-code.ts'
+import { describePolicy, whySkipped } from '#shared/fleet/audit/policies.ts'
+import type { AuditReport, ClusterAudit } from '#shared/fleet/audit/report.ts'
+import { createApiSource, createDumpSource } from '#shared/fleet/audit/resources.ts'
+import type { KubeClient } from '#shared/fleet/client.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+
+/** Clusters that are audited at once. Each holds a page of Pods in memory. */
+const CONCURRENT_CLUSTERS = 3
+
+/** A cluster, and either the way to its API server or the objects of a dump. */
+export type AuditTarget = { cluster: ClusterConfig } & (
+  | { connect: () => Promise<KubeClient> }
+  | { objects: readonly JsonObject[] }
+)
+
+export interface AuditOptions extends Pick<ClusterOptions, 'signal' | 'onProgress'> {
+  platform: Platform
+  /** The registry client and verifier, in place of those that the config describes. */
+  live?: Live | undefined
+  /** Judge by these policies, and mark the findings that the deployment's own do not give. */
+  proposed?: readonly CompiledPolicy[] | undefined
+}
+
+/**
+ * Judges the Pods that run in clusters. A cluster that cannot be read gets an `error`, and the
+ * others are still audited. Throws `CONFIG_INVALID` if the config's registry logins are not set.
+ */
+export async function auditClusters(
+  { config, policies: own }: Pick<Deployment, 'config' | 'policies'>,
+  targets: readonly AuditTarget[],
+  { platform, signal, live, proposed, onProgress }: AuditOptions,
+): Promise<AuditReport> {
+  const { now = Date.now } = platform
+  const time = new Date(now()).toISOString()
+  const options: ClusterOptions = {
+    policies: proposed ?? own,
+    current: proposed && own,
+    live: deduplicateCalls(live ?? createLive(config, platform, createKms(platform))),
+    context: createContextPorts(config, platform),
+    tally: new AttestorTally(),
+    now,
+    signal,
+    onProgress,
+  }
+  const limit = pLimit(CONCURRENT_CLUSTERS)
+  const clusters = await Promise.all(targets.map((target) => limit(auditTarget, target, options)))
+  const policies = options.policies.filter(
+    (policy) =>
+      policy.autogen === undefined &&
+      targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),
+  )
+  return {
+    exitCode: getExitCode(clusters),
+    time,
+    ...(proposed && { isWhatIf: true }),
+    clusters,
+    policies: policies.map(describePolicy),
+    attestors: policies.flatMap((policy) =>
+      whySkipped(policy) ? [] : options.tally.count(policy),
+    ),
+  }
+}
+
+async function auditTarget(target: AuditTarget, options: ClusterOptions): Promise<ClusterAudit> {
+  const { cluster } = target
+  try {
+    const source =
+      'objects' in target
+        ? createDumpSource(target.objects)
+        : createApiSource(await target.connect())
+    return await auditCluster(cluster, source, options)
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
+    return { name: cluster.name, error: message, pods: 0, workloads: [] }
+  }
+}

@@ -1,0 +1,142 @@
+import pLimit from 'p-limit'
+import { AdmissionError } from '../../errors.ts'
+import { labelsIn, matchesLabels } from '../../policy/selector.ts'
+import type { CompiledPolicy } from '../../policy/types.ts'
+import type { AttestorTally } from './attestors.ts'
+import { EXCLUDED_BY_LABELS, type Exclusion, Namespaces } from './coverage.ts'
+import { createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
+import { listOwners, type Owned, readOwned } from './owners.ts'
+import { type RunningPod, readPod } from './pod.ts'
+import { type AuditedCluster, type AuditPlan, planAudit } from './policies.ts'
+import { createPodKey } from './reads.ts'
+import { toRunningImages } from './replay.ts'
+import type { ClusterAudit, RunningImage } from './report.ts'
+import type { ObjectSource } from './resources.ts'
+import { hasController } from './restart.ts'
+import { markNew } from './what-if.ts'
+import { groupByOwner } from './workloads.ts'
+
+/** Pods of one cluster that are judged at once: hides latency, and does not flood a registry. */
+const CONCURRENT_PODS = 8
+
+export interface ClusterOptions extends JudgePorts {
+  policies: readonly CompiledPolicy[]
+  /** The policies in force, if `policies` are only proposed. */
+  current?: readonly CompiledPolicy[] | undefined
+  tally: AttestorTally
+  /** Called as Pods are listed and judged. The audit waits for a promise that it returns. */
+  onProgress?: ((step: 'listed' | 'judged', pods: number) => Promise<void> | undefined) | undefined
+}
+
+/** Pods that the policies cannot tell apart. Only the first is kept. */
+interface PodGroup {
+  first: RunningPod
+  images: readonly RunningImage[]
+  keepsTags: boolean
+}
+
+interface ListedPod extends Owned {
+  name: string
+  group: PodGroup
+  isSelected: boolean
+}
+
+/**
+ * Audits one cluster. It lists everything first, because a list expires within minutes. Throws if
+ * the cluster cannot be read, or the signal aborts.
+ */
+export async function auditCluster(
+  cluster: AuditedCluster,
+  source: ObjectSource,
+  options: ClusterOptions,
+): Promise<ClusterAudit> {
+  const plan = await planAudit(options.policies, cluster)
+  const current = options.current && (await planAudit(options.current, cluster))
+  const pods = await listPods(cluster, source, current ? [plan, current] : [plan])
+  await options.onProgress?.('listed', pods.length)
+  // These come after the Pods, so that the namespace and owner of a new Pod are among them.
+  const namespaces = await Namespaces.list(source)
+  const findTopOwner = await listOwners(source)
+
+  const client = namespaces.toClient(options.context.cluster?.(cluster.name))
+  // Each Pod under way listens to the signal, and Node warns if one signal has many listeners.
+  const signal = AbortSignal.any([options.signal])
+  const ports = { ...options, signal, context: { ...options.context, cluster: () => client } }
+  const judge = createGroupJudge(plan, current, ports)
+  const exclusions = new Map<string, Exclusion | undefined>()
+  const findExclusion = ({ namespace, isSelected }: ListedPod) => {
+    if (!exclusions.has(namespace))
+      exclusions.set(namespace, namespaces.findExclusion(namespace, cluster))
+    return isSelected ? exclusions.get(namespace) : EXCLUDED_BY_LABELS
+  }
+  const judged = await Promise.all(
+    pods.map(async (pod) => {
+      const { name, namespace, group } = pod
+      const exclusion = findExclusion(pod)
+      const verdict = exclusion
+        ? exclude(group, exclusion, current !== undefined)
+        : await judge(group)
+      await options.onProgress?.('judged', 1)
+      return { name, namespace, owner: findTopOwner(pod), images: group.images, verdict }
+    }),
+  )
+  if (signal.aborted)
+    throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
+  return { name: cluster.name, pods: judged.length, workloads: groupByOwner(judged) }
+}
+
+async function listPods(
+  { pin, webhooks }: AuditedCluster,
+  source: ObjectSource,
+  plans: readonly AuditPlan[],
+): Promise<ListedPod[]> {
+  const getKey = createPodKey(
+    plans.flatMap((plan) => [...plan.policies.values()].map(({ policy }) => policy)),
+  )
+  const groups = new Map<string, PodGroup>()
+  const listed = await source.list('Pod', (stored): ListedPod | undefined => {
+    const pod = readPod(stored)
+    if (pod === undefined) return undefined
+    const keepsTags = pin === 'pods' && hasController(pod)
+    const key = `${keepsTags}${getKey(pod)}`
+    const group = groups.get(key) ?? {
+      first: pod,
+      images: toRunningImages(pod.containers),
+      keepsTags,
+    }
+    groups.set(key, group)
+    const isSelected = matchesLabels(webhooks?.objectSelector ?? {}, labelsIn(stored))
+    return { name: pod.name, group, isSelected, ...readOwned(stored, pod.namespace) }
+  })
+  return listed.filter((pod) => pod !== undefined)
+}
+
+/** Returns a function that judges each group once. */
+function createGroupJudge(
+  plan: AuditPlan,
+  current: AuditPlan | undefined,
+  options: ClusterOptions,
+) {
+  const judge = createPodJudge(plan, options)
+  const before = current && { plan: current, judge: createPodJudge(current, options) }
+  const limit = pLimit(CONCURRENT_PODS)
+  const verdicts = new Map<PodGroup, Promise<PodVerdict>>()
+  const judgeOnce = async ({ first, keepsTags }: PodGroup) => {
+    await options.onProgress?.('judged', 0)
+    const verdict = await judge(first, keepsTags)
+    for (const each of verdict.evidence) options.tally.add(each)
+    if (before === undefined || verdict.findings.length === 0) return verdict
+    const old = await before.judge(first, keepsTags)
+    return markNew({ plan, verdict }, { plan: before.plan, verdict: old })
+  }
+  return (group: PodGroup) => {
+    const verdict = verdicts.get(group) ?? limit(judgeOnce, group)
+    verdicts.set(group, verdict)
+    return verdict
+  }
+}
+
+function exclude({ images }: PodGroup, exclusion: Exclusion, isWhatIf: boolean): PodVerdict {
+  const finding = { ...exclusion, images, reasons: [], ...(isWhatIf && { isNew: false }) }
+  return { passed: [], findings: [finding], evidence: [] }
+}

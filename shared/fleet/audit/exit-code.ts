@@ -1,0 +1,18 @@
+import type { AuditFinding, AuditReport, ClusterAudit } from './report.ts'
+
+/**
+ * True for a finding that somebody has to act on. Every cluster has namespaces that are excluded
+ * on purpose, and with `--policies` only what would change counts.
+ */
+export function needsAction({ type, isNew, isBreakGlass }: AuditFinding): boolean {
+  if (type === 'unknown') return true
+  return isNew !== false && (type !== 'not-covered' || isBreakGlass === true)
+}
+
+export function getExitCode(clusters: readonly ClusterAudit[]): AuditReport['exitCode'] {
+  const has = (test: (finding: AuditFinding) => boolean) =>
+    clusters.some(({ workloads }) => workloads.some(({ findings }) => findings.some(test)))
+  if (clusters.some(({ error }) => error !== undefined) || has(({ type }) => type === 'unknown'))
+    return 2
+  return has(needsAction) ? 1 : 0
+}

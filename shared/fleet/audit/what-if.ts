@@ -1,0 +1,33 @@
+import type { PodVerdict } from './judge.ts'
+import type { AuditPlan } from './policies.ts'
+import type { PodFinding } from './report.ts'
+
+/** A Pod's verdict under one set of policies. */
+export interface Judgement {
+  plan: AuditPlan
+  verdict: PodVerdict
+}
+
+/**
+ * Marks the findings that the current policies do not give. A policy that only audits today and
+ * would deny makes its findings new.
+ */
+export function markNew(proposed: Judgement, current: Judgement): PodVerdict {
+  const isKnown = (finding: PodFinding) =>
+    (denies(current, finding) || !denies(proposed, finding)) &&
+    current.verdict.findings.some((old) => covers(old, finding))
+  const findings = proposed.verdict.findings.map((each) => ({ ...each, isNew: !isKnown(each) }))
+  return { ...proposed.verdict, findings }
+}
+
+function denies({ plan }: Judgement, { policy = '' }: PodFinding): boolean {
+  return plan.policies.get(policy)?.policy.validationActions.includes('Deny') ?? false
+}
+
+function covers(old: PodFinding, { type, policy, images }: PodFinding): boolean {
+  return (
+    old.type === type &&
+    old.policy === policy &&
+    images.every(({ image }) => old.images.some((each) => each.image === image))
+  )
+}

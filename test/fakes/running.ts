@@ -1,0 +1,72 @@
+import { mkdir, rm, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import type { JsonObject } from '#shared/json.ts'
+
+export interface PodOptions {
+  namespace?: string
+  labels?: Record<string, string>
+  /** `apiVersion`, kind and name of its controller. */
+  owner?: readonly [string, string, string]
+}
+
+/** The metadata of a stored object, whose uid follows from its name. */
+export function storedMetadata(
+  name: string,
+  { namespace = 'shop', labels, owner }: PodOptions = {},
+) {
+  const [apiVersion = '', kind = '', by = ''] = owner ?? []
+  const reference = { apiVersion, kind, name: by, uid: `uid-${by}`, controller: true }
+  const ownerReferences = owner ? [reference] : []
+  return { name, namespace, uid: `uid-${name}`, labels: labels ?? {}, ownerReferences }
+}
+
+/** A running Pod with a container for each pair of image and `imageID`. */
+export function runningPod(
+  name: string,
+  images: readonly (readonly [image: string, imageID: string])[],
+  options: PodOptions = {},
+): JsonObject {
+  // A kubelet sorts the statuses by name, so their order need not be that of the spec.
+  const statuses = images.map(([, imageID], at) => ({ name: `c${at}`, image: 'other:1', imageID }))
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: storedMetadata(name, options),
+    spec: { containers: images.map(([image], at) => ({ name: `c${at}`, image })) },
+    status: { phase: 'Running', containerStatuses: statuses.toReversed() },
+  }
+}
+
+export function storedNamespace(name: string, labels: Record<string, string> = {}): JsonObject {
+  return { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } }
+}
+
+/** Replaces the policy files of a folder. */
+export async function writePolicies(folder: string, texts: readonly string[]): Promise<void> {
+  await rm(folder, { recursive: true, force: true })
+  await mkdir(folder, { recursive: true })
+  for (const [at, text] of texts.entries()) await writeFile(path.join(folder, `${at}.yaml`), text)
+}
+
+/** Writes a project for a registry without TLS, and returns its config file. */
+export async function writeAuditProject(
+  folder: string,
+  registryHost: string,
+  policies: readonly string[],
+  clusters: readonly object[] = [{ name: 'prod' }],
+): Promise<string> {
+  await writePolicies(path.join(folder, 'policies'), policies)
+  const config = {
+    policies: 'policies',
+    endpoint: 'https://admission.shop.test',
+    outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
+    registries: { plainHttp: [registryHost] },
+    clusters: clusters.map((each, at) => ({
+      tokens: [`${at + 1}`.padStart(4, '0').padEnd(64, 'a')],
+      ...each,
+    })),
+  }
+  const file = path.join(folder, 'countersign.yaml')
+  await writeFile(file, JSON.stringify(config))
+  return file
+}
