@@ -7,6 +7,7 @@ import {
 } from '#cli/emulators/registry/server.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
+import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient, type RegistryClientOptions } from '#shared/registry/client.ts'
 import type { RegistryClient, Repository } from '#shared/registry/types.ts'
 
@@ -28,13 +29,19 @@ export function app(registry: LocalRegistry): Repository {
   return { host: registry.host, repository: 'app' }
 }
 
+/** Should the client's address check break, a test of it must fail without calling that address. */
+const fetchLoopback: FetchPort = (url, init) =>
+  new URL(url).hostname === '127.0.0.1'
+    ? fetch(url, init)
+    : Promise.reject(new Error(`the test would have called ${url}`))
+
 /** A client that may talk to these registries over plain HTTP; at a fixed time, without jitter. */
 export function client(
   registries: readonly LocalRegistry[],
   options: Partial<RegistryClientOptions> = {},
 ): RegistryClient {
   return createRegistryClient({
-    fetch,
+    fetch: fetchLoopback,
     now: () => 1_700_000_000_000,
     random: () => 0,
     credentials: async () => undefined,
