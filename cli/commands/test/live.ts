@@ -22,6 +22,9 @@ import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { findLayout } from './layouts.ts'
 
+/** How the error of every call starts under `--offline`. `simulate` recognises it in a denial. */
+export const OFFLINE_ERROR = 'offline: cannot contact'
+
 export interface TestClientOptions {
   fetch: FetchPort
   env: Readonly<Record<string, string | undefined>>
@@ -145,11 +148,11 @@ const ANONYMOUS = { credentials: async () => undefined, notes: [] }
 
 /** The fetch of `--offline`, which always fails. */
 export const NO_FETCH: FetchPort = async (url) => {
-  throw new AdmissionError('REGISTRY_UNREACHABLE', `offline: cannot contact ${new URL(url).host}`)
+  throw new AdmissionError('REGISTRY_UNREACHABLE', `${OFFLINE_ERROR} ${new URL(url).host}`)
 }
 
 const refuse = async (): Promise<never> => {
-  throw new AdmissionError('KMS_UNAVAILABLE', 'offline: cannot contact a key service')
+  throw new AdmissionError('KMS_UNAVAILABLE', `${OFFLINE_ERROR} a key service`)
 }
 const NO_KMS: KmsPort = { getPublicKey: refuse, verify: refuse, generateMac: refuse }
 

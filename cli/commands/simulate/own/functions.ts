@@ -14,16 +14,13 @@ import { stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createLayoutFetch } from '../../test/layouts.ts'
-import { createProjectClients, NO_FETCH } from '../../test/live.ts'
+import { createProjectClients, NO_FETCH, OFFLINE_ERROR } from '../../test/live.ts'
 import { parseOwnRoute } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
 import { getLocalVariables, LOCAL_SERVER, LOCAL_TOKEN, toLocalDeployment } from './local.ts'
 import { ClusterLookups } from './lookups.ts'
 import type { SimulatedProject } from './project.ts'
-
-/** The error text of registries and key services under `--offline`. */
-const NOT_CALLED = /offline: (\S+ is not|no key service is) asked/
 
 interface OwnFunctions {
   answer: WebhookClient
@@ -130,5 +127,7 @@ function isDeniedOffline(body: string): boolean {
   const parsed = parseLeniently(body)
   if ('error' in parsed) return false
   const causes = objectsAt(parsed.value, 'response', 'status', 'details', 'causes')
-  return causes.length > 0 && causes.every((cause) => NOT_CALLED.test(stringAt(cause, 'message')))
+  return (
+    causes.length > 0 && causes.every((cause) => stringAt(cause, 'message').includes(OFFLINE_ERROR))
+  )
 }
