@@ -171,7 +171,7 @@ describeSigning('signing with public logs, all rerouted to this machine', ['scri
     const { code, stderr } = await countersign(`sign ${await newImage()} ${flags}`, { env })
     expect({ code, calls }).toEqual({ code: 2, calls: [] })
     expect(stderr.match(/\S+\.sigstore\.dev/g)).toEqual(named)
-    expect(stderr).toContain('give --yes')
+    expect(stderr).toContain('use --yes')
   })
 
   test.each([

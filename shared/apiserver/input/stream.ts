@@ -22,7 +22,7 @@ export function* eachObject(file: string, text: string): Reading {
   for (const each of readFile(file, text, () => true)) {
     if ('message' in each) {
       if (++errors === MAX_ERRORS) {
-        yield { message: 'too many faults: the rest of the file is not read', place: each.place }
+        yield { message: 'too many errors: the rest of the file is not read', place: each.place }
         return
       }
       // Other errors in a template may disappear once it is rendered.

@@ -23,7 +23,7 @@ describe("a project's functions", () => {
     const { code, said } = await simulate('-f @unsigned --config @config --answer *=allow')
     expect([code, said]).toEqual([
       1,
-      expect.stringMatching(/not signed by .* Cause .*\(policies\/signed.yaml:3\)/),
+      expect.stringMatching(/not signed by .* Cause .*\(policies\/signed.yaml:2\)/),
     ])
     expect((await simulate('-f @unsigned --config @config --cluster trial')).code).toBe(0)
     expect(JSON.stringify(registry.requests)).not.toContain('/events')

@@ -10,7 +10,7 @@ test.each(ENCODINGS)('--fix keeps %s, the mode and a link', async (_, encode) =>
   chmodSync('base/a.yaml', 0o660)
   expect(await report('link.yaml --fix')).toMatchObject({
     code: 0,
-    told: ['fixed 1 field in 1 file'],
+    reported: ['fixed 1 field in 1 file'],
   })
   expect(readFileSync('base/a.yaml')).toEqual(encode(good()))
   expect(statSync('base/a.yaml').mode & 0o777).toBe(0o660)

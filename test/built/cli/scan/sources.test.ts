@@ -143,7 +143,7 @@ describe('files that are no manifests', () => {
       expect(await folderWith({ ...TOOLS, [A]: good() }).report(line)).toMatchObject({
         code: 0,
         files: [A],
-        told: [
+        reported: [
           expect.stringMatching(/^skipped \.github.*package\.json.*output of kustomize build/),
         ],
       })
@@ -169,7 +169,7 @@ describe('files that are no manifests', () => {
 
   test('a manifest with a second extension is told', async () => {
     expect(await folderWith({ [B]: good(), 'app/a.yaml.txt': bad() }).report('app')).toMatchObject({
-      told: ['skipped app/a.yaml.txt (not .yaml, .yml or .json)'],
+      reported: ['skipped app/a.yaml.txt (not .yaml, .yml or .json)'],
     })
   })
 
