@@ -74,7 +74,7 @@ export interface ClusterConfig {
   /** The Kubernetes version, such as `1.31`. */
   kubernetes?: string
   timeouts: { mutateSeconds?: number; validateSeconds?: number }
-  /** Used only by `countersign webhooks`. */
+  /** How the webhook configurations are generated. Admission does not use it. */
   webhooks?: {
     namespaceSelector?: LabelSelector
     objectSelector?: LabelSelector
@@ -82,7 +82,13 @@ export interface ClusterConfig {
     /** Overrides the top-level `endpoint` for this cluster. */
     endpoint?: Config['endpoint']
     /** Relative to the config. */
-    caFile?: string
+    caFile?: string | false
+    /** These stand for flags of `countersign webhooks`. `sync` tells `false` from absent. */
+    baseName?: string
+    service?: string | false
+    forceIgnore?: boolean
+    companion?: boolean
+    safeSelectors?: boolean
   }
   /** Its presence, even if empty, enables image reviews. */
   imageReview?: ImageReviewConfig

@@ -9,6 +9,11 @@ export const DEFAULT_BASE_NAME = 'countersign.dev'
 /** The base name that selects Kyverno's naming scheme. */
 export const KYVERNO_BASE_NAME = 'kyverno.svc'
 
+/** The label that names the cluster, on every generated object outside Kyverno's scheme. */
+export const CLUSTER_LABEL = 'countersign.dev/cluster'
+/** The label of generated objects in Kyverno's scheme. */
+export const KYVERNO_LABEL = 'webhook.kyverno.io/managed-by'
+
 /** The maximum length of a DNS subdomain. */
 const MAX_NAME_CHARS = 253
 const SHORT = 8

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { readAcceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { readAcceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { admitted } from '#shared/admission/response.ts'
 import { parseJson } from '#shared/json.ts'

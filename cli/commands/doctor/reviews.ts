@@ -1,4 +1,4 @@
-import { type AcceptedResponse, readAcceptedResponse } from '#cli/http/admission-response.ts'
+import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'

@@ -21,7 +21,7 @@ export function getCaFile(
   { caBundle, config }: { caBundle?: string; config: string },
   { webhooks }: ClusterConfig,
 ): string | undefined {
-  const caFile = webhooks?.caFile
+  const caFile = webhooks?.caFile || undefined
   return caBundle ?? (caFile && resolveFrom(path.dirname(config), caFile))
 }
 

@@ -47,8 +47,7 @@ export function webhooksCommand(cli: Cli): Command {
     )
     .option(
       '--base-name <name>',
-      `suffix of the generated names; ${KYVERNO_BASE_NAME} gives the names that Kyverno uses`,
-      DEFAULT_BASE_NAME,
+      `suffix of the generated names; ${KYVERNO_BASE_NAME} gives the names that Kyverno uses (default: that of the config, or ${DEFAULT_BASE_NAME})`,
     )
     .option(
       '--ca-bundle <file>',
@@ -177,7 +176,8 @@ server would refuse the result, every error is listed and nothing is generated.
 
 Excluded by default: kube-system, kube-node-lease, and namespaces with the label
 countersign.dev/break-glass, so that a cluster can start and be repaired while the functions are
-down. Add selectors of your own under clusters[].webhooks in the config.
+down. Add selectors of your own under clusters[].webhooks in the config. --base-name, --service,
+--companion, --force-ignore and --no-safe-selectors can stand there too.
 
 A cluster with mtls or bearer also gets an AdmissionConfiguration and a kubeconfig; to use them you
 must control the API server's flags. The same goes for ImagePolicyWebhook, in clusters with

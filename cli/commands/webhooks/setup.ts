@@ -2,12 +2,8 @@ import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts
 import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import {
-  type Deployment,
-  getClusterPolicies,
-  getUrlPolicySet,
-} from '#functions/deployment/deployment.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
 import {
   type Endpoints,
   expandEndpoint,
@@ -15,7 +11,7 @@ import {
 } from '#functions/deployment/endpoints.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import type { Diagnostic } from '#shared/errors.ts'
-import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { type Companion, generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
 import {
   generateWebhooks,
@@ -24,8 +20,7 @@ import {
 } from '#shared/webhook/generate.ts'
 import { IMAGE_POLICY_WEBHOOK } from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
-import { KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
-import { mergeSelectors, SAFE_NAMESPACES } from '#shared/webhook/selectors.ts'
+import { selectPolicies, toWebhookOptions } from '#functions/fleet/webhooks.ts'
 import type {
   GeneratedWebhooks,
   WebhookNote,
@@ -41,7 +36,7 @@ import {
 import type { Flavour, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
 import { getSafetyNotes, imagePolicyWebhookNotes } from './safety.ts'
-import { resolveTarget } from './target.ts'
+import { resolveTarget } from '#functions/fleet/target.ts'
 import { resolveUrlToken, type UrlToken } from './token.ts'
 import { getStaticNotes, parseMinor } from './version.ts'
 
@@ -71,26 +66,27 @@ export interface ClusterSetup {
  */
 export async function setUpCluster(
   io: Io,
-  options: SetupOptions,
+  flags: SetupOptions,
   now: number,
 ): Promise<ClusterSetup> {
-  const { deployment } = await loadDeployment(options.config, onStderr(io, 'webhooks'))
+  const { deployment } = await loadDeployment(flags.config, onStderr(io, 'webhooks'))
   const { clusters } = deployment.config
-  const cluster = findCluster(deployment.config, options.cluster, options.config)
+  const configured = findCluster(deployment.config, flags.cluster, flags.config)
+  const index = clusters.indexOf(configured)
+  const { options, cluster } = mergeChoices(flags, configured)
   const refusals = new Refusals(cluster.name)
-  const checked = await checkOptions(refusals, options, cluster, clusters.indexOf(cluster))
-  refusals.add(expiryErrors(cluster, clusters.indexOf(cluster), now))
+  const checked = await checkOptions(refusals, options, cluster, index)
+  refusals.add(expiryErrors(cluster, index, now))
   const token = await refusals.from(() => resolveUrlToken(io, options, cluster))
   const caPath = getCaFile(options, cluster)
   const ca = caPath === undefined ? undefined : await refusals.from(() => readCaBundle(caPath, now))
   const inputs: SetupInputs = {
     options,
+    deployment,
     cluster,
     endpoints: expandEndpoint(getClusterEndpoint(deployment.config, cluster)),
     credentials: getCredentials(cluster),
-    policies: selectPolicies(deployment, cluster),
-    onMissing: deployment.config.outcomes.onMissing,
-    policySet: getUrlPolicySet(deployment, cluster, nodeHash),
+    policies: selectPolicies(deployment, cluster, nodeHash),
     ...(checked?.minor !== undefined && { minor: checked.minor }),
     ...(ca && { caBundle: ca.base64 }),
   }
@@ -109,9 +105,31 @@ export async function setUpCluster(
     credentials: inputs.credentials,
     ...(ca && { ca }),
     notes: [
-      ...(target.kind === 'url' ? findPlaceholders(deployment.config, [cluster]) : []),
+      ...(target.kind === 'url' ? findPlaceholders(deployment.config, [configured]) : []),
       ...collectNotes(inputs, parts, [...checked.notes, ...token.notes]),
     ],
+  }
+}
+
+/** Gives the options and the cluster the same choices: those of the flags, or else of the config. */
+function mergeChoices(
+  flags: SetupOptions,
+  cluster: ClusterConfig,
+): { options: SetupOptions; cluster: ClusterConfig } {
+  // ImagePolicyWebhook alone has no use for what the config says of webhooks.
+  const own = flags.flavour === 'image-policy' ? {} : (cluster.webhooks ?? {})
+  const baseName = flags.baseName ?? own.baseName
+  const service = flags.service ?? (own.service || undefined)
+  const choices = {
+    ...(baseName !== undefined && { baseName }),
+    ...(service !== undefined && { service }),
+    ...((flags.forceIgnore || own.forceIgnore) && { forceIgnore: true as const }),
+    ...((flags.companion || own.companion) && { companion: true as const }),
+    safeSelectors: flags.safeSelectors && own.safeSelectors !== false,
+  }
+  return {
+    options: { ...flags, ...choices },
+    cluster: { ...cluster, webhooks: { ...cluster.webhooks, ...choices } },
   }
 }
 
@@ -151,8 +169,7 @@ interface SetupInputs {
   endpoints: Endpoints
   credentials: readonly CallerCredential[]
   policies: readonly CompiledPolicy[]
-  onMissing: Config['outcomes']['onMissing']
-  policySet: string | undefined
+  deployment: Deployment
   minor?: number
   caBundle?: string
 }
@@ -181,13 +198,12 @@ async function checkedParts(
 }
 
 async function getParts(inputs: SetupInputs, token: string): Promise<Parts> {
-  const { options, cluster, endpoints, credentials, policies, onMissing, minor, caBundle } = inputs
+  const { options, cluster, endpoints, credentials, policies, deployment, minor, caBundle } = inputs
   const ca = caBundle === undefined ? {} : { caBundle }
   const target = resolveTarget(options, endpoints, `/v1/${cluster.name}/${token}`)
-  const webhookOptions = toWebhookOptions(options, cluster, {
+  const webhookOptions = toWebhookOptions(deployment, cluster, nodeHash, {
     target,
-    onMissing,
-    policySet: inputs.policySet,
+    isStatic: options.flavour === 'static',
     ...(minor !== undefined && { minor }),
     ...ca,
   })
@@ -231,7 +247,8 @@ export function generateDefaultWebhooks(
   cluster: ClusterConfig,
   more: Pick<WebhookOptions, 'target' | 'minor'>,
 ): Promise<GeneratedWebhooks> {
-  return generateWebhooks(selectPolicies(deployment, cluster), defaults(deployment, cluster, more))
+  const options = toWebhookOptions(deployment, cluster, nodeHash, more)
+  return generateWebhooks(selectPolicies(deployment, cluster, nodeHash), options)
 }
 
 /**
@@ -244,59 +261,9 @@ export function getDefaultNeeds(
   safeSelectors: boolean,
 ): Promise<NeededWebhook[]> {
   const more = { target: { kind: 'url', base: '' }, minor: NEWEST_MINOR } as const
-  const options = defaults(deployment, cluster, more, safeSelectors)
-  return listNeededWebhooks(selectPolicies(deployment, cluster), options)
-}
-
-function defaults(
-  deployment: Deployment,
-  cluster: ClusterConfig,
-  more: Pick<WebhookOptions, 'target' | 'minor'>,
-  safeSelectors = true,
-): WebhookOptions {
-  const { onMissing } = deployment.config.outcomes
-  const policySet = getUrlPolicySet(deployment, cluster, nodeHash)
-  return toWebhookOptions({ flavour: 'url', safeSelectors }, cluster, {
-    ...more,
-    onMissing,
-    policySet,
-  })
-}
-
-function selectPolicies(deployment: Deployment, cluster: ClusterConfig): CompiledPolicy[] {
-  const { granted } = getClusterPolicies(deployment, cluster, nodeHash)
-  return deployment.policies.filter((policy) => granted.has(policyKey(policy)))
-}
-
-function toWebhookOptions(
-  {
-    baseName,
-    forceIgnore,
-    safeSelectors,
-    flavour,
-  }: Omit<SetupOptions, 'config' | 'cluster' | 'serverFolder'>,
-  { name, webhooks = {}, timeouts }: ClusterConfig,
-  more: Pick<WebhookOptions, 'target' | 'onMissing' | 'policySet' | 'minor' | 'caBundle'>,
-): WebhookOptions {
-  const safe = safeSelectors ? SAFE_NAMESPACES : undefined
-  const namespaceSelector = mergeSelectors(webhooks.namespaceSelector, safe)
-  const { objectSelector, excludeBootstrap } = webhooks
-  return {
-    ...more,
-    ...(baseName !== undefined && { baseName }),
-    ...(namespaceSelector !== undefined && { namespaceSelector }),
-    ...(objectSelector !== undefined && { objectSelector }),
-    ...(forceIgnore !== undefined && { forceIgnore }),
-    ...(excludeBootstrap !== undefined && { excludeBootstrap }),
-    timeouts,
-    isStatic: flavour === 'static',
-    labels:
-      baseName === KYVERNO_BASE_NAME
-        ? { 'webhook.kyverno.io/managed-by': 'kyverno' }
-        : { 'app.kubernetes.io/managed-by': 'countersign', 'countersign.dev/cluster': name },
-    // Keeps the admissions enforcer of AKS from rewriting the selectors.
-    annotations: { 'admissions.enforcer/disabled': 'true' },
-  }
+  const webhooks = { ...cluster.webhooks, safeSelectors }
+  const options = toWebhookOptions(deployment, { ...cluster, webhooks }, nodeHash, more)
+  return listNeededWebhooks(selectPolicies(deployment, cluster, nodeHash), options)
 }
 
 function getCredentials({ mtls, bearer }: ClusterConfig): CallerCredential[] {

@@ -31,6 +31,8 @@ const SELECTOR = z.strictObject({
     ),
 })
 
+const SERVICE_FORM = 'expected namespace/name, namespace/name:port or false'
+
 const WEBHOOKS = z.strictObject({
   namespaceSelector: SELECTOR.exactOptional().describe(
     'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',
@@ -47,10 +49,36 @@ const WEBHOOKS = z.strictObject({
   endpoint: ENDPOINT.exactOptional().describe(
     'Overrides endpoint for this cluster, for example with the domain that requires client certificates.',
   ),
-  caFile: file('endpoint-ca.pem')
+  caFile: z
+    .union([file('endpoint-ca.pem'), z.literal(false)], 'expected the name of a file, or false')
     .exactOptional()
     .describe(
-      'PEM file with the CAs of all hosts of the endpoint, relative to this one. Defaults to the public CAs.',
+      'PEM file with the CAs of all hosts of the endpoint, relative to this one. Defaults to the public CAs, as does false.',
+    ),
+  baseName: text(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/, 'expected a DNS name such as countersign.dev')
+    .exactOptional()
+    .describe(
+      'Suffix of the generated names, as --base-name. Defaults to countersign.dev; kyverno.svc gives the names that Kyverno uses.',
+    ),
+  service: z
+    .union([text(/^[a-z0-9-]+\/[a-z0-9-]+(:[0-9]{1,5})?$/, SERVICE_FORM), z.literal(false)], SERVICE_FORM)
+    .exactOptional()
+    .describe(
+      'Reach the endpoint through this Service, namespace/name or namespace/name:port, as --service. Defaults to its URL, as does false.',
+    ),
+  forceIgnore: z
+    .boolean()
+    .exactOptional()
+    .describe('Fail open everywhere, whatever the policies say, as --force-ignore.'),
+  companion: z
+    .boolean()
+    .exactOptional()
+    .describe('Add native admission policies for the two annotations, as --companion.'),
+  safeSelectors: z
+    .boolean()
+    .exactOptional()
+    .describe(
+      'Exclude kube-system, kube-node-lease and break-glass namespaces. Defaults to true; false is --no-safe-selectors.',
     ),
 })
 
@@ -234,7 +262,7 @@ export const CLUSTER = z.strictObject({
     `timeoutSeconds of the two webhooks in this cluster. The API server uses ${DEFAULT_TIMEOUT_SECONDS} when a webhook names none.`,
   ),
   webhooks: WEBHOOKS.exactOptional().describe(
-    'Settings for the output of `countersign webhooks`. The functions do not use them.',
+    'Settings for the webhook configurations that `countersign sync` applies and `countersign webhooks` prints.',
   ),
   imageReview: z
     .union([z.literal(true), IMAGE_REVIEW], 'expected true or an object')

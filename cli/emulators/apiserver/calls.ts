@@ -1,4 +1,4 @@
-import { type AcceptedResponse, readAcceptedResponse } from '#cli/http/admission-response.ts'
+import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { TraceStep } from '#shared/apiserver/trace.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { readAcceptedResponse } from '#cli/http/admission-response.ts'
+import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonValue } from '#shared/json.ts'
 

@@ -1,19 +1,18 @@
-import { CommandError } from '#cli/common/errors.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
-import type { AdmissionError } from '#shared/errors.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import type { WebhookTarget } from '#shared/webhook/types.ts'
 
 /**
  * The webhooks' target: the endpoint's URLs, or an in-cluster Service that forwards to them.
- * `below` is the path with cluster and token. Throws `CommandError` if `service` is malformed or
+ * `below` is the path with cluster and token. Throws `COMMAND_FAILED` if `service` is malformed or
  * the functions are on different hosts.
  */
 export function resolveTarget(
-  { service }: { service?: string },
+  { service }: { service?: string | false },
   { mutate, validate }: Endpoints,
   below: string,
 ): WebhookTarget {
-  if (service === undefined) {
+  if (service === undefined || service === false) {
     return { kind: 'url', base: { mutate: mutate + below, validate: validate + below } }
   }
   const { namespace, name, port } =
@@ -37,5 +36,5 @@ export function resolveTarget(
 }
 
 function refusal(message: string): AdmissionError {
-  return new CommandError(message)
+  return new AdmissionError('COMMAND_FAILED', message)
 }

@@ -1,0 +1,47 @@
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { type Deployment, getClusterPolicies, getUrlPolicySet } from '#functions/deployment/deployment.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+import type { HashPort } from '#shared/ports.ts'
+import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from '#shared/webhook/names.ts'
+import { mergeSelectors, SAFE_NAMESPACES } from '#shared/webhook/selectors.ts'
+import type { WebhookOptions } from '#shared/webhook/types.ts'
+
+/** The policies that the config grants to a cluster. */
+export function selectPolicies(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  hash: HashPort,
+): CompiledPolicy[] {
+  const { granted } = getClusterPolicies(deployment, cluster, hash)
+  return deployment.policies.filter((policy) => granted.has(policyKey(policy)))
+}
+
+/** What the generator needs to know of a cluster. `more` is what the config alone does not say. */
+export function toWebhookOptions(
+  deployment: Deployment,
+  cluster: ClusterConfig,
+  hash: HashPort,
+  more: Pick<WebhookOptions, 'target' | 'minor' | 'caBundle' | 'isStatic'>,
+): WebhookOptions {
+  const { name, webhooks = {}, timeouts } = cluster
+  const { baseName, forceIgnore, objectSelector, excludeBootstrap, safeSelectors = true } = webhooks
+  const safe = safeSelectors ? SAFE_NAMESPACES : undefined
+  const namespaceSelector = mergeSelectors(webhooks.namespaceSelector, safe)
+  return {
+    ...more,
+    ...(baseName !== undefined && { baseName }),
+    ...(namespaceSelector !== undefined && { namespaceSelector }),
+    ...(objectSelector !== undefined && { objectSelector }),
+    ...(forceIgnore !== undefined && { forceIgnore }),
+    ...(excludeBootstrap !== undefined && { excludeBootstrap }),
+    timeouts,
+    policySet: getUrlPolicySet(deployment, cluster, hash),
+    onMissing: deployment.config.outcomes.onMissing,
+    labels:
+      baseName === KYVERNO_BASE_NAME
+        ? { [KYVERNO_LABEL]: 'kyverno' }
+        : { 'app.kubernetes.io/managed-by': 'countersign', [CLUSTER_LABEL]: name },
+    // Keeps the admissions enforcer of AKS from rewriting the selectors.
+    annotations: { 'admissions.enforcer/disabled': 'true' },
+  }
+}
