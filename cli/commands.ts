@@ -36,6 +36,10 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     'Generate the webhook configurations of a cluster',
     async () => (await import('./commands/webhooks/command.ts')).webhooksCommand,
   ],
+  sync: [
+    'Bring the webhooks of all clusters up to date',
+    async () => (await import('./commands/sync/command.ts')).syncCommand,
+  ],
   migrate: [
     'Translate the policies of other image verifiers',
     async () => (await import('./commands/migrate/command.ts')).migrateCommand,

@@ -5,6 +5,7 @@ import {
   type Deployment,
   getClusterPolicies,
 } from '#functions/deployment/deployment.ts'
+import { formatProbeAnswer, PROBE_POD } from '#shared/admission/probe.ts'
 import { errorDecision, type Phase, toReview } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
@@ -49,6 +50,8 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   unknownPolicies: readonly string[]
   policySet: string
   phase: Phase
+  /** Set for the dry run with which `countersign sync` tests the webhooks. */
+  probeAnswer?: string
 }
 
 type ReviewContext = Context<Env<ReviewVariables>>
@@ -89,6 +92,8 @@ export function review(
     c.set('policySet', granted.policySet)
     if ('request' in parsed) {
       c.set('request', parsed.request)
+      if (parsed.request.name === PROBE_POD && parsed.request.dryRun)
+        c.set('probeAnswer', formatProbeAnswer(c.req.path, hash))
       const unknown = policies.filter((name) => !granted.names[scope].has(name))
       c.set('unknownPolicies', unknown)
       const url = { scope, policies, hashes, hasUnknownPolicies: unknown.length > 0 }
@@ -299,13 +304,26 @@ export function finalizeDecision(
 /** Responds with an AdmissionReview. Its status is 200 for a denial too: the API server reads no other. */
 export function respondWithReview(
   c: ReviewContext,
-  decision: EngineDecision,
+  reached: EngineDecision,
   error: AdmissionError | undefined,
 ): Response {
+  const decision = withProbeAnswer(c, reached, error)
   const request = c.get('request')
   const { uid, operation, userInfo } = request
   const username = userInfo.username ?? ''
   return respondToUid(c, uid, { decision, error, request, operation, username })
+}
+
+/** The answer comes first, where no limit on warnings cuts it, and says what kept the policies from running. */
+function withProbeAnswer(c: ReviewContext, decision: EngineDecision, error?: AdmissionError) {
+  const answer = c.get('probeAnswer')
+  if (answer === undefined) return decision
+  const unknown = c.get('call').stale ? undefined : c.get('unknownPolicies')[0]
+  const problem = error?.code ?? (unknown && `policy ${unknown} is not deployed`)
+  return {
+    ...decision,
+    warnings: [problem ? `${answer}: ${problem}` : answer, ...decision.warnings],
+  }
 }
 
 function respondToUid(

@@ -30,10 +30,13 @@ export type KubeTransport = (path: string, init: FetchInit) => Promise<FetchResp
 /** An API server answered with an error. `status` is the HTTP status code. */
 export class KubeStatusError extends AdmissionError {
   readonly status: number
+  /** The `Warning` headers, as one text. */
+  readonly warnings: string
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, warnings = '') {
     super(status === 429 || status >= 500 ? 'CLUSTER_UNAVAILABLE' : 'CLUSTER_REFUSED', message)
     this.status = status
+    this.warnings = warnings
   }
 }
 
@@ -134,11 +137,15 @@ export class KubeClient {
         continue
       }
       const body = parseObject(text)
-      if (status >= 200 && status < 300 && body !== undefined)
-        return { body, warnings: headers.get('warning') ?? '' }
+      const warnings = headers.get('warning') ?? ''
+      if (status >= 200 && status < 300 && body !== undefined) return { body, warnings }
       // Only the API server's own 404 proves that an object is absent, not that of a proxy.
       if (body !== undefined && getOwn(body, 'kind') === 'Status')
-        throw new KubeStatusError(status, `${what}: ${getOwn(body, 'message')} (${status})`)
+        throw new KubeStatusError(
+          status,
+          `${what}: ${getOwn(body, 'message')} (${status})`,
+          warnings,
+        )
       const code = status >= 500 ? 'CLUSTER_UNAVAILABLE' : 'CLUSTER_RESPONSE_INVALID'
       throw new AdmissionError(code, `${what}: unexpected response (${status})`)
     }

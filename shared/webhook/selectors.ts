@@ -17,6 +17,15 @@ export const SAFE_NAMESPACES: LabelSelector = {
   ],
 }
 
+/** One exclusion is enough: removing the other by hand must not look like `--no-safe-selectors`. */
+export function hasSafeSelector({ matchExpressions = [] }: LabelSelector = {}): boolean {
+  return matchExpressions.some(
+    ({ key, operator, values = [] }) =>
+      key === BREAK_GLASS_LABEL ||
+      (operator === 'NotIn' && UNVERIFIED_NAMESPACES.every((name) => values.includes(name))),
+  )
+}
+
 /** The selectors of one webhook; undefined is none at all. */
 export interface Selectors {
   namespaceSelector: LabelSelector | undefined

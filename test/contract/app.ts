@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { pod, review, UID } from '#test/fakes/review.ts'
 import { TOKEN } from './deploy.ts'

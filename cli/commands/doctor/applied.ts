@@ -8,7 +8,8 @@ import { causeText } from '#shared/apiserver/status.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import { readReach } from '#shared/webhook/reach.ts'
-import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/selectors.ts'
+import { hasSafeSelector } from '#shared/webhook/selectors.ts'
+import { parseWebhookUrl } from '#shared/webhook/url.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 import { getDefaultNeeds } from '../webhooks/setup.ts'
 import type { AppliedWebhook, AppliedWebhooks } from './types.ts'
@@ -17,8 +18,6 @@ const PHASES = new Map([
   ['MutatingWebhookConfiguration', 'mutate'],
   ['ValidatingWebhookConfiguration', 'validate'],
 ])
-/** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
-const ROUTE = /\/v1\/([^/]+)\/[^/]+\/(n?ivpol)\/(mutate|validate)(?:\/.*)?$/
 
 /**
  * Reads the applied webhooks from a file, and computes those that the policies need. System
@@ -31,17 +30,9 @@ export async function loadAppliedWebhooks(
   cluster: ClusterConfig,
 ): Promise<AppliedWebhooks> {
   const applied = await readApplied(file, cluster.name)
-  const needed = await getDefaultNeeds(deployment, cluster, applied.webhooks.some(hasSafeSelector))
+  const isSafe = applied.webhooks.some(({ reach }) => hasSafeSelector(reach?.namespaceSelector))
+  const needed = await getDefaultNeeds(deployment, cluster, isSafe)
   return { ...applied, needed }
-}
-
-/** One exclusion is enough: removing the other by hand must not look like `--no-safe-selectors`. */
-function hasSafeSelector({ reach }: AppliedWebhook): boolean {
-  return (reach?.namespaceSelector.matchExpressions ?? []).some(
-    ({ key, operator, values = [] }) =>
-      key === BREAK_GLASS_LABEL ||
-      (operator === 'NotIn' && UNVERIFIED_NAMESPACES.every((name) => values.includes(name))),
-  )
 }
 
 /**
@@ -90,10 +81,9 @@ function parseWebhook(
   cluster: string,
   file: string,
 ): Required<AppliedWebhook> | undefined {
-  const client = objectAt(webhook, 'clientConfig')
-  const called = stringAt(client, 'url') || stringAt(client, 'service', 'path')
-  const [path, caller, scope, phase] = ROUTE.exec(called) ?? []
-  if (path === undefined || caller !== cluster) return undefined
+  const url = parseWebhookUrl(webhook)
+  if (url?.cluster !== cluster) return undefined
+  const { path, scope, phase } = url
   const [error] = ['namespaceSelector', 'objectSelector'].flatMap((field) =>
     validateLabelSelector(objectAt(webhook, field), field),
   )
@@ -102,8 +92,8 @@ function parseWebhook(
     throw new AdmissionError('CONFIG_INVALID', message)
   }
   return {
-    scope: scope === 'ivpol' ? 'ivpol' : 'nivpol',
-    phase: phase === 'validate' ? 'validate' : 'mutate',
+    scope,
+    phase,
     names: parsePolicyNames(path),
     reach: readReach(webhook),
   }

@@ -1,4 +1,5 @@
 import { newToken } from '#cli/common/token.ts'
+import { createDryRunReview } from '#shared/fleet/dry-run.ts'
 import { Caller, type TimedResponse } from './caller.ts'
 import { checkDns, checkEgress, checkTls, checkUrl } from './connection.ts'
 import { checkCoverage } from './coverage.ts'
@@ -6,7 +7,7 @@ import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpo
 import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkApplied, checkNames } from './names.ts'
-import { createDryRunReview, createImageReviewBody, createTestPod, getImage } from './pods.ts'
+import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
 import {
   checkBodyLimit,
   checkLatency,

@@ -11,6 +11,7 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { getClusterPolicies } from '#functions/deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import { toImageReviewCluster } from '#functions/deployment/image-review-policies.ts'
+import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
@@ -20,13 +21,7 @@ import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
 import { loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
 import { pickTestImage } from './image.ts'
-import type {
-  ClientIdentity,
-  Diagnosis,
-  DiagnosisStatus,
-  NamedPolicies,
-  ProbeTarget,
-} from './types.ts'
+import type { ClientIdentity, Diagnosis, DiagnosisStatus, ProbeTarget } from './types.ts'
 
 interface DoctorOptions {
   cluster: string

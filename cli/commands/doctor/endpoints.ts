@@ -1,5 +1,6 @@
 import type { EndpointName } from '#functions/deployment/endpoints.ts'
-import type { NamedPolicies, ProbeTarget } from './types.ts'
+import { getWebhookPath, type NamedPolicies } from '#functions/fleet/deployment-check.ts'
+import type { ProbeTarget } from './types.ts'
 
 /** One base URL of the endpoint, and the routes served there. */
 export interface Endpoint {
@@ -33,10 +34,10 @@ export function buildRouteUrl(
   { cluster, token }: Pick<ProbeTarget, 'cluster' | 'token'>,
   { url }: Pick<Endpoint, 'url'>,
   route: Route,
-  { scope, names }: NamedPolicies = { scope: 'ivpol', names: [] },
+  named?: NamedPolicies,
 ): string {
-  const webhook = [scope, route, ...names.map(encodeURIComponent)].join('/')
-  return `${url}/v1/${cluster.name}/${token}/${route === 'image-review' ? route : webhook}`
+  if (route === 'image-review') return `${url}/v1/${cluster.name}/${token}/${route}`
+  return url + getWebhookPath(cluster.name, token, route, named)
 }
 
 /** Finds the endpoint that serves a route. */

@@ -5,7 +5,8 @@ import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { createView } from '#shared/policy/request-view.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { createDryRunReview, createTestPod, getOutcomes } from './pods.ts'
+import { createDryRunReview } from '#shared/fleet/dry-run.ts'
+import { createTestPod, getOutcomes } from './pods.ts'
 import { type Diagnosis, skip, warn } from './types.ts'
 
 /** The start of a glob up to its first wildcard, if that has a whole registry host. */

@@ -1,38 +1,7 @@
-import { randomUUID } from 'node:crypto'
 import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { readOutcomes } from '#shared/seal/record.ts'
-
-/** An AdmissionReview as an API server sends it for a dry run of this object. */
-export function createDryRunReview(object: Readonly<Record<string, unknown>>): {
-  uid: string
-  body: string
-} {
-  const uid = randomUUID()
-  const kind = { group: '', version: 'v1', kind: 'Pod' }
-  const resource = { group: '', version: 'v1', resource: 'pods' }
-  const body = {
-    kind: 'AdmissionReview',
-    apiVersion: 'admission.k8s.io/v1',
-    request: {
-      uid,
-      kind,
-      resource,
-      requestKind: kind,
-      requestResource: resource,
-      name: 'countersign-doctor',
-      namespace: 'default',
-      operation: 'CREATE',
-      userInfo: { username: 'countersign-doctor', groups: ['system:authenticated'] },
-      object,
-      oldObject: null,
-      dryRun: true,
-      options: { kind: 'CreateOptions', apiVersion: 'meta.k8s.io/v1', dryRun: ['All'] },
-    },
-  }
-  return { uid, body: JSON.stringify(body) }
-}
 
 export function createTestPod(
   image?: string,

@@ -1,25 +1,19 @@
-import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { CallFailure } from '#shared/apiserver/webhooks/failure.ts'
+import { createDryRunReview } from '#shared/fleet/dry-run.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
 import type { Caller, TimedResponse } from './caller.ts'
 import { buildRouteUrl, type Endpoint, findEndpoint } from './endpoints.ts'
 import { diagnoseFindings, getFindings } from './findings.ts'
-import { createDryRunReview, createTestPod, getOutcomes } from './pods.ts'
-import {
-  type Diagnosis,
-  fail,
-  type NamedPolicies,
-  ok,
-  type ProbeTarget,
-  skip,
-  warn,
-} from './types.ts'
+import { createTestPod, getOutcomes } from './pods.ts'
+import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
 
 /** Size of the largest object that the API server accepts and may send for review, characters. */
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024

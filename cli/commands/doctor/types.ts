@@ -1,6 +1,7 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
+import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { NeededWebhook } from '#shared/webhook/generate.ts'
 import type { WebhookReach } from '#shared/webhook/reach.ts'
@@ -21,11 +22,6 @@ export interface Diagnosis {
 export interface ClientIdentity {
   cert: string
   key: string
-}
-
-export interface NamedPolicies {
-  scope: keyof ClusterPolicies['names']
-  names: readonly string[]
 }
 
 export interface AppliedWebhook extends NamedPolicies {

@@ -5,7 +5,7 @@ import { userNamed } from '#shared/apiserver/input/user.ts'
 import type { ScanFile, ScanInput } from '#shared/scan/input.ts'
 import type { ScanPorts } from '#shared/scan/ports.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
-import { parseMinor } from '../webhooks/version.ts'
+import { parseMinor } from '#shared/webhook/version.ts'
 
 /** The options of `scan` that concern image policies. */
 export interface ScanImageOptions {

@@ -9,6 +9,8 @@ import {
   expandEndpoint,
   getClusterEndpoint,
 } from '#functions/deployment/endpoints.ts'
+import { resolveTarget } from '#functions/fleet/target.ts'
+import { selectPolicies, toWebhookOptions } from '#functions/fleet/webhooks.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -20,13 +22,13 @@ import {
 } from '#shared/webhook/generate.ts'
 import { IMAGE_POLICY_WEBHOOK } from '#shared/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
-import { selectPolicies, toWebhookOptions } from '#functions/fleet/webhooks.ts'
 import type {
   GeneratedWebhooks,
   WebhookNote,
   WebhookOptions,
   WebhookTarget,
 } from '#shared/webhook/types.ts'
+import { parseMinor } from '#shared/webhook/version.ts'
 import { type CaBundle, getCaFile, readCaBundle } from './ca.ts'
 import {
   findImagePolicyWebhookConflicts,
@@ -36,9 +38,8 @@ import {
 import type { Flavour, SetupOptions } from './options.ts'
 import { Refusals } from './refusals.ts'
 import { getSafetyNotes, imagePolicyWebhookNotes } from './safety.ts'
-import { resolveTarget } from '#functions/fleet/target.ts'
 import { resolveUrlToken, type UrlToken } from './token.ts'
-import { getStaticNotes, parseMinor } from './version.ts'
+import { getStaticNotes } from './version.ts'
 
 export const FLAVOURS: readonly Flavour[] = ['url', 'static', 'kustomize', 'image-policy']
 

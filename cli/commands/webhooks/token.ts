@@ -6,6 +6,7 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { readText } from '#cli/files/read.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { isUrlToken } from '#shared/webhook/url.ts'
 
 /** Where the token of a cluster comes from. */
 export interface TokenSource {
@@ -26,8 +27,6 @@ const PLACEHOLDER = `\${${TOKEN_VARIABLE}}`
 
 /** Printable ASCII that forms a single path segment other than `.` and `..`. */
 const PLACEHOLDER_TEXT = /^(?!\.{1,2}$)(?!.*[/?#])[!-~]+$/
-/** A path segment that needs no escaping. */
-const TOKEN_TEXT = /^(?!\.{1,2}$)[A-Za-z0-9._~-]+$/
 
 /** Longest input that is read for a token, bytes. */
 const MAX_TOKEN_INPUT_BYTES = 4096
@@ -61,7 +60,7 @@ export async function resolveUrlToken(
       `the token does not match cluster ${cluster.name}: it was revoked, belongs to another cluster, or was created with another config`,
     )
   }
-  if (!TOKEN_TEXT.test(given)) {
+  if (!isUrlToken(given)) {
     throw refusal(
       `the token of cluster ${cluster.name} is not a valid URL path segment (letters, digits and - _ ~ .): create a new one with \`countersign tokens rotate\``,
     )

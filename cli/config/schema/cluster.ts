@@ -55,13 +55,19 @@ const WEBHOOKS = z.strictObject({
     .describe(
       'PEM file with the CAs of all hosts of the endpoint, relative to this one. Defaults to the public CAs, as does false.',
     ),
-  baseName: text(/^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/, 'expected a DNS name such as countersign.dev')
+  baseName: text(
+    /^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/,
+    'expected a DNS name such as countersign.dev',
+  )
     .exactOptional()
     .describe(
       'Suffix of the generated names, as --base-name. Defaults to countersign.dev; kyverno.svc gives the names that Kyverno uses.',
     ),
   service: z
-    .union([text(/^[a-z0-9-]+\/[a-z0-9-]+(:[0-9]{1,5})?$/, SERVICE_FORM), z.literal(false)], SERVICE_FORM)
+    .union(
+      [text(/^[a-z0-9-]+\/[a-z0-9-]+(:[0-9]{1,5})?$/, SERVICE_FORM), z.literal(false)],
+      SERVICE_FORM,
+    )
     .exactOptional()
     .describe(
       'Reach the endpoint through this Service, namespace/name or namespace/name:port, as --service. Defaults to its URL, as does false.',

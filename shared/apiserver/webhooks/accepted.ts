@@ -1,8 +1,8 @@
 import type { Phase } from '../../admission/response.ts'
 import { ADMISSION_API_VERSION } from '../../admission/types.ts'
+import type { JsonObject } from '../../json.ts'
 import { readOperations } from './patch.ts'
 import { type HookResponse, readResponse } from './response.ts'
-import type { JsonObject } from '../../json.ts'
 
 /** An answer that the API server accepts, with its patch decoded. */
 export interface AcceptedResponse

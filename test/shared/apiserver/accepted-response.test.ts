@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import type { JsonValue } from '#shared/json.ts'
 
 const UID = '6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10'

@@ -1,0 +1,130 @@
+import { Command, Option } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
+import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { connectCluster, KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
+import { formatOption, print } from '#cli/common/output.ts'
+import { findPlaceholders } from '#cli/common/placeholder.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { createResult, type SyncResult, syncCluster } from '#functions/fleet/sync.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { getCaFile, readCaBundle } from '../webhooks/ca.ts'
+import { formatResult, formatSkipped, toData } from './report.ts'
+import { readTokens } from './tokens.ts'
+
+interface Flags {
+  config: string
+  cluster?: string[]
+  kubeconfig?: string
+  tokenFile?: string
+  tokenDir?: string
+  dryRun?: true
+  check?: true
+  remove?: true
+  output: Format
+}
+
+export function syncCommand(cli: Cli): Command {
+  return new Command('sync')
+    .description('Bring the webhooks of the clusters to what the policies need.')
+    .option('--cluster <names...>', 'only these clusters, in this order (default: all)')
+    .addOption(configOption('required'))
+    .option(...KUBECONFIG_OPTION)
+    .option('--token-file <file>', 'the token of a single cluster, - for standard input')
+    .addOption(
+      new Option(
+        '--token-dir <folder>',
+        'folder with a file NAME.token for each cluster',
+      ).conflicts('tokenFile'),
+    )
+    .option('--dry-run', 'write nothing: print a diff, without tokens')
+    .addOption(new Option('--check', 'write nothing: exit with 1 on drift').conflicts('dryRun'))
+    .option('--remove', 'delete the webhooks and their companions')
+    .addOption(formatOption())
+    .addHelpText('after', HELP)
+    .action(cli.action('sync', (flags: Flags) => run(cli.io, flags)))
+}
+
+async function run(io: Io, flags: Flags): Promise<ExitCode> {
+  const { deployment } = await loadDeployment(flags.config, onStderr(io, 'sync'))
+  const { config } = deployment
+  const clusters = [...new Set(flags.cluster ?? config.clusters.map(({ name }) => name))].map(
+    (name) => findCluster(config, name, flags.config),
+  )
+  const direct = clusters.filter(({ webhooks }) => !webhooks?.service)
+  const [placeholder] = flags.remove ? [] : findPlaceholders(config, direct)
+  if (placeholder !== undefined)
+    throw new CommandError(`${placeholder.path}: ${placeholder.message}`)
+  const tokens = await readTokens(io, flags, deployment, clusters)
+
+  const results: SyncResult[] = []
+  const view = { showsDiff: flags.dryRun === true }
+  for (const cluster of clusters) {
+    io.status?.(`${cluster.name} (${results.length + 1} of ${clusters.length})`)
+    const result = await syncOne(io, flags, { deployment, cluster, token: tokens.get(cluster) })
+    io.status?.('')
+    results.push(result)
+    if (flags.output === 'text') print(io, 'text', result, () => formatResult(io, result, view))
+    if (result.rollback !== undefined || io.signal.aborted) break
+  }
+  const skipped = clusters.slice(results.length).map(({ name }) => name)
+  const data = { clusters: results.map((result) => toData(result, view)), skipped }
+  print(io, flags.output, data, () => formatSkipped(skipped))
+  refuseInterrupted(io.signal)
+  if (results.some(({ status }) => status === 'failed')) return 2
+  return !flags.dryRun && results.some(({ status }) => status === 'drift') ? 1 : 0
+}
+
+interface Job {
+  deployment: Deployment
+  cluster: ClusterConfig
+  token: string | undefined
+}
+
+async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
+  const { deployment, cluster, token } = job
+  try {
+    const caFile = flags.remove ? undefined : getCaFile(flags, cluster)
+    const ca = caFile === undefined ? undefined : await readCaBundle(caFile, Date.now())
+    return await syncCluster(deployment, cluster, await connectCluster(cluster, io, flags), {
+      mode: (flags.check && 'check') ?? (flags.dryRun && 'dry-run') ?? 'apply',
+      remove: flags.remove === true,
+      token,
+      caBundle: ca?.base64,
+      fetch: nodeFetch,
+      trustingFetch,
+      hash: nodeHash,
+      signal: io.signal,
+    })
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    const details = thrown.errors.map(({ path, message }) => `${path} ${message}`)
+    return { ...createResult(cluster), error: [thrown.message, ...details].join(': ') }
+  }
+}
+
+const HELP = `
+A cluster is reached by the kubeconfig context in clusters[].context, or else of its name. Give its
+token the first time and after a rotation; otherwise it is read from the applied webhooks.
+
+One cluster after the other, sync checks that the deployment answers and has the policies, writes
+what differs, and creates a Pod as a dry run. If the functions do not answer that, the cluster is put
+back and the rollout stops. A cluster that fails before any write does not stop the others.
+
+What \`countersign webhooks\` takes as flags stands under clusters[].webhooks in the config. If the
+applied webhooks were made with such a flag and the config is silent, sync names the key to set.
+
+Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded), 2 a cluster failed,
+or bad input.
+
+Examples:
+  $ countersign sync --token-dir tokens
+  $ countersign sync --dry-run
+  $ countersign sync --check -o json
+  $ countersign sync --cluster prod-eu --token-file prod-eu.token
+  $ countersign sync --cluster prod-eu --remove
+`

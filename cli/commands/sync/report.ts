@@ -1,0 +1,51 @@
+import type { Io } from '#cli/common/io.ts'
+import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import type { SyncResult } from '#functions/fleet/sync.ts'
+import type { Change } from '#shared/fleet/sync/plan.ts'
+import { canonicalJson, type JsonObject } from '#shared/json.ts'
+import { formatUnifiedDiff } from '#shared/scan/fix/diff.ts'
+
+interface View {
+  showsDiff: boolean
+}
+
+/** A cluster's result for JSON and YAML. */
+export function toData(result: SyncResult, { showsDiff }: View) {
+  const changes = result.changes.map((change) => {
+    const { action, kind, name } = change
+    return { action, kind, name, ...(showsDiff && { diff: formatDiff(result, change) }) }
+  })
+  return { ...result, changes }
+}
+
+export function formatResult(io: Io, result: SyncResult, { showsDiff }: View): string {
+  const { green, yellow, red, bold } = io.colors
+  const { cluster, status, changes, tested, warnings, error } = result
+  const paint = { unchanged: green, synced: green, drift: yellow, paused: yellow, failed: red }
+  const lines = [
+    ...(status === 'failed' ? [] : changes).map(
+      ({ action, kind, name }) => `${action} ${kind} ${name}`,
+    ),
+    ...(tested ? ['the functions answered a dry-run Pod'] : []),
+    ...warnings.map((warning) => `${yellow('warning:')} ${warning}`),
+    ...(error === undefined ? [] : [`${red('error:')} ${error}`]),
+  ]
+  return [
+    `${bold(cluster)}: ${paint[status](status)}\n`,
+    ...lines.map((line) => `  ${line}\n`),
+    ...(showsDiff ? changes.map((change) => formatDiff(result, change)) : []),
+  ].join('')
+}
+
+export function formatSkipped(names: readonly string[]): string {
+  return names.length === 0 ? '' : `the rollout stopped before ${names.join(', ')}\n`
+}
+
+function formatDiff({ cluster }: SyncResult, { kind, name, before, after }: Change): string {
+  return formatUnifiedDiff(`${cluster}/${kind}/${name}`, toYaml(before), toYaml(after))
+}
+
+/** With sorted keys, since the API server and the generator order them differently. */
+function toYaml(object: JsonObject | undefined): string {
+  return object === undefined ? '' : kubernetesYaml(JSON.parse(canonicalJson(object)))
+}

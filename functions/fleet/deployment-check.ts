@@ -1,0 +1,55 @@
+import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
+import { AUDIT_NOT_LOADED } from '#functions/middleware/review.ts'
+import type { AcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
+
+const SCOPES = ['ivpol', 'nivpol'] as const
+
+/** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
+const NAMES_AT_ONCE = 16
+
+export interface NamedPolicies {
+  scope: keyof ClusterPolicies['names']
+  names: readonly string[]
+}
+
+export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicies[] {
+  return SCOPES.map((scope) => ({ scope, names: [...names[scope]] }))
+}
+
+/** The path of a webhook below the endpoint. It contains the token. */
+export function getWebhookPath(
+  cluster: string,
+  token: string,
+  phase: string,
+  { scope, names }: NamedPolicies = { scope: 'ivpol', names: [] },
+): string {
+  return ['/v1', cluster, token, scope, phase, ...names.map(encodeURIComponent)].join('/')
+}
+
+/**
+ * The policy names that the validate function lacks, or undefined if that cannot be determined. The
+ * function only signals that some name is missing, so failing groups are bisected. `validate` sends
+ * a review to the URL with these names, and gives undefined for an unusable response.
+ */
+export async function findUndeployed(
+  groups: readonly NamedPolicies[],
+  validate: (named: NamedPolicies) => Promise<AcceptedResponse | undefined>,
+): Promise<string[] | undefined> {
+  const lacking: string[] = []
+  const open = groups.filter(({ names }) => names.length > 0)
+  for (const { scope, names } of open) {
+    const isFine = names.length <= NAMES_AT_ONCE && hasAll(await validate({ scope, names }))
+    if (isFine === undefined) return undefined
+    if (isFine) continue
+    const half = names.length >> 1
+    if (half === 0) lacking.push(...names)
+    else open.push({ scope, names: names.slice(0, half) }, { scope, names: names.slice(half) })
+  }
+  return lacking
+}
+
+function hasAll(response: AcceptedResponse | undefined): boolean | undefined {
+  if (response === undefined) return undefined
+  if (response.auditAnnotations[AUDIT_NOT_LOADED] !== undefined) return false
+  return Number(response.status?.code ?? 0) >= 429 ? undefined : true
+}

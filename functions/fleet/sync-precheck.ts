@@ -1,0 +1,131 @@
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
+import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
+import { formatProbeAnswer, PROBE_POD } from '#shared/admission/probe.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { createDryRunReview } from '#shared/fleet/dry-run.ts'
+import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
+import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
+import type { FetchPort, HashPort } from '#shared/ports.ts'
+import { readResponseBody } from '#shared/registry/body.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import {
+  findUndeployed,
+  getWebhookPath,
+  listNamedPolicies,
+  type NamedPolicies,
+} from './deployment-check.ts'
+
+export interface Precheck {
+  deployment: Deployment
+  cluster: ClusterConfig
+  token: string
+  /** Trusts the CAs that the webhooks will trust. */
+  fetch: FetchPort
+  hash: HashPort
+  signal: AbortSignal
+}
+
+/** Without an image, so that no registry is asked. */
+const POD = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: PROBE_POD, namespace: 'default' },
+  spec: { containers: [] },
+}
+
+/**
+ * Checks that the functions at the configured endpoint answer, and have the cluster's policies.
+ * Returns warnings. Throws `HTTP_UNAVAILABLE` or `CONFIG_INVALID` if webhooks must not be applied.
+ */
+export async function checkDeployment(check: Precheck): Promise<string[]> {
+  const { bearer, mtls, cidrs, webhooks } = check.cluster
+  const unchecked = (why: string) => [`only the dry-run Pod can test the deployment: ${why}`]
+  if (bearer !== undefined || mtls !== undefined)
+    return unchecked(
+      'it answers none but the API server, which has the bearer token or certificate',
+    )
+  try {
+    return await checkPolicies(check)
+  } catch (thrown) {
+    // Such a deployment may rightly be out of this machine's reach.
+    const isPrivate = cidrs !== undefined || Boolean(webhooks?.service)
+    if (isPrivate && thrown instanceof AdmissionError && thrown.code === 'HTTP_UNAVAILABLE')
+      return unchecked(thrown.message)
+    throw thrown
+  }
+}
+
+async function checkPolicies(check: Precheck): Promise<string[]> {
+  const { deployment, cluster, hash } = check
+  const { policySet, names } = getClusterPolicies(deployment, cluster, hash)
+  const deployed = [await getPolicySet(check, 'validate'), await getPolicySet(check, 'mutate')]
+  const other = deployed.find((each) => each !== policySet)
+  if (other === undefined) return []
+  const lacking = await findUndeployed(listNamedPolicies(names), (named) =>
+    review(check, 'validate', named),
+  )
+  if (lacking?.length === 0)
+    return [`policy set ${other} is deployed, but these policies are ${policySet}: deploy them`]
+  const found =
+    lacking === undefined
+      ? 'the validate function did not report its policies'
+      : `not deployed: ${lacking.toSorted().join(', ')}`
+  if (deployment.config.staleWebhooks === 'evaluate')
+    return [`${found}; the deployed policies decide until you deploy these`]
+  const message = `${found}; webhooks that name a missing policy deny everything: deploy first, or deploy staleWebhooks: evaluate`
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+async function getPolicySet(check: Precheck, phase: Phase): Promise<string> {
+  const { warnings, auditAnnotations } = await review(check, phase)
+  const start = formatProbeAnswer(
+    getWebhookPath(check.cluster.name, check.token, phase),
+    check.hash,
+  )
+  const answer = warnings.find((warning) => warning.startsWith(start))
+  if (answer === start) return String(auditAnnotations[AUDIT_POLICY_SET])
+  const why =
+    answer === undefined
+      ? 'is older than this command, so its webhooks cannot be tested: build and deploy'
+      : `cannot evaluate${answer.slice(start.length)}: see its log`
+  throw new AdmissionError('CONFIG_INVALID', `the ${phase} function ${why}`)
+}
+
+async function review(
+  { deployment, cluster, token, fetch, signal: outer }: Precheck,
+  phase: Phase,
+  named?: NamedPolicies,
+): Promise<AcceptedResponse> {
+  const endpoint = expandEndpoint(getClusterEndpoint(deployment.config, cluster))[phase]
+  const what = `the ${phase} function at ${endpoint}`
+  const { uid, body } = createDryRunReview(POD, PROBE_POD)
+  const call = async (signal: AbortSignal) => {
+    const response = await fetch(endpoint + getWebhookPath(cluster.name, token, phase, named), {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+      // A redirect would take the token elsewhere.
+      redirect: 'manual',
+      signal,
+    })
+    const reader = { signal, onBytes: () => undefined }
+    const bytes = await readResponseBody(response, MAX_WEBHOOK_REPLY_BYTES, reader, what)
+    if (response.status === 404) throw new Error('it does not accept the token (404)')
+    if (response.status !== 200) throw new Error(`HTTP ${response.status}`)
+    return readAcceptedResponse(new TextDecoder().decode(bytes), uid, phase)
+  }
+  try {
+    const timedOut = () => new Error(`no response in ${MAX_TIMEOUT_SECONDS} s`)
+    return await withTimeout(outer, MAX_TIMEOUT_SECONDS * 1000, what, call, timedOut)
+  } catch (thrown) {
+    if (outer.aborted) throw thrown
+    const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    const message = `${what} does not answer: ${reason}; deploy this config, or run \`countersign doctor\``
+    throw new AdmissionError('HTTP_UNAVAILABLE', message)
+  }
+}

@@ -1,0 +1,116 @@
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import { objectAt, objectsAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
+import { toHex, utf8 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { Identity } from '#shared/fleet/sync/installation.ts'
+import { getWebhooks } from '#shared/fleet/sync/objects.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { HashPort } from '#shared/ports.ts'
+import { generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
+import { generateWebhooks } from '#shared/webhook/generate.ts'
+import { CLUSTER_LABEL, configurationName, DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
+import { isUrlToken, parseWebhookUrl } from '#shared/webhook/url.ts'
+import { parseMinor } from '#shared/webhook/version.ts'
+import { resolveTarget } from './target.ts'
+import { selectPolicies, toWebhookOptions } from './webhooks.ts'
+
+/** One cluster of a deployment. */
+export interface Subject {
+  deployment: Deployment
+  cluster: ClusterConfig
+  hash: HashPort
+}
+
+/** The place of a token among the cluster's, oldest first; -1 if it is not one of them. */
+function rankToken({ cluster, hash }: Subject, token: string): number {
+  return cluster.tokens.indexOf(toHex(hash.sha256(utf8(token))))
+}
+
+/** How to recognize this cluster's objects. */
+export function getIdentity(subject: Subject): Identity {
+  const { deployment, cluster } = subject
+  const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
+  const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))
+  return {
+    cluster: cluster.name,
+    clusters: deployment.config.clusters.map(({ name }) => name),
+    names: [configurationName('mutate', baseName), configurationName('validate', baseName)],
+    isOwnDeployment: (webhook) => {
+      const url = parseWebhookUrl(webhook)
+      if (url === undefined) return false
+      const called = stringAt(webhook, 'clientConfig', 'url')
+      return rankToken(subject, url.token) >= 0 || called === endpoints[url.phase] + url.path
+    },
+  }
+}
+
+/**
+ * The newest of the cluster's tokens among the given one and those of the applied webhooks.
+ * Undefined if there is none. Throws `CONFIG_INVALID` if the given one is not the cluster's.
+ */
+export function chooseToken(
+  subject: Subject,
+  given: string | undefined,
+  applied: readonly string[],
+): { token: string; isSuperseded: boolean } | undefined {
+  const { name, tokens } = subject.cluster
+  if (given !== undefined && (rankToken(subject, given) < 0 || !isUrlToken(given))) {
+    const message = `the token does not match cluster ${name}: it was revoked, belongs to another cluster, or was created with another config`
+    throw new AdmissionError('CONFIG_INVALID', message)
+  }
+  const [newest] = [...(given === undefined ? [] : [given]), ...applied]
+    .map((token) => ({ token, rank: rankToken(subject, token) }))
+    .filter(({ rank }) => rank >= 0)
+    .sort((a, b) => b.rank - a.rank)
+  return newest && { token: newest.token, isSuperseded: newest.rank < tokens.length - 1 }
+}
+
+/**
+ * The `caBundle` of the webhooks. A function cannot read `webhooks.caFile`, so without `given` the
+ * applied one stays. Throws `CONFIG_INVALID` if there is neither.
+ */
+export function chooseCaBundle(
+  { webhooks }: ClusterConfig,
+  given: string | undefined,
+  stored: readonly JsonObject[],
+): string | undefined {
+  if (given !== undefined || !webhooks?.caFile) return given
+  const applied = stored
+    .flatMap(getWebhooks)
+    .map((webhook) => stringAt(webhook, 'clientConfig', 'caBundle'))
+    .find(Boolean)
+  if (applied !== undefined) return applied
+  const message = 'no applied webhook has the CA of webhooks.caFile: run `countersign sync` once'
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+/** The objects that the cluster needs. Throws `CONFIG_INVALID` if it would refuse them. */
+export async function generateObjects(
+  { deployment, cluster, hash }: Subject,
+  token: string,
+  caBundle: string | undefined,
+): Promise<JsonObject[]> {
+  const endpoints = expandEndpoint(getClusterEndpoint(deployment.config, cluster))
+  const minor = parseMinor(cluster.kubernetes)
+  const options = toWebhookOptions(deployment, cluster, hash, {
+    target: resolveTarget(cluster.webhooks ?? {}, endpoints, `/v1/${cluster.name}/${token}`),
+    ...(minor !== undefined && { minor }),
+    ...(caBundle !== undefined && { caBundle }),
+  })
+  const policies = selectPolicies(deployment, cluster, hash)
+  const { mutating, validating, errors } = await generateWebhooks(policies, options)
+  const companion = cluster.webhooks?.companion
+    ? await generateCompanionPolicies(mutating, options)
+    : { objects: [], errors: [] }
+  const refused = [...errors, ...companion.errors].map(({ path, message }) => `${path}: ${message}`)
+  if (refused.length > 0) throw new AdmissionError('CONFIG_INVALID', refused.join('; '))
+  const objects = JSON.parse(JSON.stringify([mutating, validating, ...companion.objects]))
+  // Under Kyverno's names too, so that a configuration without webhooks is still known as ours.
+  return objectsAt(objects).map((object) =>
+    withMetadata(object, {
+      labels: { ...objectAt(object, 'metadata', 'labels'), [CLUSTER_LABEL]: cluster.name },
+    }),
+  )
+}

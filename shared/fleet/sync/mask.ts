@@ -1,0 +1,23 @@
+/** The token segment of any webhook URL. */
+const IN_URL = /(\/v1\/[^/\s]+\/)([^/\s]+)(?=\/n?ivpol\/)/g
+
+/** Shorter texts are no generated tokens, and replacing them everywhere would garble a message. */
+const MIN_TOKEN_CHARS = 16
+
+/** Hides tokens in diffs and messages: API servers quote URLs in theirs. */
+export class TokenMask {
+  readonly #tokens = new Set<string>()
+  /** The token that the webhooks are to have. Any other is shown as old, so a diff has a rotation. */
+  current: string | undefined
+
+  add(token: string): void {
+    if (token.length >= MIN_TOKEN_CHARS) this.#tokens.add(token)
+  }
+
+  readonly apply = (text: string): string => {
+    const label = (token: string) => (token === this.current ? '<token>' : '<old-token>')
+    let masked = text.replace(IN_URL, (_, start: string, token: string) => start + label(token))
+    for (const token of this.#tokens) masked = masked.replaceAll(token, label(token))
+    return masked
+  }
+}

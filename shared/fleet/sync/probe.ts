@@ -1,0 +1,172 @@
+import { formatProbeAnswer, PROBE_POD } from '../../admission/probe.ts'
+import { getName, objectAt, stringAt } from '../../apiserver/fields.ts'
+import { AdmissionError } from '../../errors.ts'
+import type { JsonObject } from '../../json.ts'
+import { type Labels, labelsIn, matchesLabels } from '../../policy/selector.ts'
+import type { LabelSelector } from '../../policy/types.ts'
+import type { HashPort } from '../../ports.ts'
+import { readReach } from '../../webhook/reach.ts'
+import type { WebhookPhase } from '../../webhook/types.ts'
+import { parseWebhookUrl } from '../../webhook/url.ts'
+import { matchesWorkload, PODS } from '../../webhook/workloads.ts'
+import { type KubeClient, KubeStatusError } from '../client.ts'
+import { listUrls } from './installation.ts'
+import { getWebhooks } from './objects.ts'
+import { createProbePod, meetsConditions } from './probe-pod.ts'
+
+/** Rounds of dry runs, a pause apart. A broken webhook blocks Pods meanwhile, so they are few. */
+const MAX_ROUNDS = 4
+
+/** Dry runs of a phase in one round. More than one, since others may refuse Pods in a namespace. */
+const MAX_PODS = 5
+
+export interface ProbeOptions {
+  client: KubeClient
+  hash: HashPort
+  /** Waits for API servers to see a change. */
+  settle: () => Promise<void>
+}
+
+/**
+ * Creates a Pod as a dry run, until the stored webhooks of each phase have answered it. Returns a
+ * sentence for each phase that no Pod would reach. Throws `CLUSTER_REFUSED` if one does not answer.
+ */
+export async function probeWebhooks(
+  stored: readonly JsonObject[],
+  options: ProbeOptions,
+): Promise<string[]> {
+  const namespaces = await listNamespaces(options.client)
+  let user: ReturnType<typeof readUser> | undefined
+  const getUser = () => (user ??= readUser(options.client))
+  const untested: string[] = []
+  for (const phase of ['mutate', 'validate'] as const) {
+    const webhooks = stored
+      .flatMap(getWebhooks)
+      .filter((webhook) => parseWebhookUrl(webhook)?.phase === phase)
+    if (webhooks.length === 0) continue
+    const pods = await choosePods(webhooks, namespaces, getUser)
+    if (typeof pods === 'string') untested.push(`the ${phase} webhooks were not tested: ${pods}`)
+    else await expectAnswer({ phase, pods, stored }, options)
+  }
+  return untested
+}
+
+interface Namespace {
+  name: string
+  labels: Labels
+}
+
+/** `default` comes first, since it is the least likely to have rules of its own. */
+async function listNamespaces(client: KubeClient): Promise<Namespace[]> {
+  const all = await client.list(
+    { apiVersion: 'v1', resource: 'namespaces', namespace: '' },
+    (item) => ({ name: getName(item), labels: labelsIn(item) }),
+    { fieldSelector: 'status.phase=Active', metadataOnly: true },
+  )
+  return all.toSorted((a, b) => Number(b.name === 'default') - Number(a.name === 'default'))
+}
+
+/** Who the API server takes us for, which every user may ask. Undefined before Kubernetes 1.28. */
+async function readUser(client: KubeClient): Promise<JsonObject | undefined> {
+  const apiVersion = 'authentication.k8s.io/v1'
+  const collection = { apiVersion, resource: 'selfsubjectreviews', namespace: '' }
+  try {
+    const { body } = await client.create(collection, { apiVersion, kind: 'SelfSubjectReview' })
+    return objectAt(body, 'status', 'userInfo')
+  } catch (thrown) {
+    if (thrown instanceof KubeStatusError) return undefined
+    throw thrown
+  }
+}
+
+/** Pods that the API server would send to one of the webhooks, or why there are none. */
+async function choosePods(
+  webhooks: readonly JsonObject[],
+  namespaces: readonly Namespace[],
+  getUser: () => Promise<JsonObject | undefined>,
+): Promise<JsonObject[] | string> {
+  const forPods = webhooks
+    .map(readReach)
+    .filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
+  if (forPods.length === 0) return 'none of them matches the creation of a Pod'
+  const pods = new Map<string, JsonObject>()
+  let reason = 'they cover none of the namespaces that exist'
+  for (const { namespaceSelector, objectSelector, matchConditions } of forPods) {
+    const covered = namespaces.filter(({ labels }) => matchesLabels(namespaceSelector, labels))
+    const labels = chooseLabels(objectSelector)
+    for (const { name } of covered.slice(0, MAX_PODS)) {
+      const pod = createProbePod(name, labels)
+      if (
+        matchesLabels(objectSelector, labels) &&
+        (await meetsConditions(pod, matchConditions, getUser))
+      )
+        pods.set(JSON.stringify([name, labels]), pod)
+      else reason = 'their match conditions or object selectors exclude the test Pod'
+      if (pods.size === MAX_PODS) return [...pods.values()]
+    }
+  }
+  return pods.size === 0 ? reason : [...pods.values()]
+}
+
+function chooseLabels({ matchLabels, matchExpressions = [] }: LabelSelector): Labels {
+  const valuesOf = (wanted: string) =>
+    matchExpressions
+      .filter(({ operator }) => operator === wanted)
+      .map(({ key, values = [] }) => [key, values[0] ?? PROBE_POD])
+  return { ...Object.fromEntries([...valuesOf('Exists'), ...valuesOf('In')]), ...matchLabels }
+}
+
+interface Probe {
+  phase: WebhookPhase
+  pods: readonly JsonObject[]
+  stored: readonly JsonObject[]
+}
+
+async function expectAnswer(probe: Probe, options: ProbeOptions): Promise<void> {
+  let first: string | undefined
+  for (let round = 0; round < MAX_ROUNDS; round++) {
+    if (round > 0) await options.settle()
+    first = undefined
+    for (const pod of probe.pods) {
+      const failure = await sendPod(pod, probe, options)
+      if (failure === undefined) return
+      first ??= `a dry-run Pod in namespace ${stringAt(pod, 'metadata', 'namespace')} ${failure.text}`
+      if (!failure.mayBeNamespace) break
+    }
+  }
+  throw new AdmissionError('CLUSTER_REFUSED', `the ${probe.phase} webhooks do not work: ${first}`)
+}
+
+/** Undefined if the phase has answered. `mayBeNamespace` if another namespace is worth a try. */
+async function sendPod(
+  pod: JsonObject,
+  { phase, stored }: Probe,
+  { client, hash }: ProbeOptions,
+): Promise<{ text: string; mayBeNamespace?: boolean } | undefined> {
+  const namespace = stringAt(pod, 'metadata', 'namespace')
+  const { warnings, refusal } = await client
+    .create({ apiVersion: 'v1', resource: 'pods', namespace }, pod, { dryRun: true })
+    .then(
+      ({ warnings }) => ({ warnings, refusal: undefined }),
+      (thrown: unknown) => {
+        if (!(thrown instanceof KubeStatusError)) throw thrown
+        return { warnings: thrown.warnings, refusal: thrown.message }
+      },
+    )
+  const isOurFailure = stored
+    .flatMap(getWebhooks)
+    .some(({ name }) => refusal?.includes(`failed calling webhook "${name}"`))
+  if (isOurFailure) return { text: `was refused: ${refusal}` }
+  const answers = listUrls(stored)
+    .filter((url) => url.phase === phase)
+    .map(({ path }) => new RegExp(`${formatProbeAnswer(path, hash)}(?:: ([^"]*))?`).exec(warnings))
+    .filter((answer) => answer !== null)
+  const problem = answers.map(([, text]) => text).find(Boolean)
+  if (problem !== undefined) return { text: `was not evaluated: ${problem}` }
+  if (answers.length > 0) return undefined
+  if (refusal !== undefined)
+    return { text: `was refused before the functions answered: ${refusal}`, mayBeNamespace: true }
+  return {
+    text: 'was admitted without an answer from the functions, so the API server cannot reach them and fails open: see its log, or run `countersign doctor`',
+  }
+}

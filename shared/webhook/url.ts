@@ -1,0 +1,36 @@
+import { stringAt } from '../apiserver/fields.ts'
+import type { JsonObject } from '../json.ts'
+import type { WebhookPhase } from './types.ts'
+
+/** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
+const ROUTE = /\/v1\/([^/]+)\/([^/]+)\/(n?ivpol)\/(mutate|validate)(?:\/.*)?$/
+
+/** What the URL or Service path of one of our webhooks says. */
+export interface WebhookUrl {
+  /** From `/v1/` on, as the functions see it. It contains the token. */
+  path: string
+  cluster: string
+  token: string
+  scope: 'ivpol' | 'nivpol'
+  phase: WebhookPhase
+}
+
+/** Undefined for a webhook that does not call Countersign. */
+export function parseWebhookUrl(webhook: JsonObject): WebhookUrl | undefined {
+  const called =
+    stringAt(webhook, 'clientConfig', 'url') || stringAt(webhook, 'clientConfig', 'service', 'path')
+  const [path, cluster = '', token = '', scope, phase] = ROUTE.exec(called) ?? []
+  if (path === undefined) return undefined
+  return {
+    path,
+    cluster,
+    token,
+    scope: scope === 'ivpol' ? 'ivpol' : 'nivpol',
+    phase: phase === 'validate' ? 'validate' : 'mutate',
+  }
+}
+
+/** True for a path segment that needs no escaping. */
+export function isUrlToken(text: string): boolean {
+  return /^(?!\.{1,2}$)[A-Za-z0-9._~-]+$/.test(text)
+}

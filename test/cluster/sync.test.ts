@@ -1,0 +1,295 @@
+import { readFileSync } from 'node:fs'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { trustingFetch } from '#functions/adapters/network-node.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { matching, ownWebhooks } from './parts/policies.ts'
+import { MISSING } from './parts/programs.ts'
+import { ADMISSION, type Fleet, type Observer, startFleet, TOKENS } from './parts/sync.ts'
+import { Workspace } from './parts/workspace.ts'
+
+const MUTATING = `${ADMISSION}/mutatingwebhookconfigurations/mutate.countersign.dev`
+const VALIDATING = `${ADMISSION}/validatingwebhookconfigurations/validate.countersign.dev`
+const RIGHT = { signed: 'admitted', unsigned: 'denied' }
+const ANY_TOKEN = new RegExp(Object.values(TOKENS).join('|'))
+/** The functions answer at their URL, but the API server is told to use a Service that is not there. */
+const BROKEN = { service: 'default/nowhere' }
+const SLOWER = { timeouts: { mutateSeconds: 29, validateSeconds: 29 } }
+
+let fleet: Fleet
+
+const command = (line: string) => fleet.project.shell(`countersign sync ${line}`)
+const isWrite = ({ method, path }: Parameters<Observer>[0]) =>
+  method !== 'GET' && path.startsWith(ADMISSION)
+const names = async () => (await fleet.one.objects()).map(({ metadata }) => metadata.name)
+const webhooks = async () => (await fleet.one.objects()).map((each) => each.webhooks)
+const policy = (name: string, spec?: object) => fleet.policy(name, spec)
+const patch = (path: string, ...operations: object[]) =>
+  fleet.one.send('PATCH', path, operations, 'application/json-patch+json')
+const setTimeoutByHand = (path: string) =>
+  patch(path, { op: 'replace', path: '/webhooks/0/timeoutSeconds', value: 17 })
+const addTerm = (path: string, value: object) =>
+  patch(path, { op: 'add', path: '/webhooks/0/namespaceSelector/matchExpressions/-', value })
+
+async function install(): Promise<void> {
+  expect(await fleet.sync()).toMatchObject({ status: 'synced', tested: true })
+}
+
+/** Calls `work` after the first request that `when` picks. */
+function once(when: (request: Parameters<Observer>[0]) => boolean, work: () => Promise<unknown>) {
+  let isDone = false
+  return async (request: Parameters<Observer>[0]) => {
+    if (isDone || !when(request)) return
+    isDone = true
+    await work()
+  }
+}
+
+describe.skipIf(MISSING.length > 0)('sync', () => {
+  const workspace = new Workspace()
+  beforeAll(async () => {
+    fleet = await startFleet(workspace)
+  })
+  afterAll(() => workspace.close())
+  beforeEach(async () => {
+    await Promise.all([fleet.one.clear(), fleet.two.clear()])
+    fleet.write()
+  })
+
+  test("the guide's commands install both clusters, and a second run writes nothing", async () => {
+    const guide = readFileSync(new URL('../../docs/guides/fleet.md', import.meta.url), 'utf8')
+    const script = /^## Sync\n.*?```sh\n(.*?)```/ms.exec(guide)![1]!
+    const first = await fleet.project.shell(script)
+    expect(first).toMatchObject({ code: 0, stderr: '' })
+    expect(first.stdout).toMatch(/^\+ +url: .*\/v1\/two\/<token>\/ivpol.*^one: synced.*^two: synced/ms)
+    expect(first.stdout).not.toMatch(ANY_TOKEN)
+    for (const member of [fleet.one, fleet.two]) expect(await member.verdicts()).toEqual(RIGHT)
+
+    const writes = () =>
+      [fleet.one, fleet.two].flatMap((member) =>
+        member.audit().filter(({ objectRef }) => /^(mutating|validating)/.test(objectRef?.resource ?? '')),
+      ).length
+    const before = writes()
+    const second = await command('-o json')
+    const same = { status: 'unchanged', changes: [], tested: true, warnings: [] }
+    expect(JSON.parse(second.stdout)).toMatchObject({ clusters: [same, same], skipped: [] })
+    expect(writes()).toBe(before)
+
+    await setTimeoutByHand(VALIDATING)
+    expect(await command('--check')).toMatchObject({
+      code: 1,
+      stdout: 'one: drift\n  update ValidatingWebhookConfiguration validate.countersign.dev\ntwo: unchanged\n',
+    })
+    expect(await command('--remove --cluster one')).toMatchObject({ code: 0 })
+    expect([await names(), (await fleet.two.objects()).length]).toEqual([[], 2])
+  })
+
+  test('a cluster whose webhooks fail is put back, and the rollout stops', async () => {
+    await install()
+    const before = await webhooks()
+    fleet.write({ webhooks: BROKEN })
+    const { code, stdout } = await command('--token-dir tokens')
+    expect(stdout).toMatch(/failed calling webhook.*put back as it was\nthe rollout stopped before two/)
+    expect([code, await webhooks(), await fleet.two.objects()]).toEqual([2, before, []])
+    await expect.poll(fleet.one.verdicts).toEqual(RIGHT)
+  })
+
+  test.each([
+    ['is down', 'down', /ECONNREFUSED/],
+    ['forbids it', 'guest', /User "guest" cannot list.*\(403\)/],
+    ['is another one', 'second', /belongs to cluster two, so the kubeconfig context points at/],
+  ])('a cluster that %s fails, and the next is still compared', async (_, context, error) => {
+    const labels = { 'countersign.dev/cluster': 'two' }
+    await fleet.two.api('POST', `${ADMISSION}/validatingwebhookconfigurations`, {
+      metadata: { name: 'validate.countersign.dev', labels },
+    })
+    fleet.write({ one: { context } })
+    const { code, stdout } = await command('--check -o json')
+    expect(code).toBe(2)
+    expect(JSON.parse(stdout).clusters).toMatchObject([
+      { status: 'failed', error: expect.stringMatching(error) },
+      { status: 'drift' },
+    ])
+  })
+
+  test.each([
+    ['Ignore', { ...BROKEN, forceIgnore: true }, {}, /admitted without an answer/],
+    ['Ignore and a match condition', { ...BROKEN, forceIgnore: true }, { matchConditions: [{ name: 'user', expression: "request.?userInfo.username.orValue('') == 'sync'" }] }, /admitted without an answer/],
+  ])('webhooks that cannot be called are taken out again under %s', async (_, webhooks, spec, error) => {
+    fleet.write({ webhooks, policies: [policy('signed', spec)] })
+    expect(await fleet.sync()).toMatchObject({ rollback: 'done', error: expect.stringMatching(error) })
+    expect(await names()).toEqual([])
+  })
+
+  test('an error of the API server that quotes the URL has no token', async () => {
+    const { ca } = await createDevCertificates({ hosts: ['127.0.0.1'] })
+    const { error } = await fleet.sync({ caBundle: btoa(ca), trustingFetch: () => trustingFetch(fleet.tls.ca) })
+    expect(error).toMatch(/\/v1\/one\/<token>\/ivpol\/mutate.*unknown authority/)
+    expect(error).not.toMatch(ANY_TOKEN)
+  })
+
+  test('the Pod goes where the selectors lead, and the lack of such a place is said', async () => {
+    const is = (key: string) => ({ matchExpressions: [{ key, operator: 'In', values: ['yes'] }] })
+    fleet.write({ webhooks: { namespaceSelector: is('checked'), objectSelector: is('mine') } })
+    expect(await fleet.sync()).toMatchObject({
+      status: 'synced',
+      tested: false,
+      warnings: Array(2).fill(expect.stringMatching(/not tested: they cover none of the namespaces/)),
+    })
+    const labels = { checked: 'yes', 'pod-security.kubernetes.io/enforce': 'restricted' }
+    await fleet.one.api('POST', '/api/v1/namespaces', { metadata: { name: 'shop', labels } })
+    expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
+  })
+
+  test('a sync that is cut off after any write leaves right verdicts, and the next one finishes', async () => {
+    await fleet.applyByHand()
+    const once = policy('once', { matchConstraints: matching(['replicationcontrollers'], ['CREATE']) })
+    fleet.write({
+      webhooks: { companion: true, baseName: 'example.org' },
+      policies: [policy('renamed', ownWebhooks('renamed')), once],
+    })
+    const cutOff = async () => {
+      const stop = new AbortController()
+      const result = await fleet.sync({ signal: stop.signal }, (request) => {
+        if (isWrite(request)) stop.abort()
+      })
+      expect(await fleet.one.verdicts()).toEqual(RIGHT)
+      return result.status
+    }
+    const runs = async () => {
+      let count = 0
+      while ((await cutOff()) === 'failed' && count < 20) count++
+      return count
+    }
+    expect(await runs()).toBe(6)
+    fleet.write({ webhooks: { baseName: 'example.org' } })
+    expect(await runs()).toBe(5)
+    expect(await names()).toEqual(['mutate.example.org', 'validate.example.org'])
+  })
+
+  test('what kubectl applied is replaced, and kubectl can replace what sync applied', async () => {
+    const conditional = policy('signed', ownWebhooks('signed'))
+    fleet.write({ policies: [conditional, policy('old')] })
+    await fleet.applyByHand()
+    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+    fleet.write({ policies: [policy('signed', { webhookConfiguration: { timeoutSeconds: 20 } })] })
+    expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
+    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+    await fleet.applyByHand('--force-ignore')
+    expect((await webhooks()).flat().map((each) => each?.failurePolicy)).toEqual(['Ignore', 'Ignore'])
+    expect((await fleet.sync()).error).toMatch(/set the cluster's webhooks.forceIgnore to true/)
+  })
+
+  test('choices of flags stop a sync until the config keeps or undoes them', async () => {
+    await fleet.applyByHand('--force-ignore --companion --base-name kyverno.svc --no-safe-selectors')
+    const before = await fleet.one.objects()
+    const { error } = await fleet.sync()
+    expect(error?.match(/webhooks\.\w+ to \S+/g)).toEqual([
+      'webhooks.baseName to kyverno.svc',
+      'webhooks.forceIgnore to true',
+      'webhooks.companion to true',
+      'webhooks.safeSelectors to false',
+    ])
+    fleet.write({ webhooks: { baseName: 'kyverno.svc', forceIgnore: true, companion: true, safeSelectors: false } })
+    expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
+    expect(await fleet.one.objects()).toEqual(before)
+    fleet.write({ webhooks: { baseName: 'countersign.dev', forceIgnore: false, companion: false, safeSelectors: true } })
+    await install()
+    expect(await names()).toEqual(['mutate.countersign.dev', 'validate.countersign.dev'])
+  })
+
+  test("a platform's selectors are no drift and outlast a write, unlike anybody else's", async () => {
+    await install()
+    const aks = { key: 'kubernetes.azure.com/managedby', operator: 'NotIn', values: ['aks'] }
+    await addTerm(VALIDATING, aks)
+    expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
+    await addTerm(VALIDATING, { key: 'team', operator: 'DoesNotExist' })
+    // The platform also writes between our reading and our writing.
+    fleet.write({ one: SLOWER })
+    const meanwhile = once(({ path }) => path.includes('mutating'), () => addTerm(MUTATING, aks))
+    expect(await fleet.sync({}, meanwhile)).toMatchObject({ status: 'synced' })
+    for (const each of (await webhooks()).flat())
+      expect(each?.namespaceSelector).toEqual({ matchExpressions: [expect.anything(), expect.anything(), aks] })
+    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+  })
+
+  test.each([
+    ['created', false],
+    ['changed', true],
+  ])('of two syncs at once, the later write fails where the other has %s the object', async (_, isInstalled) => {
+    if (isInstalled) await install()
+    fleet.write({ one: SLOWER })
+    const other = once(({ path }) => path.includes('mutating'), () => {
+      fleet.write({ one: { timeouts: { mutateSeconds: 28 } } })
+      return install()
+    })
+    expect(await fleet.sync({}, other)).toMatchObject({
+      rollback: 'skipped',
+      error: expect.stringContaining('perhaps by another sync'),
+    })
+    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+  })
+
+  test("putting back does not overwrite somebody's newer write", async () => {
+    await install()
+    fleet.write({ webhooks: BROKEN })
+    const edit = once(({ path }) => path.includes('/pods'), () => setTimeoutByHand(VALIDATING))
+    expect(await fleet.sync({}, edit)).toMatchObject({ rollback: 'skipped' })
+    expect((await webhooks())[1]).toMatchObject([{ timeoutSeconds: 17 }])
+  })
+
+  test("a configuration of our name that is somebody else's is not touched", async () => {
+    await fleet.one.api('POST', `${ADMISSION}/validatingwebhookconfigurations`, {
+      metadata: { name: 'validate.countersign.dev' },
+    })
+    const before = await fleet.one.objects()
+    for (const remove of [false, true])
+      expect((await fleet.sync({ remove })).error).toMatch(/was not made by Countersign/)
+    expect(await fleet.one.objects()).toEqual(before)
+  })
+
+  test('a token is needed at first, drifts once superseded, and is never taken back', async () => {
+    expect((await fleet.sync({ token: undefined })).error).toMatch(/no webhooks.*--token-file/)
+    await install()
+    fleet.write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) } })
+    expect(await fleet.sync({ token: undefined, mode: 'check' })).toMatchObject({ status: 'drift' })
+    const rotated = await fleet.sync({ token: TOKENS.rotated })
+    expect(JSON.stringify(rotated)).toMatch(/"synced".*<old-token>.*<token>/)
+    expect(JSON.stringify(rotated)).not.toMatch(ANY_TOKEN)
+    expect(await fleet.sync({ token: TOKENS.one })).toMatchObject({ status: 'unchanged' })
+    fleet.write()
+    expect((await fleet.sync({ token: undefined })).error).toMatch(/the applied token is revoked/)
+  })
+
+  test('a token from applied webhooks is sent to the configured endpoint, not to theirs', async () => {
+    await install()
+    const elsewhere = `${fleet.functions.url}/elsewhere/v1/one/${TOKENS.one}/ivpol/validate/signed`
+    await patch(VALIDATING, { op: 'replace', path: '/webhooks/0/clientConfig/url', value: elsewhere })
+    expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
+    expect(fleet.functions.calls.filter(({ path }) => path.includes('elsewhere'))).toEqual([])
+  })
+
+  test('nothing is written while the deployment is down, or lacks a policy under deny', async () => {
+    const down = await fleet.functions.while({ mutate: 'down' }, () => fleet.sync())
+    expect(down.error).toMatch(/^the mutate function at https:\S+ does not answer/)
+    const policies = [policy('signed'), policy('new')]
+    fleet.write({ policies, config: { staleWebhooks: 'deny' } })
+    expect((await fleet.sync()).error).toMatch(/^not deployed: new; /)
+    expect(await names()).toEqual([])
+    fleet.write({ policies })
+    expect(await fleet.sync()).toMatchObject({
+      status: 'synced',
+      warnings: [expect.stringMatching(/^not deployed: new; /)],
+    })
+  })
+
+  test('a paused cluster is left alone on request, and stays paused after a sync', async () => {
+    await install()
+    const annotations = { 'countersign.dev/paused': 'incident 7' }
+    await fleet.one.api('PATCH', VALIDATING, { metadata: { annotations } })
+    fleet.write({ one: SLOWER })
+    expect(await fleet.sync({ obeyPause: true })).toMatchObject({ status: 'paused' })
+    expect(await fleet.sync({ caBundle: undefined })).toMatchObject({ status: 'synced', paused: true })
+    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged', paused: true })
+  })
+})
