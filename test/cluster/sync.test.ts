@@ -61,13 +61,17 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const script = /^## Sync\n.*?```sh\n(.*?)```/ms.exec(guide)![1]!
     const first = await fleet.project.shell(script)
     expect(first).toMatchObject({ code: 0, stderr: '' })
-    expect(first.stdout).toMatch(/^\+ +url: .*\/v1\/two\/<token>\/ivpol.*^one: synced.*^two: synced/ms)
+    expect(first.stdout).toMatch(
+      /^\+ +url: .*\/v1\/two\/<token>\/ivpol.*^one: synced.*^two: synced/ms,
+    )
     expect(first.stdout).not.toMatch(ANY_TOKEN)
     for (const member of [fleet.one, fleet.two]) expect(await member.verdicts()).toEqual(RIGHT)
 
     const writes = () =>
       [fleet.one, fleet.two].flatMap((member) =>
-        member.audit().filter(({ objectRef }) => /^(mutating|validating)/.test(objectRef?.resource ?? '')),
+        member
+          .audit()
+          .filter(({ objectRef }) => /^(mutating|validating)/.test(objectRef?.resource ?? '')),
       ).length
     const before = writes()
     const second = await command('-o json')
@@ -78,7 +82,8 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     await setTimeoutByHand(VALIDATING)
     expect(await command('--check')).toMatchObject({
       code: 1,
-      stdout: 'one: drift\n  update ValidatingWebhookConfiguration validate.countersign.dev\ntwo: unchanged\n',
+      stdout:
+        'one: drift\n  update ValidatingWebhookConfiguration validate.countersign.dev\ntwo: unchanged\n',
     })
     expect(await command('--remove --cluster one')).toMatchObject({ code: 0 })
     expect([await names(), (await fleet.two.objects()).length]).toEqual([[], 2])
@@ -89,7 +94,9 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const before = await webhooks()
     fleet.write({ webhooks: BROKEN })
     const { code, stdout } = await command('--token-dir tokens')
-    expect(stdout).toMatch(/failed calling webhook.*put back as it was\nthe rollout stopped before two/)
+    expect(stdout).toMatch(
+      /failed calling webhook.*put back as it was\nthe rollout stopped before two/,
+    )
     expect([code, await webhooks(), await fleet.two.objects()]).toEqual([2, before, []])
     await expect.poll(fleet.one.verdicts).toEqual(RIGHT)
   })
@@ -114,16 +121,34 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
 
   test.each([
     ['Ignore', { ...BROKEN, forceIgnore: true }, {}, /admitted without an answer/],
-    ['Ignore and a match condition', { ...BROKEN, forceIgnore: true }, { matchConditions: [{ name: 'user', expression: "request.?userInfo.username.orValue('') == 'sync'" }] }, /admitted without an answer/],
-  ])('webhooks that cannot be called are taken out again under %s', async (_, webhooks, spec, error) => {
-    fleet.write({ webhooks, policies: [policy('signed', spec)] })
-    expect(await fleet.sync()).toMatchObject({ rollback: 'done', error: expect.stringMatching(error) })
-    expect(await names()).toEqual([])
-  })
+    [
+      'Ignore and a match condition',
+      { ...BROKEN, forceIgnore: true },
+      {
+        matchConditions: [
+          { name: 'user', expression: "request.?userInfo.username.orValue('') == 'sync'" },
+        ],
+      },
+      /admitted without an answer/,
+    ],
+  ])(
+    'webhooks that cannot be called are taken out again under %s',
+    async (_, webhooks, spec, error) => {
+      fleet.write({ webhooks, policies: [policy('signed', spec)] })
+      expect(await fleet.sync()).toMatchObject({
+        rollback: 'done',
+        error: expect.stringMatching(error),
+      })
+      expect(await names()).toEqual([])
+    },
+  )
 
   test('an error of the API server that quotes the URL has no token', async () => {
     const { ca } = await createDevCertificates({ hosts: ['127.0.0.1'] })
-    const { error } = await fleet.sync({ caBundle: btoa(ca), trustingFetch: () => trustingFetch(fleet.tls.ca) })
+    const { error } = await fleet.sync({
+      caBundle: btoa(ca),
+      trustingFetch: () => trustingFetch(fleet.tls.ca),
+    })
     expect(error).toMatch(/\/v1\/one\/<token>\/ivpol\/mutate.*unknown authority/)
     expect(error).not.toMatch(ANY_TOKEN)
   })
@@ -134,7 +159,9 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect(await fleet.sync()).toMatchObject({
       status: 'synced',
       tested: false,
-      warnings: Array(2).fill(expect.stringMatching(/not tested: they cover none of the namespaces/)),
+      warnings: Array(2).fill(
+        expect.stringMatching(/not tested: they cover none of the namespaces/),
+      ),
     })
     const labels = { checked: 'yes', 'pod-security.kubernetes.io/enforce': 'restricted' }
     await fleet.one.api('POST', '/api/v1/namespaces', { metadata: { name: 'shop', labels } })
@@ -143,7 +170,9 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
 
   test('a sync that is cut off after any write leaves right verdicts, and the next one finishes', async () => {
     await fleet.applyByHand()
-    const once = policy('once', { matchConstraints: matching(['replicationcontrollers'], ['CREATE']) })
+    const once = policy('once', {
+      matchConstraints: matching(['replicationcontrollers'], ['CREATE']),
+    })
     fleet.write({
       webhooks: { companion: true, baseName: 'example.org' },
       policies: [policy('renamed', ownWebhooks('renamed')), once],
@@ -176,12 +205,17 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
     expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
     await fleet.applyByHand('--force-ignore')
-    expect((await webhooks()).flat().map((each) => each?.failurePolicy)).toEqual(['Ignore', 'Ignore'])
+    expect((await webhooks()).flat().map((each) => each?.failurePolicy)).toEqual([
+      'Ignore',
+      'Ignore',
+    ])
     expect((await fleet.sync()).error).toMatch(/set the cluster's webhooks.forceIgnore to true/)
   })
 
   test('choices of flags stop a sync until the config keeps or undoes them', async () => {
-    await fleet.applyByHand('--force-ignore --companion --base-name kyverno.svc --no-safe-selectors')
+    await fleet.applyByHand(
+      '--force-ignore --companion --base-name kyverno.svc --no-safe-selectors',
+    )
     const before = await fleet.one.objects()
     const { error } = await fleet.sync()
     expect(error?.match(/webhooks\.\w+ to \S+/g)).toEqual([
@@ -190,10 +224,24 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
       'webhooks.companion to true',
       'webhooks.safeSelectors to false',
     ])
-    fleet.write({ webhooks: { baseName: 'kyverno.svc', forceIgnore: true, companion: true, safeSelectors: false } })
+    fleet.write({
+      webhooks: {
+        baseName: 'kyverno.svc',
+        forceIgnore: true,
+        companion: true,
+        safeSelectors: false,
+      },
+    })
     expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
     expect(await fleet.one.objects()).toEqual(before)
-    fleet.write({ webhooks: { baseName: 'countersign.dev', forceIgnore: false, companion: false, safeSelectors: true } })
+    fleet.write({
+      webhooks: {
+        baseName: 'countersign.dev',
+        forceIgnore: false,
+        companion: false,
+        safeSelectors: true,
+      },
+    })
     await install()
     expect(await names()).toEqual(['mutate.countersign.dev', 'validate.countersign.dev'])
   })
@@ -206,34 +254,48 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     await addTerm(VALIDATING, { key: 'team', operator: 'DoesNotExist' })
     // The platform also writes between our reading and our writing.
     fleet.write({ one: SLOWER })
-    const meanwhile = once(({ path }) => path.includes('mutating'), () => addTerm(MUTATING, aks))
+    const meanwhile = once(
+      ({ path }) => path.includes('mutating'),
+      () => addTerm(MUTATING, aks),
+    )
     expect(await fleet.sync({}, meanwhile)).toMatchObject({ status: 'synced' })
     for (const each of (await webhooks()).flat())
-      expect(each?.namespaceSelector).toEqual({ matchExpressions: [expect.anything(), expect.anything(), aks] })
+      expect(each?.namespaceSelector).toEqual({
+        matchExpressions: [expect.anything(), expect.anything(), aks],
+      })
     expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
   })
 
   test.each([
     ['created', false],
     ['changed', true],
-  ])('of two syncs at once, the later write fails where the other has %s the object', async (_, isInstalled) => {
-    if (isInstalled) await install()
-    fleet.write({ one: SLOWER })
-    const other = once(({ path }) => path.includes('mutating'), () => {
-      fleet.write({ one: { timeouts: { mutateSeconds: 28 } } })
-      return install()
-    })
-    expect(await fleet.sync({}, other)).toMatchObject({
-      rollback: 'skipped',
-      error: expect.stringContaining('perhaps by another sync'),
-    })
-    expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
-  })
+  ])(
+    'of two syncs at once, the later write fails where the other has %s the object',
+    async (_, isInstalled) => {
+      if (isInstalled) await install()
+      fleet.write({ one: SLOWER })
+      const other = once(
+        ({ path }) => path.includes('mutating'),
+        () => {
+          fleet.write({ one: { timeouts: { mutateSeconds: 28 } } })
+          return install()
+        },
+      )
+      expect(await fleet.sync({}, other)).toMatchObject({
+        rollback: 'skipped',
+        error: expect.stringContaining('perhaps by another sync'),
+      })
+      expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged' })
+    },
+  )
 
   test("putting back does not overwrite somebody's newer write", async () => {
     await install()
     fleet.write({ webhooks: BROKEN })
-    const edit = once(({ path }) => path.includes('/pods'), () => setTimeoutByHand(VALIDATING))
+    const edit = once(
+      ({ path }) => path.includes('/pods'),
+      () => setTimeoutByHand(VALIDATING),
+    )
     expect(await fleet.sync({}, edit)).toMatchObject({ rollback: 'skipped' })
     expect((await webhooks())[1]).toMatchObject([{ timeoutSeconds: 17 }])
   })
@@ -264,7 +326,11 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
   test('a token from applied webhooks is sent to the configured endpoint, not to theirs', async () => {
     await install()
     const elsewhere = `${fleet.functions.url}/elsewhere/v1/one/${TOKENS.one}/ivpol/validate/signed`
-    await patch(VALIDATING, { op: 'replace', path: '/webhooks/0/clientConfig/url', value: elsewhere })
+    await patch(VALIDATING, {
+      op: 'replace',
+      path: '/webhooks/0/clientConfig/url',
+      value: elsewhere,
+    })
     expect(await fleet.sync({ token: undefined })).toMatchObject({ status: 'synced' })
     expect(fleet.functions.calls.filter(({ path }) => path.includes('elsewhere'))).toEqual([])
   })
@@ -289,7 +355,10 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     await fleet.one.api('PATCH', VALIDATING, { metadata: { annotations } })
     fleet.write({ one: SLOWER })
     expect(await fleet.sync({ obeyPause: true })).toMatchObject({ status: 'paused' })
-    expect(await fleet.sync({ caBundle: undefined })).toMatchObject({ status: 'synced', paused: true })
+    expect(await fleet.sync({ caBundle: undefined })).toMatchObject({
+      status: 'synced',
+      paused: true,
+    })
     expect(await fleet.sync({ mode: 'check' })).toMatchObject({ status: 'unchanged', paused: true })
   })
 })

@@ -62,8 +62,7 @@ export function planWrites(
   const changes = listChanges(applied, wanted)
   const ofKind = (kind: string) => changes.filter((change) => change.kind === kind)
   const applies = (kind: string) =>
-    ofKind(kind)
-      .flatMap(({ after }) => (after ? [apply(after)] : []))
+    ofKind(kind).flatMap(({ after }) => (after ? [apply(after)] : []))
   const deletes = (kind: string) =>
     ofKind(kind).flatMap(({ before, after }) => (before && !after ? [remove(before)] : []))
 

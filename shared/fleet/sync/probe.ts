@@ -5,7 +5,7 @@ import type { JsonObject } from '../../json.ts'
 import { type Labels, labelsIn, matchesLabels } from '../../policy/selector.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 import type { HashPort } from '../../ports.ts'
-import { readReach } from '../../webhook/reach.ts'
+import { readReach, type WebhookReach } from '../../webhook/reach.ts'
 import type { WebhookPhase } from '../../webhook/types.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
 import { matchesWorkload, PODS } from '../../webhook/workloads.ts'
@@ -17,8 +17,11 @@ import { createProbePod, meetsConditions } from './probe-pod.ts'
 /** Rounds of dry runs, a pause apart. A broken webhook blocks Pods meanwhile, so they are few. */
 const MAX_ROUNDS = 4
 
-/** Dry runs of a phase in one round. More than one, since others may refuse Pods in a namespace. */
-const MAX_PODS = 5
+/** Namespaces in which other admission rules may refuse the Pod before a round gives up. */
+const MAX_REFUSALS = 5
+
+/** How RBAC refuses. That is quick and not counted, since a role may allow a single namespace. */
+const NOT_ALLOWED = 'cannot create resource "pods"'
 
 export interface ProbeOptions {
   client: KubeClient
@@ -44,9 +47,12 @@ export async function probeWebhooks(
       .flatMap(getWebhooks)
       .filter((webhook) => parseWebhookUrl(webhook)?.phase === phase)
     if (webhooks.length === 0) continue
-    const pods = await choosePods(webhooks, namespaces, getUser)
-    if (typeof pods === 'string') untested.push(`the ${phase} webhooks were not tested: ${pods}`)
-    else await expectAnswer({ phase, pods, stored }, options)
+    const forPods = webhooks
+      .map(readReach)
+      .filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
+    const pods = () => generatePods(forPods, namespaces, getUser)
+    if (await expectAnswer({ phase, pods, stored }, options)) continue
+    untested.push(`the ${phase} webhooks were not tested: ${explainNoPod(forPods, namespaces)}`)
   }
   return untested
 }
@@ -79,33 +85,34 @@ async function readUser(client: KubeClient): Promise<JsonObject | undefined> {
   }
 }
 
-/** Pods that the API server would send to one of the webhooks, or why there are none. */
-async function choosePods(
-  webhooks: readonly JsonObject[],
+/** Pods that the API server would send to one of the webhooks. */
+async function* generatePods(
+  webhooks: readonly WebhookReach[],
   namespaces: readonly Namespace[],
   getUser: () => Promise<JsonObject | undefined>,
-): Promise<JsonObject[] | string> {
-  const forPods = webhooks
-    .map(readReach)
-    .filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
-  if (forPods.length === 0) return 'none of them matches the creation of a Pod'
-  const pods = new Map<string, JsonObject>()
-  let reason = 'they cover none of the namespaces that exist'
-  for (const { namespaceSelector, objectSelector, matchConditions } of forPods) {
-    const covered = namespaces.filter(({ labels }) => matchesLabels(namespaceSelector, labels))
-    const labels = chooseLabels(objectSelector)
-    for (const { name } of covered.slice(0, MAX_PODS)) {
-      const pod = createProbePod(name, labels)
-      if (
+): AsyncGenerator<JsonObject> {
+  for (const namespace of namespaces) {
+    for (const { namespaceSelector, objectSelector, matchConditions } of webhooks) {
+      const labels = chooseLabels(objectSelector)
+      const pod = createProbePod(namespace.name, labels)
+      const isSent =
+        matchesLabels(namespaceSelector, namespace.labels) &&
         matchesLabels(objectSelector, labels) &&
         (await meetsConditions(pod, matchConditions, getUser))
-      )
-        pods.set(JSON.stringify([name, labels]), pod)
-      else reason = 'their match conditions or object selectors exclude the test Pod'
-      if (pods.size === MAX_PODS) return [...pods.values()]
+      if (!isSent) continue
+      yield pod
+      break
     }
   }
-  return pods.size === 0 ? reason : [...pods.values()]
+}
+
+function explainNoPod(webhooks: readonly WebhookReach[], namespaces: readonly Namespace[]): string {
+  if (webhooks.length === 0) return 'none of them matches the creation of a Pod'
+  const covers = ({ namespaceSelector }: WebhookReach) =>
+    namespaces.some(({ labels }) => matchesLabels(namespaceSelector, labels))
+  return webhooks.some(covers)
+    ? 'their match conditions or object selectors exclude the test Pod'
+    : 'they cover none of the namespaces that exist'
 }
 
 function chooseLabels({ matchLabels, matchExpressions = [] }: LabelSelector): Labels {
@@ -118,23 +125,31 @@ function chooseLabels({ matchLabels, matchExpressions = [] }: LabelSelector): La
 
 interface Probe {
   phase: WebhookPhase
-  pods: readonly JsonObject[]
+  pods: () => AsyncIterable<JsonObject>
   stored: readonly JsonObject[]
 }
 
-async function expectAnswer(probe: Probe, options: ProbeOptions): Promise<void> {
-  let first: string | undefined
-  for (let round = 0; round < MAX_ROUNDS; round++) {
-    if (round > 0) await options.settle()
-    first = undefined
-    for (const pod of probe.pods) {
+/** False if there is no Pod to send. */
+async function expectAnswer(probe: Probe, options: ProbeOptions): Promise<boolean> {
+  for (let round = 1; ; round++) {
+    let found: string | undefined
+    let refusals = 0
+    for await (const pod of probe.pods()) {
       const failure = await sendPod(pod, probe, options)
-      if (failure === undefined) return
-      first ??= `a dry-run Pod in namespace ${stringAt(pod, 'metadata', 'namespace')} ${failure.text}`
-      if (!failure.mayBeNamespace) break
+      if (failure === undefined) return true
+      const text = `a dry-run Pod in namespace ${stringAt(pod, 'metadata', 'namespace')} ${failure.text}`
+      const isNotAllowed = failure.text.includes(NOT_ALLOWED)
+      found = isNotAllowed ? (found ?? text) : text
+      if (!failure.mayBeNamespace || (!isNotAllowed && ++refusals === MAX_REFUSALS)) break
     }
+    if (found === undefined) return false
+    if (round === MAX_ROUNDS)
+      throw new AdmissionError(
+        'CLUSTER_REFUSED',
+        `the ${probe.phase} webhooks gave no answer: ${found}`,
+      )
+    await options.settle()
   }
-  throw new AdmissionError('CLUSTER_REFUSED', `the ${probe.phase} webhooks do not work: ${first}`)
 }
 
 /** Undefined if the phase has answered. `mayBeNamespace` if another namespace is worth a try. */
@@ -165,7 +180,10 @@ async function sendPod(
   if (problem !== undefined) return { text: `was not evaluated: ${problem}` }
   if (answers.length > 0) return undefined
   if (refusal !== undefined)
-    return { text: `was refused before the functions answered: ${refusal}`, mayBeNamespace: true }
+    return {
+      text: `was refused before it reached them: ${refusal}; let ${PROBE_POD} pass in one namespace`,
+      mayBeNamespace: true,
+    }
   return {
     text: 'was admitted without an answer from the functions, so the API server cannot reach them and fails open: see its log, or run `countersign doctor`',
   }

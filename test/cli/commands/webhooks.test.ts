@@ -33,6 +33,19 @@ useWebhooksProject()
 /** Integers of the parser are of any size. */
 const integers = (_: string, value: unknown) => (typeof value === 'bigint' ? Number(value) : value)
 describe('countersign webhooks', () => {
+  test.each([
+    ['forceIgnore: true', ['--force-ignore']],
+    ['forceIgnore: true, companion: true', ['--force-ignore', '--companion']],
+    ['safeSelectors: false', ['--no-safe-selectors']],
+    ['service: edge/proxy:8443', ['--service', 'edge/proxy:8443']],
+    ['baseName: kyverno.svc', ['--base-name', 'kyverno.svc']],
+    ['service: false, caFile: false, forceIgnore: false, safeSelectors: true', []],
+  ])('webhooks: { %s } in the config gives what the flags %j give', async (keys, flags) => {
+    const byFlags = await webhooks(['--cluster', 'prod-eu', ...flags], withToken)
+    await writeFile(config, CONFIG.replace('    timeouts:', `    webhooks: { ${keys} }\n$&`))
+    expect(await webhooks(['--cluster', 'prod-eu'], withToken)).toEqual({ ...byFlags, code: 0 })
+  })
+
   test('prints both configurations for kubectl, with the policies, the token and the timeouts of the cluster', async () => {
     const { code, out: text, err } = await webhooks(['--cluster', 'prod-eu'], withToken)
     expect(code).toBe(0)

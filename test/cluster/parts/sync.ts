@@ -10,9 +10,9 @@ import { KubeClient } from '#shared/fleet/client.ts'
 import { RESOURCES, SYNC_RULES } from '#shared/fleet/sync/objects.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { startApiServer } from './control-plane.ts'
-import { UNSIGNED } from './policies.ts'
 import { pod } from './objects.ts'
 import { startOutside } from './outside.ts'
+import { UNSIGNED } from './policies.ts'
 import { freePort } from './ports.ts'
 import { succeeded, Workspace } from './workspace.ts'
 
@@ -75,10 +75,18 @@ export async function startFleet(workspace: Workspace) {
           await plane.send('DELETE', `${ADMISSION}/${resource}`)
       },
       async verdicts() {
-        const [signed, unsigned] = [await tryPod(images.signed.tag), await tryPod(images.unsigned.tag)]
+        const [signed, unsigned] = [
+          await tryPod(images.signed.tag),
+          await tryPod(images.unsigned.tag),
+        ]
         return {
           signed: signed.code === 201 ? 'admitted' : signed.text,
-          unsigned: unsigned.code === 201 ? 'admitted' : unsigned.text.includes(UNSIGNED) ? 'denied' : unsigned.text,
+          unsigned:
+            unsigned.code === 201
+              ? 'admitted'
+              : unsigned.text.includes(UNSIGNED)
+                ? 'denied'
+                : unsigned.text,
         }
       },
     }
@@ -111,7 +119,10 @@ export async function startFleet(workspace: Workspace) {
     kind: 'Config',
     clusters: [
       ...members.map(({ name, cluster }) => ({ name, cluster })),
-      { name: 'down', cluster: { ...one.cluster, server: `https://127.0.0.1:${await freePort()}` } },
+      {
+        name: 'down',
+        cluster: { ...one.cluster, server: `https://127.0.0.1:${await freePort()}` },
+      },
     ],
     users: [
       ...members.map(({ name, token }) => ({ name, user: { token, as: 'sync' } })),

@@ -1,0 +1,157 @@
+import { mkdir, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { readDeployment } from '#cli/common/deployment.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { checkDeployment } from '#functions/fleet/sync-precheck.ts'
+import { PROBE_POD } from '#shared/admission/probe.ts'
+import { denied } from '#shared/admission/response.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { appWithEngine } from '#test/fakes/app.ts'
+import { ask, type Told } from '#test/fakes/ask.ts'
+import { review } from '#test/fakes/review.ts'
+import { countersign } from '../harness.ts'
+import { CONFIG, config, folder, NEWER, TOKEN, useWebhooksProject } from './webhooks-setup.ts'
+
+useWebhooksProject()
+
+describe('countersign sync refuses before it reaches any cluster', () => {
+  test.each([
+    ['an unknown cluster', '--cluster prod-eu nowhere', /has no cluster nowhere/],
+    [
+      'one token for two clusters',
+      '--token-file DIR/tokens/edge.token',
+      /--token-file is for one cluster/,
+    ],
+    [
+      "another cluster's token",
+      '--cluster prod-eu --token-file DIR/tokens/edge.token',
+      /does not match cluster prod-eu/,
+    ],
+    ['a wrong token in the folder', '--token-dir DIR/tokens', /does not match cluster prod-eu/],
+    ['a folder that is not there', '--token-dir DIR/none', /--token-dir \S+none /],
+    ['two modes', '--check --dry-run', /cannot be used with/],
+  ])('%s', async (_, line, error) => {
+    await writeFile(config, CONFIG.replace('admission.example.com', '127.0.0.1'))
+    await mkdir(path.join(folder, 'tokens'))
+    for (const name of ['edge.token', 'prod-eu'])
+      await writeFile(path.join(folder, 'tokens', name), NEWER)
+    const args = line.split(' ').map((word) => word.replace('DIR', folder))
+    const { code, out, err } = await countersign(['sync', '--config', config, ...args])
+    expect({ code, out, err }).toEqual({ code: 2, out: '', err: expect.stringMatching(error) })
+    expect(err).not.toContain(NEWER)
+  })
+
+  test("an endpoint that is still an example's", async () => {
+    const { code, err } = await countersign(['sync', '--config', config])
+    expect([code, err]).toEqual([2, expect.stringContaining('is a placeholder')])
+  })
+})
+
+async function deploy() {
+  const { deployment } = await readDeployment(config)
+  const deny = async () => denied('no')
+  const app = appWithEngine({
+    deployment,
+    engine: { mutate: deny, validate: deny },
+    hash: nodeHash,
+    maxBodyBytes: 100_000,
+    now: () => 0,
+    log: () => undefined,
+  })
+  const post = (url: string, body: unknown, told?: Told) =>
+    ask(
+      app,
+      url.replace(/^.*\/base/, ''),
+      { method: 'POST', headers: { 'content-type': 'application/json' }, body: String(body) },
+      told,
+    )
+  return { deployment, post }
+}
+
+describe('the answer of the functions to the test Pod', () => {
+  const ANSWER = /^countersign answered [0-9a-f]{12}$/
+
+  test.each([
+    ['comes with the verdict, which it does not change', 'signed', { dryRun: true }, ANSWER],
+    ['names a policy that is missing', 'gone', { dryRun: true }, /: policy gone is not deployed$/],
+    ['is not given outside a dry run', 'signed', { dryRun: false }, /^none$/],
+    ['is not given to other Pods', 'signed', { dryRun: true, name: 'web' }, /^none$/],
+  ])('%s', async (_, name, changes, warning) => {
+    const { post } = await deploy()
+    const body = JSON.stringify(review({ name: PROBE_POD, ...changes }))
+    const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate/${name}`, body)
+    const { allowed, warnings = ['none'] } = JSON.parse(await answer.text()).response
+    expect([allowed, warnings[0]]).toEqual([false, expect.stringMatching(warning)])
+  })
+})
+
+describe('the check of the deployment', () => {
+  const refused: FetchPort = () => Promise.reject(new Error('ECONNREFUSED'))
+  const redirects: FetchPort = async () => new Response('', { status: 307 })
+  const older: FetchPort = async (_, { body }) =>
+    Response.json({
+      apiVersion: 'admission.k8s.io/v1',
+      kind: 'AdmissionReview',
+      response: { uid: JSON.parse(String(body)).request.uid, allowed: true },
+    })
+  const noBundle = { refused: new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', 'none') }
+  type Case = { cluster?: Partial<ClusterConfig>; fetch?: FetchPort; token?: string; told?: Told }
+
+  test.each<[string, Case, RegExp]>([
+    ['passes for the deployed policies', {}, /^ok: $/],
+    [
+      'warns of other policies whose names are all there',
+      { cluster: { policies: ['signed'] } },
+      /^ok: policy set \w+ is deployed/,
+    ],
+    [
+      'fails for a missing policy',
+      { cluster: { policies: ['signed', 'other'] } },
+      /^not deployed: other; /,
+    ],
+    [
+      'fails for a token that is not deployed',
+      { token: NEWER },
+      /^the validate .* does not accept the token/,
+    ],
+    ['fails without a connection', { fetch: refused }, /^the validate .* ECONNREFUSED/],
+    ['fails for a redirect', { fetch: redirects }, /^the validate .* HTTP 307/],
+    [
+      'fails for functions that do not know the test Pod',
+      { fetch: older },
+      /^the validate function is older/,
+    ],
+    [
+      'fails for functions without policies',
+      { told: noBundle },
+      /^the validate .*POLICY_BUNDLE_UNAVAILABLE/,
+    ],
+    [
+      'warns where cidrs may keep it out',
+      { fetch: refused, cluster: { cidrs: ['192.0.2.0/24'] } },
+      /^ok: only the dry-run Pod/,
+    ],
+    [
+      'warns where it lacks the bearer token',
+      { fetch: refused, cluster: { bearer: ['a'] } },
+      /^ok: only the dry-run Pod/,
+    ],
+  ])('%s', async (_, { cluster, fetch, token = TOKEN, told }, expected) => {
+    const { deployment, post } = await deploy()
+    const outcome = await checkDeployment({
+      deployment,
+      cluster: { ...deployment.config.clusters[0]!, ...cluster },
+      token,
+      fetch: fetch ?? ((url, { body }) => post(url, body, told)),
+      hash: nodeHash,
+      signal: new AbortController().signal,
+    }).then(
+      (warnings) => `ok: ${warnings.join()}`,
+      (error: Error) => error.message,
+    )
+    expect(outcome).toMatch(expected)
+  })
+})
