@@ -1,12 +1,13 @@
-// Writes docs/images/: screenshots of the pages that the built command writes for examples/key and
-// for a sample log. Run it with `npm run pictures`.
-import { spawnSync } from 'node:child_process'
+// Writes docs/images/: screenshots of the pages that the built command writes for examples/key, a
+// sample fleet and a sample log. Run it with `npm run pictures`.
+import { execFile } from 'node:child_process'
 import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { eventWith } from '#test/fakes/sink.ts'
 import { launchChromium } from './chromium.ts'
+import { startSampleFleet } from './sample-fleet.ts'
 
 /** The README loads all the pictures, and every version stays in the repository. */
 const MAX_PICTURE_BYTES = 100_000
@@ -15,6 +16,7 @@ const COMMANDS = {
   simulate: 'simulate -f admitted.yaml --registry images --offline --html simulate.html',
   scan: 'scan admitted.yaml denied.yaml --registry images -o html=scan.html',
   report: 'report decisions.log --html report.html',
+  audit: 'audit --config fleet.yaml --kubeconfig kubeconfig --html audit.html',
 }
 
 /** One working day of decisions in two clusters, with some denials and audited failures. */
@@ -42,17 +44,26 @@ function sampleLog(): string {
 }
 
 const cwd = mkdtempSync(path.join(tmpdir(), 'countersign-pictures-'))
+cpSync('examples/key', cwd, { recursive: true })
 const browser = await launchChromium()
+const stopFleet = await startSampleFleet(cwd)
 try {
-  cpSync('examples/key', cwd, { recursive: true })
   writeFileSync(path.join(cwd, 'decisions.log'), sampleLog())
-  const page = await browser.newPage({ viewport: { width: 1100, height: 760 } })
+  const page = await browser.newPage({ viewport: { width: 1100, height: 654 } })
   for (const [name, command] of Object.entries(COMMANDS)) {
     const args = [path.resolve('dist/cli/countersign.mjs'), ...command.split(' ')]
-    const { stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' })
+    // Findings end a command with 1, so only a missing page is a failure.
+    const stderr = await new Promise((resolve) => {
+      execFile(process.execPath, args, { cwd }, (_error, _stdout, text) => resolve(text))
+    })
     const html = path.join(cwd, `${name}.html`)
     if (!existsSync(html)) throw new Error(`countersign ${command} wrote no page: ${stderr}`)
     await page.goto(pathToFileURL(html).href)
+    if (name === 'audit')
+      await page
+        .locator('.row')
+        .first()
+        .evaluate((row) => row.setAttribute('open', ''))
     const picture = `docs/images/${name}.png`
     await page.screenshot({ path: picture })
     const { size } = statSync(picture)
@@ -61,5 +72,6 @@ try {
   }
 } finally {
   await browser.close()
+  await stopFleet()
   rmSync(cwd, { recursive: true })
 }

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
-import { refuseInterrupted } from '#cli/common/errors.ts'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import { repeatable } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
@@ -12,6 +12,7 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import { writeAuditCsv } from '#shared/fleet/audit/csv.ts'
 import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { createProgress } from './progress.ts'
 import { renderText } from './text.ts'
@@ -23,11 +24,13 @@ const WRITERS = {
   json: (report) => [`${JSON.stringify(report, null, 2)}\n`],
   yaml: renderYaml,
   csv: writeAuditCsv,
+  html: renderPage,
 } satisfies Record<string, Writer>
 
 interface AuditFlags extends InputOptions {
-  output: 'text' | 'json' | 'yaml' | 'csv'
+  output: 'text' | 'json' | 'yaml' | 'csv' | 'html'
   outputFile?: string
+  html?: string
   verbose?: boolean
 }
 
@@ -47,15 +50,18 @@ export function auditCommand(cli: Cli): Command {
     .option('--policies <path>', 'list what would newly fail under these policies')
     .addOption(formatOption(Object.keys(WRITERS)))
     .addOption(outputFileOption())
+    .option('--html <file>', 'also write the findings as one self-contained page')
     .option('-v, --verbose', 'list every Pod and finding')
     .addHelpText('after', HELP)
     .action(cli.action('audit', (options: AuditFlags) => audit(cli.io, options)))
 }
 
 async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
-  const { output, outputFile = '-', config, filename = [] } = options
+  const { output, outputFile = '-', html, config, filename = [] } = options
+  if (html === '-') throw badInput('--html needs a file: use -o html for standard output')
+  const outputs = [outputFile, html ?? '-'].filter((file) => file !== '-')
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
-  await refuseOverwrite(outputFile === '-' ? [] : [outputFile], inputs)
+  await refuseOverwrite(outputs, inputs)
   const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
@@ -65,7 +71,12 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   refuseInterrupted(io.signal)
   io.presetExitCode(report.exitCode)
   const write: Writer = WRITERS[output]
-  await writeOutput(io, outputFile, (to) => write(report, to, options))
+  try {
+    if (html !== undefined) await writeOutput(io, html, () => renderPage(report))
+  } finally {
+    // An audit takes minutes, so its result is not lost with a page that cannot be written.
+    await writeOutput(io, outputFile, (to) => write(report, to, options))
+  }
   if (output !== 'text' || outputFile !== '-') {
     for (const { name, error } of report.clusters)
       if (error)
@@ -95,7 +106,7 @@ Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown.
 covered, only a break-glass namespace gives 1. With --policies, only new findings do.
 
 Examples:
-  $ countersign audit
+  $ countersign audit --html audit.html
   $ countersign audit --cluster prod-eu -o csv --output-file audit.csv
   $ countersign audit --policies policies-next
   $ kubectl get pods,replicasets,jobs,namespaces -A -o json | countersign audit -f - --cluster prod-eu

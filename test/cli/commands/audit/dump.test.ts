@@ -575,6 +575,37 @@ describe('output', () => {
   })
 })
 
+describe('--html', () => {
+  const pods = () => [unsignedPod('web')]
+
+  test('writes the page beside the text, and keeps the exit code', async () => {
+    const file = path.join(folder, 'audit.html')
+    const { code, out } = await run(pods(), { args: ['--html', file] })
+    expect([code, out]).toEqual([1, expect.stringContaining('1 failing')])
+    expect(await readFile(file, 'utf8')).toMatch(/^<!doctype html>.*Pods: web</s)
+  })
+
+  test('is also a format', async () => {
+    expect((await run(pods(), { args: ['-o', 'html'] })).out).toMatch(/^<!doctype html>/)
+  })
+
+  test.each([
+    ['the dump', 'dump.json', 'it is also an input', /^$/],
+    [
+      'into a missing folder, and still prints the text',
+      'absent/a.html',
+      'cannot write',
+      /1 failing/,
+    ],
+  ])('does not write %s', async (_, file, message, out) => {
+    expect(await run(pods(), { args: ['--html', path.join(folder, file)] })).toEqual({
+      code: 2,
+      out: expect.stringMatching(out),
+      err: expect.stringContaining(message),
+    })
+  })
+})
+
 describe('input', () => {
   test.each<[string, (pod: JsonObject) => string]>([
     ['a List in YAML', (pod) => stringify({ apiVersion: 'v1', items: [pod], kind: 'List' })],

@@ -1,0 +1,86 @@
+import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+import { withoutDigests } from '#shared/engine/messages/reporting.ts'
+import type { AuditFindingType, AuditReport, RunningImage } from '#shared/fleet/audit/report.ts'
+import type { RowStatus } from '#shared/reports/html/drill-down/page.ts'
+import type { WorkloadFinding } from '#shared/reports/html/drill-down/workloads.ts'
+
+/** The most Pods named for one finding, so that their names fit one line of a report. */
+const MAX_NAMED_PODS = 25
+/** How much of a digest stands beside a tag, in characters: twelve digits, as Docker shows. */
+const SHORT_DIGEST_CHARS = 'sha256:'.length + 12
+
+interface FindingKind extends RowStatus {
+  /** The heading of its tile and its column. */
+  label: string
+  note: string
+}
+
+/** Most severe first. */
+export const KINDS: Readonly<Record<AuditFindingType, FindingKind>> = {
+  fail: { name: 'fail', tone: 'failed', label: 'Fail', note: 'What runs fails a policy' },
+  unknown: { name: 'unknown', tone: 'unknown', label: 'Unknown', note: 'Could not be determined' },
+  'cannot-restart': {
+    name: 'cannot restart',
+    tone: 'warned',
+    label: 'Cannot restart',
+    note: 'The tag has moved or is gone',
+  },
+  'not-covered': {
+    name: 'not covered',
+    tone: 'skipped',
+    label: 'Not covered',
+    note: 'The webhooks leave it out',
+  },
+}
+
+export function listFindings({ clusters, policies }: AuditReport): WorkloadFinding[] {
+  const byKey = new Map(policies.map((policy) => [policy.key, policy]))
+  return clusters.flatMap(({ name: cluster, workloads }) =>
+    workloads.flatMap(({ namespace, kind, name, findings }) =>
+      findings.map(({ type, isNew, isBreakGlass, policy, message, images, reasons, pods }) => {
+        const { validationActions = [], severity } = byKey.get(policy ?? '') ?? {}
+        return {
+          status: KINDS[type],
+          isNew,
+          cluster,
+          namespace,
+          kind,
+          name,
+          policy,
+          images: images.map(shortenImage),
+          facts: [
+            counted(pods.length, 'Pod'),
+            ...(isBreakGlass ? ['break-glass'] : []),
+            ...validationActions,
+            ...(severity ? [severity] : []),
+          ],
+          message,
+          reasons: reasons.map(({ image, attestor, reason }) =>
+            withoutDigests(
+              `${images.length > 1 ? `${image}, ` : ''}attestor ${attestor}: ${reason}`,
+            ),
+          ),
+          details: [...images.map(describeImage), describePods(pods)],
+        }
+      }),
+    ),
+  )
+}
+
+/** One tag can run as several digests, which are different images. */
+function shortenImage({ image, digest }: RunningImage): string {
+  return digest ? `${withoutDigest(image)}@${digest.slice(0, SHORT_DIGEST_CHARS)}` : image
+}
+
+function describeImage({ image, digest }: RunningImage): string {
+  return `Image: ${digest ? `${withoutDigest(image)}@${digest}` : `${image} (digest unknown)`}`
+}
+
+function withoutDigest(image: string): string {
+  return image.replace(/@.*/s, '')
+}
+
+function describePods(pods: readonly string[]): string {
+  const left = pods.length - MAX_NAMED_PODS
+  return `Pods: ${pods.slice(0, MAX_NAMED_PODS).join(', ')}${left > 0 ? ` and ${numberText(left)} more` : ''}`
+}

@@ -1,0 +1,141 @@
+import { packageVersion } from '#cli/common/package.ts'
+import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+import type { AuditReport, ClusterAudit } from '#shared/fleet/audit/report.ts'
+import { grouped } from '#shared/grouped.ts'
+import { printable } from '#shared/reports/escape.ts'
+import {
+  renderFindingsPage,
+  type WorkloadFinding,
+} from '#shared/reports/html/drill-down/workloads.ts'
+import { renderMasthead, renderTime } from '#shared/reports/html/page.ts'
+import {
+  renderCard,
+  renderChips,
+  renderFigure,
+  renderTable,
+  renderTiles,
+} from '#shared/reports/html/summary.ts'
+import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
+import { KINDS, listFindings } from './findings.ts'
+
+type Findings = readonly WorkloadFinding[]
+
+const OUTCOMES = {
+  0: { title: 'Nothing to fix', tone: 'passed' },
+  1: { title: 'Findings', tone: 'failed' },
+  2: { title: 'Incomplete', tone: 'undecided' },
+} as const
+
+const STATUSES = Object.values(KINDS)
+const STYLE =
+  '#clusters .figure { width: 115px; } @container (width < 820px) { #clusters .figure { width: auto; } }'
+const advice = 'Use -o json to list them all.'
+
+/** Renders an audit as a self-contained page. */
+export function renderPage(report: AuditReport): Iterable<string> {
+  const findings = listFindings(report)
+  const title = `${getOutcome(report).title}: ${describeScope(report)} · countersign audit`
+  const tiles = STATUSES.map((kind) => ({ ...kind, count: countOf(findings, kind) }))
+  const renderBody = (drillDown: Markup | undefined) =>
+    html`${renderMasthead('audit', renderTime(report.time))}
+    <main class="report">
+      ${renderOutcome(report, findings)}
+      ${renderTiles(tiles)}
+      ${report.isWhatIf && renderNew(report, findings)}
+      ${drillDown}
+      ${renderClusters(report, findings)}
+      ${renderAttestors(report)}
+    </main>`
+  const head = { title, version: packageVersion(), style: STYLE }
+  return renderFindingsPage(head, STATUSES, findings, renderBody)
+}
+
+/** Under `--policies`, exit code 0 says only that the other policies break nothing more. */
+function getOutcome({ exitCode, isWhatIf }: AuditReport) {
+  return isWhatIf && exitCode === 0 ? { title: 'Nothing new', tone: 'passed' } : OUTCOMES[exitCode]
+}
+
+function countOf(findings: Findings, status: WorkloadFinding['status']): number {
+  return findings.filter((finding) => finding.status === status).length
+}
+
+function describeScope({ clusters }: AuditReport): string {
+  const read = clusters.filter(({ error }) => error === undefined).length
+  const pods = clusters.reduce((sum, cluster) => sum + cluster.pods, 0)
+  return `${counted(pods, 'Pod')} in ${read < clusters.length ? `${read} of ` : ''}${counted(clusters.length, 'cluster')}`
+}
+
+function renderOutcome(report: AuditReport, findings: Findings): Markup {
+  const { title, tone } = getOutcome(report)
+  const skipped = report.policies.filter(({ skipped }) => skipped !== undefined)
+  const unread = report.clusters.filter(({ error }) => error !== undefined)
+  const renderUnread = ({ name, error = '' }: ClusterAudit) =>
+    html`<b>${printable(name)} could not be read:</b> ${printable(error)}`
+  return html`<section class="verdict ${tone}">
+    <header>
+      <h2>${title}</h2>
+      <p>${counted(findings.length, 'finding')} for ${describeScope(report)} (exit code ${report.exitCode})</p>
+    </header>
+    ${renderList('unread', unread, renderUnread)}
+    ${renderList('muted', skipped, ({ key, skipped }) => printable(`Policy ${key} is not audited: ${skipped}`))}
+  </section>`
+}
+
+function renderNew({ exitCode }: AuditReport, findings: Findings): Markup {
+  const added = findings.filter(({ isNew }) => isNew)
+  const byPolicy = [...grouped(added, ({ policy }) => policy ?? '(no policy)')]
+  const note = [
+    `These policies give ${counted(added.length, 'finding')} that the project's own policies do not give, or do not deny.`,
+    exitCode === 2 ? 'There may be more, because the audit is incomplete.' : '',
+  ]
+  const chips = renderChips(
+    'changed',
+    byPolicy.map(([policy, some]) => [policy, some.length]),
+  )
+  return renderCard('new', 'New under --policies', note.join(' '), added.length > 0 && chips)
+}
+
+/** Lists the clusters that could not be read first, then those with the most severe findings. */
+function renderClusters({ clusters }: AuditReport, findings: Findings): Markup {
+  const byCluster = grouped(findings, ({ cluster }) => cluster)
+  const rows = clusters
+    .map((cluster) => ({
+      ...cluster,
+      counts: STATUSES.map((status) => countOf(byCluster.get(cluster.name) ?? [], status)),
+    }))
+    .sort(
+      (a, b) =>
+        Number(b.error !== undefined) - Number(a.error !== undefined) ||
+        (b.counts.map((count, at) => count - (a.counts[at] ?? 0)).find(Boolean) ?? 0),
+    )
+  const columns = ['Cluster', 'Pods', 'Workloads', ...STATUSES.map(({ label }) => label)]
+  const cells = ({ name, error, pods, workloads, counts }: (typeof rows)[number]) => {
+    const heading = html`<th scope="row">${printable(name)}</th>`
+    // Zeros would make such a cluster look clean.
+    if (error !== undefined) {
+      return html`${heading}<td class="figure undecided" colspan="${columns.length - 1}">Could not be read</td>`
+    }
+    return html`${heading}
+      ${renderFigure('Pods', numberText(pods))}${renderFigure('Workloads', numberText(workloads.length))}
+      ${STATUSES.map(({ label, tone }, at) => renderFigure(label, numberText(counts[at] ?? 0), counts[at] ? tone : 'none'))}`
+  }
+  const table = renderTable({ columns, rows, cells, advice })
+  return renderCard('clusters', 'Clusters', 'The findings in each cluster.', table)
+}
+
+function renderAttestors({ attestors, exitCode }: AuditReport): Markup | false {
+  if (attestors.length === 0) return false
+  const note = [
+    'How many running digests each attestor verifies, and how many of them no other attestor does.',
+    exitCode === 2 ? 'The audit is incomplete, so more images may depend on an attestor.' : '',
+  ]
+  const table = renderTable({
+    columns: ['Attestor', 'Verifies', 'Verifies alone'],
+    rows: attestors.toSorted((a, b) => b.alone - a.alone || b.images - a.images),
+    cells: ({ policy, attestor, images, alone }) =>
+      html`<th scope="row">${printable(attestor)} <span class="muted">of ${printable(policy)}</span></th>
+        ${renderFigure('Verifies', numberText(images))}${renderFigure('Verifies alone', numberText(alone), alone > 0 ? 'changed' : '')}`,
+    advice,
+  })
+  return renderCard('attestors', 'Attestors', note.join(' '), table)
+}
