@@ -89,3 +89,6 @@ export const MAX_REVIEWED_IMAGES = Math.floor(MAX_IMAGES / 3)
 
 /** An image reference, characters: host 255, repository 255, tag 128, digest 71, separators. */
 export const MAX_REFERENCE_CHARS = 800
+
+/** Review body on Lambda, bytes: a 6 MB event divided by the 1.21 that JSON escaping adds, rounded down. */
+export const LAMBDA_MAX_BODY_BYTES = 5_000_000

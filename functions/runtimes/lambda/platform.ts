@@ -5,9 +5,7 @@ import { nodeNetwork } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import { STAGE_VARIABLE, withStage } from '#functions/middleware/metrics.ts'
-
-/** Review body on Lambda, bytes: a 6 MB event divided by the 1.21 that JSON escaping adds, rounded down. */
-export const LAMBDA_MAX_BODY_BYTES = 5_000_000
+import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
 /** The deployment embedded in this function bundle. */
 export const deployment = parseDeployment(text)
