@@ -108,6 +108,11 @@ kms:
 #   # Until a bundle is loaded: use the embedded policies, or deny.
 #   onUnavailable: embedded
 
+# Show denials and findings as Events and reports in the clusters that have an `events` login.
+# events:
+#   sinks:
+#     - kind: kubernetes
+
 clusters:
   - name: example
     # SHA-256 of the token in the URL. This hash is a placeholder that matches no token: replace it
@@ -149,6 +154,12 @@ clusters:
     #   server: https://api.example.com:6443
     #   tokenEnv: EXAMPLE_CLUSTER_TOKEN
     #   # The cluster's CA in PEM, embedded at build time. Workers trust only public CAs.
+    #   caFile: example-ca.pem
+    # The login with which the kubernetes event sink writes Events and reports to this cluster. Use
+    # a service account of its own.
+    # events:
+    #   server: https://api.example.com:6443
+    #   tokenEnv: EXAMPLE_EVENTS_TOKEN
     #   caFile: example-ca.pem
     # Settings for `countersign webhooks`. kube-system, kube-node-lease and namespaces labelled
     # countersign.dev/break-glass are already excluded.

@@ -95,7 +95,7 @@ export function checkConfig(yaml: YamlFile): Config {
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
- * Inlines each cluster's `api.caFile` into the config, for embedding in function bundles. Throws
+ * Inlines the `caFile` of each cluster's logins, for embedding in function bundles. Throws
  * `CONFIG_INVALID` listing every file that is missing or has no certificate.
  */
 async function withAuthorities(
@@ -107,17 +107,19 @@ async function withAuthorities(
   const clusters: ClusterConfig[] = []
   // Sequential, so that errors are reported in config order.
   for (const [index, cluster] of config.clusters.entries()) {
-    if (cluster.api?.caFile === undefined) {
-      clusters.push(cluster)
-      continue
+    const inlined = { ...cluster }
+    for (const key of ['api', 'events'] as const) {
+      const login = cluster[key]
+      if (login?.caFile === undefined) continue
+      try {
+        const ca = extractCertificates(await read(resolveFrom(folder, login.caFile)))
+        inlined[key] = { ...login, ca }
+      } catch (thrown) {
+        const { message } = toAdmissionError(thrown, 'reading the certificates')
+        errors.push({ path: `clusters[${index}].${key}.caFile`, message })
+      }
     }
-    try {
-      const ca = extractCertificates(await read(resolveFrom(folder, cluster.api.caFile)))
-      clusters.push({ ...cluster, api: { ...cluster.api, ca } })
-    } catch (thrown) {
-      const { message } = toAdmissionError(thrown, 'reading the certificates')
-      errors.push({ path: `clusters[${index}].api.caFile`, message })
-    }
+    clusters.push(inlined)
   }
   if (errors.length === 0) return { ...config, clusters }
   const lines = errors.map(({ path: where, message }) => `${where}: ${message}`)

@@ -7,6 +7,7 @@ import type {
 } from '#functions/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
+import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 import { toSource } from './registry-credentials.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
@@ -14,7 +15,11 @@ import { checkFields, type Issue } from './schema/values.ts'
 import { describeIssue, listErrors } from './schema-errors.ts'
 
 /** The schema, with the checks that span its sections. */
-const CHECKED_CONFIG = CONFIG.check(checkFields(checkKmsKeys), checkFields(checkEndpoints))
+const CHECKED_CONFIG = CONFIG.check(
+  checkFields(checkKmsKeys),
+  checkFields(checkEndpoints),
+  checkFields(checkKubernetesSink),
+)
 
 /**
  * The Config of an untrusted record (parsed YAML or JSON). Throws `CONFIG_INVALID` with every bad path and its fix at
@@ -73,6 +78,36 @@ function checkEndpoints({ clusters, endpoint: common }: Record<string, unknown>)
   return [...issues.values()]
 }
 
+/** Checks that the `kubernetes` sink and the clusters' logins for it go together. */
+function checkKubernetesSink({ clusters: listed, events }: Record<string, unknown>): Issue[] {
+  const [clusters = [], sinks = []] = [listed, valueAt(events, 'sinks')].map((list): unknown[] =>
+    Array.isArray(list) ? list : [],
+  )
+  const [first, ...more] = [...sinks.keys()].filter(
+    (index) => valueAt(sinks[index], 'kind') === 'kubernetes',
+  )
+  const issues: Issue[] = []
+  const add = (message: string, ...path: (string | number)[]) => issues.push({ path, message })
+  for (const index of more) add('only one kubernetes sink is allowed', 'events', 'sinks', index)
+  const ofPolicies = clusters.map((cluster) => valueAt(cluster, 'api', 'tokenEnv'))
+  for (const [index, cluster] of clusters.entries()) {
+    if (valueAt(cluster, 'events') === undefined) continue
+    if (first === undefined)
+      add('has no effect: add `kind: kubernetes` to events.sinks', 'clusters', index, 'events')
+    const variable = valueAt(cluster, 'events', 'tokenEnv')
+    if (variable === undefined || !ofPolicies.includes(variable)) continue
+    const message = 'is also an api.tokenEnv, which policies use: give the sink a login of its own'
+    add(message, 'clusters', index, 'events', 'tokenEnv')
+  }
+  if (first === undefined) return issues
+  if (clusters.every((cluster) => valueAt(cluster, 'events') === undefined))
+    add('has no login at any cluster: set clusters[].events', 'events', 'sinks', first)
+  const phases = valueAt(events, 'phases')
+  if (Array.isArray(phases) && !phases.includes('validate'))
+    add('must include validate, which the kubernetes sink reports on', 'events', 'phases')
+  return issues
+}
+
 function toConfig(document: ConfigDocument): Config {
   const { key, ...outcomes } = document.outcomes
   const { credentials, ...registries } = document.registries
@@ -104,7 +139,12 @@ function toEvents(events: ConfigDocument['events']): EventsConfig {
   return { ...events, sinks: events.sinks.map(toSink) }
 }
 
-function toSink({ url = '', bus = '', region, source, format, headers, kind }: Entry): SinkConfig {
+function toSink(entry: Entry): SinkConfig {
+  const { url = '', bus = '', region, source, format, headers, kind } = entry
+  if (kind === 'kubernetes') {
+    const { reports = 'auto', perMinute = DEFAULT_WRITES_PER_MINUTE } = entry
+    return { kind, reports, perMinute }
+  }
   if (kind === 'http') {
     return { kind, url, format: format ?? 'ndjson', headers: headers ?? [] }
   }

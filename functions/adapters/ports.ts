@@ -76,7 +76,7 @@ export function findMissingVariables(config: Config, env: EnvVars): string[] {
   const { vault } = config.kms
   const names = [
     ...(vault === undefined ? [] : [vault.tokenEnv]),
-    ...config.clusters.flatMap(({ api }) => (api === undefined ? [] : [api.tokenEnv])),
+    ...config.clusters.flatMap(({ api = {}, events = {} }) => [api, events].flatMap(getVariables)),
     ...(key.kind === 'secrets' ? key.secrets.map((secret) => secret.env) : []),
     ...[...config.registries.credentials, ...(config.registries.secrets ?? [])].flatMap(
       getVariables,

@@ -96,6 +96,8 @@ export interface ClusterConfig {
   notAfter?: string
   /** If absent, policies cannot read from the cluster. */
   api?: ClusterApi
+  /** The login of the `kubernetes` event sink. Without it, this cluster gets no Events. */
+  events?: ClusterApi
 }
 
 /** A secret by the name of the variable or binding that holds it. */
@@ -121,7 +123,7 @@ export interface RevocationConfig {
   allow?: readonly string[]
 }
 
-/** The read-only connection to the API server of one cluster. */
+/** A login at the API server of one cluster. */
 export interface ClusterApi {
   /** `https://host[:port]`. */
   server: string
@@ -198,7 +200,15 @@ export interface EventsConfig {
   sinks: readonly SinkConfig[]
 }
 
-export type SinkConfig = HttpSinkConfig | EventBridgeSinkConfig
+export type SinkConfig = HttpSinkConfig | EventBridgeSinkConfig | KubernetesSinkConfig
+
+/** Events and reports in the cluster that asked, through `clusters[].events`. */
+export interface KubernetesSinkConfig {
+  kind: 'kubernetes'
+  reports: 'auto' | 'openreports' | 'policyreport' | 'none'
+  /** The most Events, and the most reports, that one instance writes to one cluster in a minute. */
+  perMinute: number
+}
 
 export interface HttpSinkConfig {
   kind: 'http'

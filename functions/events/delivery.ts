@@ -5,9 +5,9 @@ export class DeliveryError extends Error {
   /** True when the same delivery may succeed later. */
   readonly isTransient: boolean
   /** After a partial delivery, the events that were not accepted. */
-  readonly refused: readonly PolicyEvent[] | undefined
+  readonly refused: readonly unknown[] | undefined
 
-  constructor(message: string, isTransient: boolean, refused?: readonly PolicyEvent[]) {
+  constructor(message: string, isTransient: boolean, refused?: readonly unknown[]) {
     super(message)
     this.isTransient = isTransient
     this.refused = refused
@@ -18,12 +18,12 @@ export class DeliveryError extends Error {
  * A destination for batches of events. `send` throws DeliveryError, or an AdmissionError if the
  * sink is misconfigured.
  */
-export interface Sink {
+export interface Sink<Event = PolicyEvent> {
   /** For the log: no path and no query. */
   name: string
   /** The maximum number of events per delivery. */
   maxEvents: number
-  send(events: readonly PolicyEvent[], signal: AbortSignal): Promise<void>
+  send(events: readonly Event[], signal: AbortSignal): Promise<void>
 }
 
 /** Throws DeliveryError unless the status is 2xx. A redirect fails: its target is not trusted. */

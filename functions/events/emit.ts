@@ -26,7 +26,7 @@ export function createEvents(config: Config, platform: Platform): EmitEvents | u
       const emitted = policyEvents(reviewed, (status) => include?.includes(status) ?? true)
       if (events.log) for (const event of emitted) log({ level: getLevel(event), ...event })
       if (sinks === undefined || emitted.length === 0) return
-      const work = sinks.deliver(emitted)
+      const work = sinks.deliver(emitted, reviewed.request)
       after?.(work, leftMs)
     } catch (thrown) {
       logError(log, thrown, 'emitting events')
@@ -50,11 +50,11 @@ class LazySinks {
   }
 
   /** Queues events and sends what is queued. Never rejects. */
-  async deliver(events: readonly PolicyEvent[]): Promise<void> {
+  async deliver(events: readonly PolicyEvent[], request: Reviewed['request']): Promise<void> {
     try {
       const { createSinks } = await import('./sinks.ts')
       this.#set ??= createSinks(this.#config, this.#platform)
-      await this.#set.deliver(events)
+      await this.#set.deliver(events, request)
     } catch (thrown) {
       logError(this.#platform.log, thrown, 'emitting events')
     }

@@ -17,8 +17,8 @@ export interface QueueOptions {
   timeoutMs?: number
 }
 
-interface Waiting {
-  event: PolicyEvent
+interface Waiting<Event> {
+  event: Event
   tries: number
 }
 
@@ -27,21 +27,21 @@ interface Waiting {
  * accumulated. Failed events are retried once, later. After that, or when the queue is full, events
  * are dropped, counted and logged.
  */
-export class SinkQueue {
-  readonly #sink: Sink
+export class SinkQueue<Event = PolicyEvent> {
+  readonly #sink: Sink<Event>
   readonly #options: QueueOptions
-  #waiting: Waiting[] = []
+  #waiting: Waiting<Event>[] = []
   #dropped = 0
   #pausedUntil = 0
   /** Blocks other deliveries until then. It expires because a platform may kill one silently. */
   #busyUntil = 0
 
-  constructor(sink: Sink, options: QueueOptions) {
+  constructor(sink: Sink<Event>, options: QueueOptions) {
     this.#sink = sink
     this.#options = options
   }
 
-  add(events: readonly PolicyEvent[]): void {
+  add(events: readonly Event[]): void {
     this.#waiting.push(...events.map((event) => ({ event, tries: 0 })))
     this.#drop(this.#waiting.length - MAX_QUEUED_EVENTS)
   }
@@ -85,7 +85,7 @@ export class SinkQueue {
     }
   }
 
-  #failed(batch: readonly Waiting[], thrown: unknown): void {
+  #failed(batch: readonly Waiting<Event>[], thrown: unknown): void {
     const { reason, isTransient, refused } = describe(thrown)
     const again = batch.filter(({ event, tries }) => {
       return isTransient && tries + 1 < MAX_TRIES && (refused?.includes(event) ?? true)
@@ -117,7 +117,7 @@ export class SinkQueue {
 function describe(thrown: unknown): {
   reason: string
   isTransient: boolean
-  refused?: readonly PolicyEvent[] | undefined
+  refused?: readonly unknown[] | undefined
 } {
   if (thrown instanceof DeliveryError) {
     return { reason: thrown.message, isTransient: thrown.isTransient, refused: thrown.refused }

@@ -1,33 +1,52 @@
 import { getFetch, type Platform, readSecret } from '#functions/adapters/ports.ts'
-import type { Config, HttpSinkConfig, SinkConfig } from '#functions/deployment/config.ts'
+import type { Config, EventBridgeSinkConfig, HttpSinkConfig } from '#functions/deployment/config.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { DEFAULT_EVENT_BATCH } from '#shared/limits/events.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { discard } from '#shared/registry/body.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { requireSuccess, type Sink } from './delivery.ts'
 import { createEventBridgeSink } from './eventbridge.ts'
+import type { KubernetesSinks } from './kubernetes/sinks.ts'
 import { SinkQueue } from './queue.ts'
 
 export interface SinkSet {
-  /** Queues the events for every sink and flushes the queues. Never rejects. */
-  deliver(events: readonly PolicyEvent[]): Promise<void>
+  /** Queues and flushes for every sink, and logs failures. The kubernetes sink needs `request`. */
+  deliver(events: readonly PolicyEvent[], request?: AdmissionRequest): Promise<void>
 }
 
 export function createSinks(config: Config, platform: Platform): SinkSet {
   const { events } = config
   const { now = Date.now, log } = platform
-  const sinks = (events?.sinks ?? []).map((sink) => createSink(sink, config, platform))
-  const queues = sinks.map((sink) => new SinkQueue(sink, { now, log }))
-  platform.beforeEnd?.(() => Promise.all(queues.map((queue) => queue.end())))
+  const sinks = events?.sinks ?? []
+  const queues = sinks
+    .filter((sink) => sink.kind !== 'kubernetes')
+    .map((sink) => new SinkQueue(createSink(sink, config, platform), { now, log }))
+  const kubernetes = sinks.find((sink) => sink.kind === 'kubernetes')
+  let clusters: KubernetesSinks | undefined
+  const deliverToCluster: SinkSet['deliver'] = async (emitted, request) => {
+    if (kubernetes === undefined || request === undefined) return
+    const { KubernetesSinks } = await import('./kubernetes/sinks.ts')
+    clusters ??= new KubernetesSinks(kubernetes, config.clusters, platform)
+    await clusters.deliver(emitted, request)
+  }
+  platform.beforeEnd?.(() => Promise.all([...queues.map((queue) => queue.end()), clusters?.end()]))
   return {
-    async deliver(emitted) {
+    async deliver(emitted, request) {
       for (const queue of queues) queue.add(emitted)
-      await Promise.all(queues.map((queue) => queue.flush()))
+      await Promise.all([
+        ...queues.map((queue) => queue.flush()),
+        deliverToCluster(emitted, request),
+      ])
     },
   }
 }
 
-function createSink(sink: SinkConfig, { kms, events }: Config, platform: Platform): Sink {
+function createSink(
+  sink: HttpSinkConfig | EventBridgeSinkConfig,
+  { kms, events }: Config,
+  platform: Platform,
+): Sink {
   const maxEvents = events?.batch ?? DEFAULT_EVENT_BATCH
   return sink.kind === 'http'
     ? createHttpSink(sink, maxEvents, { fetch: getFetch(platform), env: platform.env })

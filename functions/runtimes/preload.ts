@@ -35,6 +35,10 @@ export function preload(
       events?.sinks.some(({ kind }) => kind === 'eventbridge') === true,
       () => import('#functions/events/eventbridge-client.ts'),
     ],
+    [
+      events?.sinks.some(({ kind }) => kind === 'kubernetes') === true,
+      () => import('#functions/events/kubernetes/sinks.ts'),
+    ],
     [policyBundle?.source.kind === 's3', () => import('#functions/policy-bundle/source/s3.ts')],
     [callsOut, async () => platform.loadNetwork?.()],
     ...(verifies ? toVerify(config, policies) : []),

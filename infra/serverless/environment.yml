@@ -3,4 +3,5 @@
 # file and the template. CloudFormation resolves them at deploy time, so anyone who can read a
 # function's configuration still sees the values.
 #   COUNTERSIGN_SEAL_SECRET: "{{resolve:secretsmanager:countersign/seal}}"
+#   EXAMPLE_EVENTS_TOKEN: "{{resolve:secretsmanager:countersign/example-events}}"
 {}

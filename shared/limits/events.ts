@@ -22,6 +22,12 @@ export const MAX_QUEUED_EVENTS = 1000
 export const DEFAULT_EVENT_BATCH = 100
 
 /**
+ * Events, and reports, that one instance writes to one cluster in a minute, unless the config says
+ * otherwise. Events last an hour, so this keeps a few megabytes in etcd.
+ */
+export const DEFAULT_WRITES_PER_MINUTE = 60
+
+/**
  * `countersign report`: one record of a log, characters: an event of the largest size inside a log
  * shipper's JSON. Larger JSON is read member by member.
  */

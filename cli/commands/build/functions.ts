@@ -54,10 +54,12 @@ const ROOT = packageRoot()
 
 /** Why no Worker can be built (Workers trust only public CAs), or undefined if one can. */
 export function explainMissingWorker({ config }: Deployment): string | undefined {
-  const index = config.clusters.findIndex(({ api }) => api?.ca !== undefined)
-  return index < 0
-    ? undefined
-    : `skipping the Worker: Workers only trust public CAs, but clusters[${index}].api.caFile is set`
+  for (const login of ['api', 'events'] as const) {
+    const index = config.clusters.findIndex((cluster) => cluster[login]?.ca !== undefined)
+    if (index >= 0)
+      return `skipping the Worker: Workers only trust public CAs, but clusters[${index}].${login}.caFile is set`
+  }
+  return undefined
 }
 
 /**

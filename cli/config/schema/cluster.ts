@@ -277,6 +277,15 @@ export const CLUSTER = z.strictObject({
   api: API.exactOptional().describe(
     'Read-only access to the API server. Required for namespaceObject and the resource library, and for namespace labels in namespaced policies and image reviews.',
   ),
+  events: API.extend({
+    tokenEnv: ENV_NAME.describe(
+      'Environment variable with the token of a service account that is used for nothing else.',
+    ),
+  })
+    .exactOptional()
+    .describe(
+      'The login with which the kubernetes event sink writes Events and reports. Policies cannot use it.',
+    ),
   notAfter: TIME.exactOptional().describe(
     'RFC 3339 time after which requests from this cluster are rejected.',
   ),

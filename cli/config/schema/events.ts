@@ -1,5 +1,9 @@
 import * as z from 'zod'
-import { DEFAULT_EVENT_BATCH, MAX_QUEUED_EVENTS } from '#shared/limits/events.ts'
+import {
+  DEFAULT_EVENT_BATCH,
+  DEFAULT_WRITES_PER_MINUTE,
+  MAX_QUEUED_EVENTS,
+} from '#shared/limits/events.ts'
 import {
   AWS_REGION,
   checkFields,
@@ -33,8 +37,10 @@ const HEADER = z.strictObject({
 
 const SINK = z.strictObject({
   kind: z
-    .enum(['http', 'eventbridge'])
-    .describe('http: POST to an endpoint of yours. eventbridge: PutEvents to an event bus.'),
+    .enum(['http', 'eventbridge', 'kubernetes'])
+    .describe(
+      'http: POST to an endpoint of yours. eventbridge: PutEvents to an event bus. kubernetes: Events and reports in the cluster that asked, through clusters[].events.',
+    ),
   url: HTTPS_URL.exactOptional().describe(
     'http: the URL to send events to. Redirects are not followed.',
   ),
@@ -57,15 +63,27 @@ const SINK = z.strictObject({
   source: SOURCE.exactOptional().describe(
     'eventbridge: Source of the entries. Defaults to countersign.',
   ),
+  reports: z
+    .enum(['auto', 'openreports', 'policyreport', 'none'])
+    .exactOptional()
+    .describe(
+      'kubernetes: the API for reports of what was admitted with findings. Defaults to auto, the one whose CRD is installed.',
+    ),
+  perMinute: integer(1, MAX_QUEUED_EVENTS)
+    .exactOptional()
+    .describe(
+      `kubernetes: maximum Events, and reports, per minute, cluster and instance. Defaults to ${DEFAULT_WRITES_PER_MINUTE}.`,
+    ),
 })
 
 const SINK_FIELDS = {
   http: { known: ['url', 'format', 'headers'], required: ['url'] },
   eventbridge: { known: ['bus', 'region', 'source'], required: ['bus'] },
+  kubernetes: { known: ['reports', 'perMinute'], required: [] },
 }
 
 function checkSink({ kind, ...fields }: Record<string, unknown>): Issue[] {
-  if (kind !== 'http' && kind !== 'eventbridge') return []
+  if (kind !== 'http' && kind !== 'eventbridge' && kind !== 'kubernetes') return []
   return checkFieldsOfKind(`kind: ${kind}`, fields, SINK_FIELDS[kind])
 }
 

@@ -1,6 +1,13 @@
-import type { PolicyReport } from '../../reports/policy-report.ts'
+import type { PolicyReport, PolicyReportResult } from '../../reports/policy-report.ts'
 import type { AuditedWorkload, AuditFindingType, AuditReport } from '../audit/report.ts'
-import { buildReport, buildResult, joinSorted, type Outcome } from './report.ts'
+import {
+  buildReport,
+  buildResult,
+  joinSorted,
+  NO_POLICY,
+  type Outcome,
+  PROCESSES,
+} from './report.ts'
 
 /** The parts of an audit that are the same for all clusters. */
 export type AuditContext = Pick<AuditReport, 'time' | 'policies'>
@@ -12,16 +19,15 @@ const RESULTS: Readonly<Record<AuditFindingType, Pick<Outcome, 'result' | 'rule'
   'not-covered': { result: 'skip', rule: 'not-covered' },
 }
 
-/** A result needs a policy, even if the finding is about no single one. */
-const NO_POLICY = 'countersign'
-
 /**
  * The report of one top owner, or undefined if no policy is about it. It names no Pods, so that a
- * restart does not change it.
+ * restart does not change it. Of `stored`, it keeps what admission found by a policy that the audit
+ * skips.
  */
 export function toWorkloadReport(
   workload: AuditedWorkload,
   audit: AuditContext,
+  stored: readonly PolicyReportResult[] = [],
 ): PolicyReport | undefined {
   const time = Date.parse(audit.time)
   const describe = (policy: string) => {
@@ -57,9 +63,14 @@ export function toWorkloadReport(
       reasons: findings.flatMap(({ reasons }) => reasons),
     })
   }
-  if (outcomes.length === 0) return undefined
   const order = ({ policy, result }: Outcome) => `${policy} ${result}`
   outcomes.sort((a, b) => (order(a) < order(b) ? -1 : 1))
   const results = outcomes.map((outcome) => buildResult(workload, 'audit', outcome))
-  return buildReport(workload, 'audit', results)
+  const kept = stored.filter(
+    ({ policy, properties }) =>
+      properties?.process === PROCESSES.admission &&
+      audit.policies.some(({ key, skipped }) => key === policy && skipped !== undefined),
+  )
+  const all = [...results, ...kept]
+  return all.length === 0 ? undefined : buildReport(workload, 'audit', all)
 }

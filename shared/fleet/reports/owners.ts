@@ -22,9 +22,6 @@ export const POD_OWNERS = [
   { apiVersion: 'batch/v1', kind: 'Job', resource: 'jobs' },
 ] as const
 
-/** Objects from a Pod to its top owner. Real chains have three, and a cycle has no end. */
-const MAX_OWNERS = 6
-
 const METADATA = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1'
 
 /** The resource name of a kind in `POD_OWNERS`. */
@@ -47,33 +44,32 @@ export function getController(metadata: JsonValue | undefined): Owner | undefine
   return undefined
 }
 
+/** Whether an object's controller counts as its owner. The audit draws the same line. */
+export function isBelowTop(object: Pick<Owner, 'apiVersion' | 'kind'>): boolean {
+  return ['pods', 'replicasets', 'jobs'].includes(findResource(object) ?? '')
+}
+
 /**
- * Follows the controllers of a stored object to the last one, or to the first of a kind that is not
- * Kubernetes' own. Undefined if an object on the way is not stored or is being deleted: the garbage
- * collector must never be shown an owner before it exists, as it remembers absent owners.
+ * The top owner of a workload, or of a Pod without a controller. Undefined if the object is not
+ * stored or is being deleted: the garbage collector must never be shown an owner before it exists,
+ * because it remembers absent owners.
  */
 export async function findTopOwner(
   client: KubeClient,
   namespace: string,
-  start: Owner,
+  object: Owner,
 ): Promise<Owner | undefined> {
-  let owner = start
-  for (let count = 0; count < MAX_OWNERS; count++) {
-    const resource = findResource(owner)
-    if (resource === undefined) return count === 0 ? undefined : owner
-    const path = objectPath({ apiVersion: owner.apiVersion, resource, namespace }, owner.name)
-    const metadata = await client.send({ path, headers: { accept: METADATA } }).then(
-      ({ body }) => getOwn(body, 'metadata'),
-      (thrown) => {
-        if (thrown instanceof KubeStatusError && thrown.status === 404) return undefined
-        throw thrown
-      },
-    )
-    if (!isJsonObject(metadata) || getOwn(metadata, 'uid') !== owner.uid) return undefined
-    if (getOwn(metadata, 'deletionTimestamp') !== undefined) return undefined
-    const controller = getController(metadata)
-    if (controller === undefined) return owner
-    owner = controller
-  }
-  return undefined
+  const resource = findResource(object)
+  if (resource === undefined) return undefined
+  const path = objectPath({ apiVersion: object.apiVersion, resource, namespace }, object.name)
+  const metadata = await client.send({ path, headers: { accept: METADATA } }).then(
+    ({ body }) => getOwn(body, 'metadata'),
+    (thrown) => {
+      if (thrown instanceof KubeStatusError && thrown.status === 404) return undefined
+      throw thrown
+    },
+  )
+  if (!isJsonObject(metadata) || getOwn(metadata, 'uid') !== object.uid) return undefined
+  if (getOwn(metadata, 'deletionTimestamp') !== undefined) return undefined
+  return (isBelowTop(object) && getController(metadata)) || object
 }

@@ -14,6 +14,9 @@ export const PROCESSES = { audit: 'background scan', admission: 'admission revie
 /** Not Kyverno's source, for which Policy Reporter asks Kyverno about the policy. */
 const SOURCE = 'countersign'
 
+/** A result needs a policy, even if the finding is about no single one. */
+export const NO_POLICY = 'countersign'
+
 const UID = /^[a-z\d][a-z\d-]{0,62}[a-z\d]$/
 
 /** The top owner that a report is about. */

@@ -4,7 +4,7 @@ import type { PolicyReport, ReportApi } from '../../reports/policy-report.ts'
 import type { ClusterAudit } from '../audit/report.ts'
 import { type KubeClient, KubeStatusError } from '../client.ts'
 import { type AuditContext, toWorkloadReport } from './from-audit.ts'
-import { REPORT_LABEL } from './report.ts'
+import { getReportName, REPORT_LABEL } from './report.ts'
 import {
   chooseReportApi,
   getCollection,
@@ -23,8 +23,6 @@ const CONCURRENT_WRITES = 8
 export interface WriteReportsOptions extends AuditContext {
   /** Defaults to `auto`. */
   api?: ReportApiChoice | undefined
-  /** The audit left out part of the cluster, so no report is known to be stale. */
-  isPartial?: boolean | undefined
 }
 
 export interface WrittenReports {
@@ -58,11 +56,12 @@ export async function writeReports(
   const unclaimed = new Map(stored.map((each) => [getKey(each), each]))
   const writes: Write[] = []
   for (const workload of cluster.workloads) {
-    const report = toWorkloadReport(workload, options)
+    const key = getKey({ namespace: workload.namespace, name: getReportName(workload) })
+    const before = unclaimed.get(key)
+    const report = toWorkloadReport(workload, options, before?.results)
     // Without an owner reference, a report would outlive its workload.
     if (report?.owner === undefined) continue
-    const before = unclaimed.get(getKey(report))
-    unclaimed.delete(getKey(report))
+    unclaimed.delete(key)
     const isNewer = before?.results.some(({ time }) => time > Date.parse(options.time))
     writes.push({
       report,
@@ -70,7 +69,7 @@ export async function writeReports(
     })
   }
   await tally.run(writes)
-  if (cluster.error !== undefined || options.isPartial) return tally.result
+  if (cluster.error !== undefined) return tally.result
   const stale = [...unclaimed.values()].filter((each) => isStale(each, options))
   await tally.run(stale.map((each) => toRemoval(client, api, each)))
   // After a change of API, Policy Reporter would show every result twice.

@@ -40,7 +40,10 @@ export type Functions = Awaited<ReturnType<typeof startFunctions>>
 
 /** A TLS endpoint that leads to built bundles in the Lambda emulator, and notes what passes. */
 export async function startFunctions(workspace: Workspace, { key, cert }: DevCertificates) {
-  const env = { ...AWS_ENV, SEAL_SECRET: randomBytes(32).toString('base64') }
+  const env: Record<string, string> = {
+    ...AWS_ENV,
+    SEAL_SECRET: randomBytes(32).toString('base64'),
+  }
   const calls: Call[] = []
   const lambdas = new Map<string, Lambda>()
   let outage: Outage = {}
@@ -84,6 +87,8 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
   return {
     url: `https://127.0.0.1:${port}`,
     calls,
+    /** The variables of the functions that are deployed from now on. */
+    env,
 
     /** Later calls go to cold functions of the bundles in this folder; those under way end where they began. */
     async deploy(folder: string): Promise<void> {

@@ -18,6 +18,8 @@ export interface Setup {
   policies: readonly object[]
   /** Members of `outcomes` in the config. */
   outcomes?: object
+  /** `events` in the config. */
+  events?: object
   /** Members of the cluster in the config. */
   cluster?: object
   /** Of `countersign webhooks`. */
@@ -56,11 +58,12 @@ export function createProject(
       })
     },
 
-    write({ policies, outcomes, cluster }: Setup): void {
+    write({ policies, outcomes, events, cluster }: Setup): void {
       const config = {
         policies: 'policies',
         endpoint: functions.url,
         outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] }, ...outcomes },
+        events,
         kms: { region: kms.region, endpoints: [kms.url] },
         registries: { allow: [registryHost], plainHttp: [registryHost] },
         clusters: [

@@ -24,7 +24,7 @@ export async function toLocalDeployment(
   cluster: ClusterConfig,
 ): Promise<Deployment> {
   const { events: _events, policyBundle: _bundle, ...kept } = config
-  const { bearer: _bearer, mtls: _mtls, cidrs: _cidrs, ...caller } = cluster
+  const { bearer: _bearer, mtls: _mtls, cidrs: _cidrs, events: _login, ...caller } = cluster
   const api = { server: LOCAL_SERVER, tokenEnv: KEY_VARIABLE }
   const local: Config = {
     ...kept,

@@ -1,0 +1,114 @@
+import { type KubeClient, KubeStatusError } from '#shared/fleet/client.ts'
+import { findResource, findTopOwner, isBelowTop, type Owner } from '#shared/fleet/reports/owners.ts'
+import {
+  buildReport,
+  buildResult,
+  getReportName,
+  NO_POLICY,
+  type Outcome,
+  PROCESSES,
+} from '#shared/fleet/reports/report.ts'
+import { getCollection, readStoredReport, saveReport } from '#shared/fleet/reports/store.ts'
+import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyReportResult, ReportApi } from '#shared/reports/policy-report.ts'
+import { isFinding, type Subject } from './subject.ts'
+
+/** Tries of a report that somebody else writes at the same moment, such as another instance. */
+const MAX_TRIES = 3
+
+/** What one admitted request means for the report of its top owner. */
+export interface ReportUpdate {
+  namespace: string
+  /** The object, or else its controller: the way to the top owner starts here. */
+  start: Owner
+  /** The request is about `start` itself, so it replaces what earlier requests said. */
+  isDirect: boolean
+  outcomes: readonly Outcome[]
+}
+
+/**
+ * Undefined if there is nothing to report. Passes count only for the update of a top owner, where
+ * they may end an earlier finding: a report for every admission would fill etcd.
+ */
+export function toReportUpdate(
+  events: readonly PolicyEvent[],
+  subject: Subject,
+): ReportUpdate | undefined {
+  const { namespace, object, isNew, isDenied } = subject
+  const controller = isBelowTop(object) ? subject.controller : undefined
+  const start = controller ?? (object.uid ? { ...object, uid: object.uid } : undefined)
+  if (isDenied || namespace === undefined || start === undefined) return undefined
+  if (findResource(start) === undefined) return undefined
+  const isDirect = controller === undefined
+  const outcomes = events
+    .filter(({ operation }) => operation === 'CREATE' || operation === 'UPDATE')
+    .filter((event) => isFinding(event) || (isDirect && !isNew && event.status === 'pass'))
+    .map(toOutcome)
+  return outcomes.length === 0 ? undefined : { namespace, start, isDirect, outcomes }
+}
+
+function toOutcome(event: PolicyEvent): Outcome {
+  return {
+    policy: event.policy ?? NO_POLICY,
+    result: event.status,
+    message: event.message ?? 'success',
+    time: Date.parse(event.time),
+    images: event.status === 'pass' ? [] : event.images.map(({ image }) => image),
+    reasons: event.reasons ?? [],
+  }
+}
+
+export function hasFindings({ outcomes }: ReportUpdate): boolean {
+  return outcomes.some(({ result }) => result !== 'pass')
+}
+
+/** Merges an update into the top owner's report, which the audit may keep too. */
+export async function updateReport(
+  client: KubeClient,
+  api: ReportApi,
+  update: ReportUpdate,
+): Promise<void> {
+  const { namespace, start } = update
+  // Passes alone create no report, so they need no proof that the owner exists.
+  const owner = hasFindings(update) ? await findTopOwner(client, namespace, start) : start
+  if (owner === undefined) return
+  const subject = { ...owner, namespace }
+  const results = update.outcomes.map((each) => buildResult(subject, 'admission', each))
+  for (let tries = 1; ; tries++) {
+    const found = await client.get(getCollection(api, namespace), getReportName(subject))
+    const stored = found && readStoredReport(found)
+    if (stored !== undefined && stored.writer === undefined) return
+    const before = stored?.results ?? []
+    const merged = results.reduce((all, result) => merge(all, result, update.isDirect), before)
+    if (merged === before) return
+    const report = buildReport(subject, stored?.writer === 'audit' ? 'audit' : 'admission', merged)
+    try {
+      await saveReport(client, api, report, stored)
+      return
+    } catch (thrown) {
+      const isConflict = thrown instanceof KubeStatusError && thrown.status === 409
+      if (!isConflict || tries === MAX_TRIES) throw thrown
+    }
+  }
+}
+
+/**
+ * Returns `results` itself if nothing changes. A finding of the audit is never changed, since only
+ * the audit knows what still runs, and so the two writers do not take turns.
+ */
+function merge(
+  results: readonly PolicyReportResult[],
+  next: PolicyReportResult,
+  isDirect: boolean,
+): readonly PolicyReportResult[] {
+  const isPass = next.result === 'pass'
+  const isOutdated = ({ policy, result, properties }: PolicyReportResult) =>
+    policy === next.policy &&
+    (result === 'pass' ? !isPass : isDirect && properties?.process === PROCESSES.admission)
+  const kept = results.filter((each) => !isOutdated(each))
+  const isKnown = isPass
+    ? kept.some(({ policy }) => policy === next.policy)
+    : kept.some(({ properties }) => properties?.resultID === next.properties?.resultID)
+  if (kept.length === results.length && (isKnown || isPass)) return results
+  return isKnown ? kept : [...kept, next]
+}
