@@ -16,6 +16,8 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       kind: policy.kind,
       autogen: policy.autogen,
       policyHash: policy.hash,
+      category: policy.category,
+      severity: policy.severity,
       validationActions: policy.validationActions,
       status: finding.failedOpen ? 'warn' : finding.status,
       message: finding.message,

@@ -90,6 +90,8 @@ export interface AppliedPolicy {
   kind: CompiledPolicy['kind']
   autogen: AutogenConfig | undefined
   policyHash: string
+  category?: string | undefined
+  severity?: string | undefined
   validationActions: readonly ValidationAction[]
   /** `warn`: not applied, because its match conditions failed and its failurePolicy is Ignore. */
   status: 'pass' | 'fail' | 'error' | 'skip' | 'warn'

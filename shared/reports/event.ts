@@ -69,6 +69,9 @@ export interface PolicyEvent {
   /** As Kyverno names it: the policy's own name, `exception` for what an exception skipped. */
   rule?: string | undefined
   policyHash?: string | undefined
+  /** From the policy's `policies.kyverno.io/` annotations. */
+  category?: string | undefined
+  severity?: string | undefined
   status: EventStatus
   /** The action that this policy caused. The mutate phase denies nothing. */
   action: 'deny' | 'warn' | 'audit' | 'allow'
@@ -189,6 +192,8 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
     autogen,
     rule: status === 'skip' ? 'exception' : policy.slice(policy.indexOf('/') + 1),
     policyHash: applied.policyHash.slice(0, 12),
+    category: applied.category && cut(applied.category),
+    severity: applied.severity && cut(applied.severity),
     status,
     action: getAction(applied, phase, mode),
     message: message === 'success' ? undefined : cut(message),

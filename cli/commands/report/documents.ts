@@ -94,6 +94,8 @@ function getResult(result: Result): PolicyReportResult {
     rule: result.rule,
     result: result.status,
     message: getMessage(result),
+    category: result.category,
+    severity: result.severity,
     time: Date.parse(result.time),
     properties: getProperties(result),
   }

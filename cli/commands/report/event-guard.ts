@@ -41,6 +41,8 @@ const EVENT = z.object({
   autogen: optionalText,
   rule: optionalText,
   policyHash: optionalText,
+  category: optionalText,
+  severity: optionalText,
   status: z.enum(EVENT_STATUSES),
   action: z.enum(['deny', 'warn', 'audit', 'allow']),
   message: optionalText,

@@ -52,6 +52,8 @@ function toOutcome(event: PolicyEvent): Outcome {
     policy: event.policy ?? NO_POLICY,
     result: event.status,
     message: event.message ?? 'success',
+    category: event.category,
+    severity: event.severity,
     time: Date.parse(event.time),
     images: event.status === 'pass' ? [] : event.images.map(({ image }) => image),
     reasons: event.reasons ?? [],

@@ -36,6 +36,15 @@ describe('PolicyReports and OpenReports', () => {
     expect(documents[0].summary).toEqual({ pass: 1, fail: 1, warn: 0, error: 0, skip: 0 })
   })
 
+  test.each([
+    ['High', 'high'],
+    ['urgent', undefined],
+  ])('have the category, and for the severity %s the value %s', (severity, written) => {
+    const { documents } = documentsOf('openreports', [eventWith({ category: 'Images', severity })])
+    const [result] = documents[0].results
+    expect([result.category, result.severity]).toEqual(['Images', written])
+  })
+
   test('say what Kyverno says', () => {
     const skip = eventWith({
       time: at(1),
