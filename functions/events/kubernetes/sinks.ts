@@ -113,8 +113,11 @@ class ClusterSink {
     const update = this.#config.reports === 'none' ? undefined : toReportUpdate(events, subject)
     const limit = update !== undefined && hasFindings(update) ? 'reports' : 'passes'
     if (update !== undefined && this.#admit(limit, getRepeatKey(update))) {
+      const started = this.#now()
       if (update.isDirect && subject.isNew) await wait(STORE_DELAY_MS, new AbortController().signal)
       this.#reports.add([update])
+      // Lambda froze us meanwhile. The review that woke us flushes, as only its work is waited for.
+      if (this.#now() - started > 2 * STORE_DELAY_MS) return
     }
     await this.#reports.flush()
   }
