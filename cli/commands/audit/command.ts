@@ -12,9 +12,11 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import { writeAuditCsv } from '#shared/fleet/audit/csv.ts'
 import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import type { ReportApi } from '#shared/reports/policy-report.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { createProgress } from './progress.ts'
+import { renderReports, saveReports, writeReportsOption } from './reports.ts'
 import { renderText } from './text.ts'
 
 type Writer = (report: AuditReport, io: Io, options: AuditFlags) => Iterable<string>
@@ -25,13 +27,16 @@ const WRITERS = {
   yaml: renderYaml,
   csv: writeAuditCsv,
   html: renderPage,
+  openreports: (report) => renderReports('openreports', report),
+  policyreport: (report) => renderReports('policyreport', report),
 } satisfies Record<string, Writer>
 
 interface AuditFlags extends InputOptions {
-  output: 'text' | 'json' | 'yaml' | 'csv' | 'html'
+  output: 'text' | 'json' | 'yaml' | 'csv' | 'html' | ReportApi
   outputFile?: string
   html?: string
   verbose?: boolean
+  writeReports?: ReportApi | true
 }
 
 /** `countersign audit`: judges running Pods by the digests that they run. */
@@ -51,6 +56,7 @@ export function auditCommand(cli: Cli): Command {
     .addOption(formatOption(Object.keys(WRITERS)))
     .addOption(outputFileOption())
     .option('--html <file>', 'also write the findings as one self-contained page')
+    .addOption(writeReportsOption())
     .option('-v, --verbose', 'list every Pod and finding')
     .addHelpText('after', HELP)
     .action(cli.action('audit', (options: AuditFlags) => audit(cli.io, options)))
@@ -69,7 +75,9 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     io.status?.(''),
   )
   refuseInterrupted(io.signal)
-  io.presetExitCode(report.exitCode)
+  const isSaved = await saveReports(io, report, targets, options.writeReports)
+  const exitCode = isSaved ? report.exitCode : 2
+  io.presetExitCode(exitCode)
   const write: Writer = WRITERS[output]
   try {
     if (html !== undefined) await writeOutput(io, html, () => renderPage(report))
@@ -82,7 +90,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
       if (error)
         io.err(escapePlain(`countersign audit: cluster ${name} was not audited: ${error}\n`))
   }
-  return report.exitCode
+  return exitCode
 }
 
 /** Writes one cluster at a time, because the syntax tree of a whole fleet is large. */
@@ -103,11 +111,13 @@ Findings are listed by top owner:
   unknown         the result could not be determined
 
 Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. Of what is not
-covered, only a break-glass namespace gives 1. With --policies, only new findings do.
+covered, only a break-glass namespace gives 1. With --policies, only new findings do. With
+--write-reports, a report that could not be written gives 2.
 
 Examples:
   $ countersign audit --html audit.html
   $ countersign audit --cluster prod-eu -o csv --output-file audit.csv
+  $ countersign audit --write-reports
   $ countersign audit --policies policies-next
   $ kubectl get pods,replicasets,jobs,namespaces -A -o json | countersign audit -f - --cluster prod-eu
 `

@@ -22,8 +22,10 @@ function toRules(
 
 const REPORTS = Object.values(REPORT_APIS)
 
+export const WRITE_REPORTS_VERBS = ['list', 'create', 'patch', 'delete']
+
 /** What `writeReports` needs. */
-export const WRITE_REPORTS_RULES = toRules(REPORTS, ['list', 'create', 'patch', 'delete'])
+export const WRITE_REPORTS_RULES = toRules(REPORTS, WRITE_REPORTS_VERBS)
 
 /** What the `kubernetes` event sink needs for Events. */
 export const SINK_EVENTS_RULES: readonly RbacRule[] = [

@@ -5,6 +5,7 @@ import type { ClusterAudit } from '../audit/report.ts'
 import { type KubeClient, KubeStatusError } from '../client.ts'
 import { type AuditContext, toWorkloadReport } from './from-audit.ts'
 import { getReportName, REPORT_LABEL } from './report.ts'
+import { WRITE_REPORTS_VERBS } from './rights.ts'
 import {
   chooseReportApi,
   getCollection,
@@ -123,7 +124,7 @@ function isForbidden(thrown: unknown): thrown is KubeStatusError {
 }
 
 function explainForbidden(api: ReportApi, { message }: KubeStatusError): string {
-  return `${message}; writing reports needs list, create, patch and delete on ${getCrdName(api)}`
+  return `${message}; writing reports needs ${WRITE_REPORTS_VERBS.join(', ')} on ${getCrdName(api)}`
 }
 
 /** Runs writes, and keeps their counts and the first failure of each kind in a namespace. */

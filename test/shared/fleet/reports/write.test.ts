@@ -150,7 +150,7 @@ describe('writing reports', () => {
     const all = [workload('a'), workload('b'), workload('c', { namespace: 'blog' })]
     expect(await write(all)).toMatchObject({
       created: 1,
-      errors: [expect.stringContaining('needs list, create, patch and delete on reports.open')],
+      errors: [expect.stringContaining('needs list, create, patch, delete on reports.open')],
     })
   })
 

@@ -1,0 +1,212 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { parse } from 'yaml'
+import {
+  type RbacRule,
+  SINK_EVENTS_RULES,
+  SINK_REPORTS_RULES,
+  WRITE_REPORTS_RULES,
+} from '#shared/fleet/reports/rights.ts'
+import { REPORT_APIS, type ReportApi, type toReportObject } from '#shared/reports/policy-report.ts'
+import { pod, workload } from './parts/objects.ts'
+import { UNSIGNED } from './parts/policies.ts'
+import { createLogin, installReportCrd } from './parts/reports.ts'
+import { describeCluster, images, ns, stage } from './parts/suite.ts'
+
+const READ_RULES: RbacRule[] = [
+  { apiGroups: [''], resources: ['pods', 'namespaces'], verbs: ['list'] },
+  { apiGroups: ['apps'], resources: ['replicasets'], verbs: ['list'] },
+  { apiGroups: ['batch'], resources: ['jobs'], verbs: ['list'] },
+]
+
+const STRICT = { matchLabels: { strict: 'true' } }
+const ANNOTATIONS = {
+  'policies.kyverno.io/category': 'Supply chain',
+  'policies.kyverno.io/severity': 'high',
+}
+
+function readKubeconfig() {
+  return parse(readFileSync(path.join(stage.workspace.folder, '.kube/config'), 'utf8'))
+}
+
+/** Writes a kubeconfig file of this name, for a service account with exactly these rights. */
+async function writeKubeconfig(name: string, rules: readonly RbacRule[]): Promise<void> {
+  const config = readKubeconfig()
+  config.users[0].user = { token: await createLogin(stage.plane, name, rules) }
+  stage.workspace.write(name, config)
+}
+
+/** The exit code and all output of `audit --write-reports`. */
+async function audit(login = 'auditor', api = '') {
+  const line = `countersign audit --kubeconfig ${login} --write-reports ${api}`
+  const { code, stdout, stderr } = await stage.project.shell(line)
+  return { code, output: stdout + stderr }
+}
+
+async function reports(
+  api: ReportApi = 'openreports',
+): Promise<ReturnType<typeof toReportObject>[]> {
+  return JSON.parse(await stage.plane.api('GET', reportsPath(api))).items
+}
+
+function reportsPath(api: ReportApi): string {
+  const { apiVersion, resource } = REPORT_APIS[api]
+  return `/apis/${apiVersion}/namespaces/${ns.name}/${resource}`
+}
+
+async function events(): Promise<{ regarding: { kind: string }; action: string }[]> {
+  const where = `/apis/events.k8s.io/v1/namespaces/${ns.name}/events`
+  const list = await stage.plane.api('GET', `${where}?fieldSelector=reason=PolicyViolation`)
+  return JSON.parse(list).items
+}
+
+describeCluster('reports and Events', () => {
+  beforeAll(async () => {
+    const { plane, functions } = stage
+    const rules = [...SINK_EVENTS_RULES, ...SINK_REPORTS_RULES]
+    functions.env.EVENTS_TOKEN = await createLogin(plane, 'sink', rules)
+    await writeKubeconfig('auditor', [...READ_RULES, ...WRITE_REPORTS_RULES])
+    await writeKubeconfig('reader', READ_RULES)
+    const { server } = readKubeconfig().clusters[0].cluster
+    const resourceRules = [
+      {
+        apiGroups: [''],
+        apiVersions: ['v1'],
+        operations: ['CREATE', 'UPDATE'],
+        resources: ['pods'],
+      },
+    ]
+    await stage.install({
+      policies: [
+        {
+          ...stage.policy('signed', { validationActions: ['Audit'] }),
+          metadata: { name: 'signed', annotations: ANNOTATIONS },
+        },
+        stage.policy('strict', { matchConstraints: { resourceRules, objectSelector: STRICT } }),
+      ],
+      events: { sinks: [{ kind: 'kubernetes' }] },
+      cluster: { context: 'test', events: { server, tokenEnv: 'EVENTS_TOKEN', caFile: 'ca.pem' } },
+    })
+  })
+
+  test('the audit names the CRDs that are missing', async () => {
+    expect(await audit()).toEqual({
+      code: 2,
+      output: expect.stringContaining('the cluster has no CRD for reports: install reports.open'),
+    })
+  })
+
+  describe('with the CRDs', () => {
+    beforeAll(async () => {
+      await installReportCrd(stage.plane, 'openreports')
+      await installReportCrd(stage.plane, 'policyreport')
+    })
+
+    test('a denial makes an Event and no report, and a dry run makes nothing', async () => {
+      const labels = STRICT.matchLabels
+      await ns.refusal(
+        'create --dry-run=server -f -',
+        pod(images.unsigned.tag, { name: 'dry', labels }),
+      )
+      await ns.kubectl('create --dry-run=server -f -', workload('Deployment', images.unsigned.tag))
+      await ns.refusal('create -f -', pod(images.unsigned.tag, { labels }))
+      const blocked = async () =>
+        (await events()).filter(({ action }) => action.endsWith('Blocked'))
+      await expect.poll(blocked).toMatchObject([
+        {
+          regarding: { kind: 'Pod', name: 'web' },
+          action: 'Resource Blocked',
+          note: expect.stringContaining(`policy strict fail (blocked): ${UNSIGNED}`),
+        },
+      ])
+      // The webhook of `signed` does not know that another one denies.
+      for (const { regarding } of await events())
+        expect(regarding).toMatchObject({ kind: 'Pod', name: 'web' })
+      expect(await reports()).toEqual([])
+    })
+
+    test('an admitted Deployment gets one report, which the audit takes over', async () => {
+      const made = await ns.create(workload('Deployment', images.unsigned.tag, {}, { replicas: 3 }))
+      const owner = { kind: 'Deployment', name: 'web', uid: made.metadata.uid }
+      const result = {
+        policy: 'signed',
+        result: 'fail',
+        category: 'Supply chain',
+        severity: 'high',
+      }
+      await expect.poll(() => ns.list('Pod')).toHaveLength(3)
+      await expect
+        .poll(reports)
+        .toMatchObject([
+          { metadata: { ownerReferences: [owner] }, scope: owner, results: [result] },
+        ])
+      await expect
+        .poll(async () => (await events()).map(({ regarding }) => regarding.kind).sort())
+        .toEqual(['Deployment', 'ReplicaSet'])
+      const resultID = (await reports())[0]?.results[0]?.properties?.resultID
+      const properties = { resultID, process: 'background scan' }
+      await vi.waitFor(async () => {
+        expect((await audit()).code).toBe(1)
+        expect(await reports()).toMatchObject([{ results: [{ ...result, properties }] }])
+      }, 60_000)
+      const atRest = await reports()
+      await ns.kubectl('scale deployment/web --replicas=4')
+      await expect.poll(() => ns.list('Pod')).toHaveLength(4)
+      expect((await audit()).output).toContain('0 created, 0 updated')
+      expect(await reports()).toEqual(atRest)
+    })
+
+    test('the audit says which rights it lacks', async () => {
+      expect(await audit('reader')).toEqual({
+        code: 2,
+        output: expect.stringContaining('needs list, create, patch, delete on reports.open'),
+      })
+    })
+
+    test("the audit removes its stale reports, moves to another API, and keeps others' reports", async () => {
+      await ns.create(workload('Deployment', images.signed.tag))
+      await ns.create(pod(images.signed.tag, { name: 'bare' }))
+      await expect.poll(() => ns.list('Pod')).toHaveLength(2)
+      const theirs = { apiVersion: REPORT_APIS.openreports.apiVersion, kind: 'Report' }
+      await stage.plane.api('POST', reportsPath('openreports'), {
+        ...theirs,
+        metadata: { name: 'theirs' },
+      })
+      await audit()
+      expect(await reports()).toHaveLength(3)
+      await ns.kubectl('scale deployment/web --replicas=0')
+      await expect.poll(() => ns.list('Pod')).toHaveLength(1)
+      await audit()
+      expect(await reports()).toHaveLength(2)
+      await audit('auditor', 'policyreport')
+      expect(await reports()).toMatchObject([{ metadata: { name: 'theirs' } }])
+      expect(await reports('policyreport')).toMatchObject([
+        { scope: { name: 'bare' }, summary: { pass: 1, fail: 0 } },
+      ])
+    })
+
+    test('a namespace that is being deleted is a warning', async () => {
+      await ns.create(pod(images.signed.tag))
+      // No namespace controller runs here, so the Pod stays.
+      await stage.plane.send('DELETE', `/api/v1/namespaces/${ns.name}`)
+      const { code, output } = await audit()
+      expect(output).toContain(`namespace ${ns.name} is being deleted and gets no reports`)
+      expect(code).not.toBe(2)
+    })
+
+    test("a Pod's own report is collected with the Pod", async () => {
+      await ns.create(pod(images.unsigned.tag))
+      const afterNextReview = async () => {
+        // Lambda is frozen by the time that the Pod is stored.
+        await ns.create(pod(images.signed.tag, { generateName: 'next-' }))
+        return reports()
+      }
+      await expect
+        .poll(afterNextReview, { interval: 2000 })
+        .toMatchObject([{ scope: { kind: 'Pod', name: 'web' } }])
+      await ns.kubectl('delete pod/web')
+      await expect.poll(reports).toEqual([])
+    })
+  })
+})
