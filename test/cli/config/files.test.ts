@@ -118,6 +118,20 @@ describe('readConfig', () => {
     })
   })
 
+  test("the CA file of the event sink's login is read too", async () => {
+    const cluster = `  - name: one
+    tokens: ["${'a'.repeat(64)}"]
+    events: { server: https://api.example.com, tokenEnv: A, caFile: none.pem }
+`
+    const file = await write(
+      'c.yaml',
+      `events: { sinks: [{ kind: kubernetes }] }\n${CONFIG}${cluster}`,
+    )
+    await expect(readConfig(file)).rejects.toMatchObject({
+      errors: [{ message: expect.stringContaining('clusters[1].events.caFile: ') }],
+    })
+  })
+
   test('errors of all the files it names are reported at once', async () => {
     const api = (name: string, caFile: string) => `  - name: ${name}
     tokens: ["${'a'.repeat(64)}"]

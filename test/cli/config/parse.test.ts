@@ -386,14 +386,14 @@ describe('parseConfig', () => {
       {
         path: 'constructor',
         message:
-          'unknown key; known keys: policies, ignoreOtherKinds, exceptions, pin, endpoint, outcomes, kms, registries, trust, revocation, events, metrics, http, policyBundle, clusters',
+          'unknown key; known keys: policies, ignoreOtherKinds, exceptions, pin, staleWebhooks, endpoint, outcomes, kms, registries, trust, revocation, events, metrics, http, policyBundle, clusters',
       },
       { path: 'endpoint', message: 'expected a string or an object, found 7' },
       { path: 'clusters[0].token', message: 'unknown key; did you mean "tokens"?' },
       {
         path: 'clusters[0]["odd key"]',
         message:
-          'unknown key; known keys: name, tokens, bearer, mtls, cidrs, policies, exceptions, mode, pin, limits, kubernetes, timeouts, webhooks, imageReview, api, notAfter',
+          'unknown key; known keys: name, context, tokens, bearer, mtls, cidrs, policies, exceptions, mode, pin, limits, kubernetes, timeouts, webhooks, imageReview, api, events, notAfter',
       },
       { path: 'clusters[0].tokens', message: 'is required' },
     ])

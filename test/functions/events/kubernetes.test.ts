@@ -145,6 +145,19 @@ describe('the kubernetes sink', () => {
     }
   })
 
+  test('leaves the report of a new object to the next review if it was frozen meanwhile', async () => {
+    const { prod, clock, review } = start()
+    prod.intercept = (request) => {
+      if (request.endsWith('/events'))
+        queueMicrotask(() => Object.assign(clock, { now: clock.now + 60_000 }))
+      return undefined
+    }
+    await review({ ...FINDING, resource: DEPLOYMENT })
+    expect(prod.reports).toEqual([])
+    await review({ resource: DEPLOYMENT })
+    expect(prod.reports).toHaveLength(1)
+  })
+
   test('merges again if another instance wrote the report meanwhile', async () => {
     const { prod, review, results } = start()
     await review(UPDATE)
