@@ -19,6 +19,7 @@ import {
   PAUSED_ANNOTATION,
 } from '#shared/fleet/sync/objects.ts'
 import { type Change, listChanges } from '#shared/fleet/sync/plan.ts'
+import { listNamespaces } from '#shared/fleet/sync/probe.ts'
 import { type Rollback, rollOut } from '#shared/fleet/sync/roll-out.ts'
 import { type JsonObject, mapStrings } from '#shared/json.ts'
 import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
@@ -142,6 +143,8 @@ async function run(context: Run): Promise<SyncResult['status']> {
   const outcome = await rollOut(stored, wanted, {
     client,
     hash,
+    // Listed before any write, so that a missing right changes nothing.
+    namespaces: context.remove ? [] : await listNamespaces(client),
     settle: () => wait(settleMs, signal),
     read: async () => findInstallation(await listAdmissionObjects(client), identity).own,
   })

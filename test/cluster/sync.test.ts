@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
+import { SYNC_RULES } from '#shared/fleet/sync/objects.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { matching, ownWebhooks } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
@@ -166,6 +167,38 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const labels = { checked: 'yes', 'pod-security.kubernetes.io/enforce': 'restricted' }
     await fleet.one.api('POST', '/api/v1/namespaces', { metadata: { name: 'shop', labels } })
     expect(await fleet.sync()).toMatchObject({ status: 'unchanged', tested: true })
+  })
+
+  test('a write that the API server refuses puts back the writes before it', async () => {
+    await install()
+    const before = await webhooks()
+    fleet.write({ one: SLOWER })
+    const { send, api } = fleet.one
+    const role = '/apis/rbac.authorization.k8s.io/v1/clusterroles/sync'
+    const [own, ...others] = SYNC_RULES
+    const mutating = { ...own, resources: ['mutatingwebhookconfigurations'] }
+    await api('PATCH', role, { rules: [{ ...own, verbs: ['list'] }, mutating, ...others] })
+    onTestFinished(async () => void (await send('PATCH', role, { rules: SYNC_RULES })))
+    expect(await fleet.sync()).toMatchObject({
+      rollback: 'done',
+      error: expect.stringMatching(/cannot patch resource "validatingwebhookconfigurations"/),
+    })
+    expect(await webhooks()).toEqual(before)
+  })
+
+  test('a Pod that another rule refuses first is no answer, and the next namespace is tried', async () => {
+    const { api, send, verdicts } = fleet.one
+    const limits = '/api/v1/namespaces/default/limitranges'
+    const spec = { limits: [{ type: 'Pod', min: { cpu: '1' } }] }
+    await api('POST', limits, { metadata: { name: 'strict' }, spec })
+    onTestFinished(async () => void (await send('DELETE', `${limits}/strict`)))
+    await expect.poll(async () => (await verdicts()).signed).toContain('minimum cpu')
+    await install()
+    const only = { key: 'kubernetes.io/metadata.name', operator: 'In', values: ['default'] }
+    fleet.write({ webhooks: { namespaceSelector: { matchExpressions: [only] } } })
+    expect((await fleet.sync()).error).toMatch(
+      /^the validate .* before it reached them.*minimum cpu.*put back/,
+    )
   })
 
   test('a sync that is cut off after any write leaves right verdicts, and the next one finishes', async () => {

@@ -26,6 +26,7 @@ const NOT_ALLOWED = 'cannot create resource "pods"'
 export interface ProbeOptions {
   client: KubeClient
   hash: HashPort
+  namespaces: readonly Namespace[]
   /** Waits for API servers to see a change. */
   settle: () => Promise<void>
 }
@@ -38,7 +39,7 @@ export async function probeWebhooks(
   stored: readonly JsonObject[],
   options: ProbeOptions,
 ): Promise<string[]> {
-  const namespaces = await listNamespaces(options.client)
+  const { namespaces } = options
   let user: ReturnType<typeof readUser> | undefined
   const getUser = () => (user ??= readUser(options.client))
   const untested: string[] = []
@@ -63,7 +64,7 @@ interface Namespace {
 }
 
 /** `default` comes first, since it is the least likely to have rules of its own. */
-async function listNamespaces(client: KubeClient): Promise<Namespace[]> {
+export async function listNamespaces(client: KubeClient): Promise<Namespace[]> {
   const all = await client.list(
     { apiVersion: 'v1', resource: 'namespaces', namespace: '' },
     (item) => ({ name: getName(item), labels: labelsIn(item) }),

@@ -39,7 +39,7 @@ export type Observer = (request: { method: string; path: string }) => Promise<vo
 
 export type Fleet = Awaited<ReturnType<typeof startFleet>>
 
-/** Two API servers, `one` and `two`, and functions with the policy `signed` for both. */
+/** Two API servers, `one` and `two`, and the functions for both. */
 export async function startFleet(workspace: Workspace) {
   const outside = await startOutside(workspace)
   const { tls, functions, registry, project, images } = outside
@@ -97,6 +97,10 @@ export async function startFleet(workspace: Workspace) {
       timeouts: { mutateSeconds: 30, validateSeconds: 30 },
       webhooks: { caFile: 'ca.pem', ...webhooks },
     }
+    // The test Pod is denied in `two`, whose policy is about all images, and admitted in `one`.
+    const strict = outside.policy('strict', { matchImageReferences: [{ glob: '*' }] })
+    const names = policies.map((each) => (each as Stored).metadata.name)
+    workspace.write('policies/strict.json', strict)
     workspace.write('policies/all.yaml', policies.map((each) => stringify(each)).join('---\n'))
     workspace.write('countersign.yaml', {
       policies: 'policies',
@@ -105,8 +109,14 @@ export async function startFleet(workspace: Workspace) {
       outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] } },
       registries: { allow: [registry.host], plainHttp: [registry.host] },
       clusters: [
-        { name: 'one', tokens: [hashOf(TOKENS.one)], ...common, ...one },
-        { name: 'two', context: 'second', tokens: [hashOf(TOKENS.two)], ...common },
+        { name: 'one', tokens: [hashOf(TOKENS.one)], policies: names, ...common, ...one },
+        {
+          name: 'two',
+          context: 'second',
+          tokens: [hashOf(TOKENS.two)],
+          policies: ['strict'],
+          ...common,
+        },
       ],
       ...config,
     })
