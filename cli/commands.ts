@@ -24,6 +24,14 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     'Run the webhooks as a server, for production',
     async () => (await import('./commands/serve/command.ts')).serveCommand,
   ],
+  controller: [
+    'Sync and audit clusters on a schedule',
+    async () => (await import('./commands/controller/command.ts')).controllerCommand,
+  ],
+  rbac: [
+    'Print the least RBAC for a login',
+    async () => (await import('./commands/rbac.ts')).rbacCommand,
+  ],
   build: [
     'Build the functions for Lambda and Workers',
     async () => (await import('./commands/build/command.ts')).buildCommand,

@@ -36,11 +36,15 @@ const isOurs = (name: string) => /^(shared|functions|cli)\//.test(name)
 describe('architecture', () => {
   let files: string[]
   let imports: Import[]
+  /** Of the functions that answer reviews, and of the controller. */
   let entries: string[]
+  let controllers: string[]
   beforeAll(async () => {
     files = (await Promise.all(['shared', 'functions', 'cli'].map(sources))).flat()
     imports = (await Promise.all(files.map(importsOf))).flat()
-    entries = await sources('functions/runtimes')
+    const runtimes = await sources('functions/runtimes')
+    controllers = runtimes.filter((file) => file.includes('controller'))
+    entries = runtimes.filter((file) => !controllers.includes(file))
   })
 
   test('every file has its place in the layers', () => {
@@ -66,7 +70,7 @@ describe('architecture', () => {
 
   test('every published file is used by a function, the command line, the module or the playground', () => {
     const used = reachableFrom(
-      [...entries, ...BROWSER_ENTRIES, MODULE_ENTRY, 'cli/main.ts'],
+      [...entries, ...controllers, ...BROWSER_ENTRIES, MODULE_ENTRY, 'cli/main.ts'],
       imports,
     )
     expect(files.filter((file) => !used.has(file))).toEqual([])
@@ -112,14 +116,22 @@ describe('architecture', () => {
     expect(imports.filter(({ to }) => to === name).map(({ from }) => from)).toEqual([])
   })
 
-  test.each(COMMAND_LINE_ONLY)('no function reaches %s, types included', (folder) => {
+  test.each(COMMAND_LINE_ONLY)('no admission function reaches %s, types included', (folder) => {
     const inside = files.filter((file) => file.startsWith(`${folder}/`))
     const reached = reachableFrom(entries, imports)
     expect(inside).not.toEqual([])
     expect(inside.filter((file) => reached.has(file))).toEqual([])
   })
 
-  test('functions never load the packages that read and build policies', () => {
+  test('the controller answers no review, and reaches nothing of the command line', () => {
+    const reached = [...reachableFrom(controllers, imports)]
+    const foreign =
+      /^(cli\/|shared\/scan\/|functions\/(app|mutate|validate|image-review)\.ts|(commander|esbuild|zod)$)/
+    expect(reached).toContain('functions/fleet/sync.ts')
+    expect(reached.filter((name) => foreign.test(name))).toEqual([])
+  })
+
+  test('admission functions never load the packages that read and build policies', () => {
     const loaded = reachableFrom(
       entries,
       imports.filter(({ to }) => to !== YAML_OF_POLICIES),
@@ -137,7 +149,7 @@ describe('architecture', () => {
 
   test('no function refreshes a trusted root, and the command line loads what does when it is asked to', () => {
     const isTuf = (name: string) => /^(tuf-js|@tufjs|@sigstore\/tuf)(\/|$)/.test(name)
-    expect([...reachableFrom(entries, imports)].filter(isTuf)).toEqual([])
+    expect([...reachableFrom([...entries, ...controllers], imports)].filter(isTuf)).toEqual([])
     const atOnce = imports.filter(({ to, isType, isDynamic }) => isTuf(to) && !isType && !isDynamic)
     expect(atOnce.map(({ from, to }) => `${from} → ${to}`)).toEqual([])
     expect(imports.filter(({ to }) => to === 'tuf-js')).not.toEqual([])

@@ -95,7 +95,7 @@ export function checkConfig(yaml: YamlFile): Config {
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
- * Inlines the `caFile` of each cluster's logins, for embedding in function bundles. Throws
+ * Inlines each cluster's CA files into the config, for embedding in function bundles. Throws
  * `CONFIG_INVALID` listing every file that is missing or has no certificate.
  */
 async function withAuthorities(
@@ -108,12 +108,18 @@ async function withAuthorities(
   // Sequential, so that errors are reported in config order.
   for (const [index, cluster] of config.clusters.entries()) {
     const inlined = { ...cluster }
-    for (const key of ['api', 'events'] as const) {
-      const login = cluster[key]
-      if (login?.caFile === undefined) continue
+    // Only the controller needs the endpoint's CA in its bundle.
+    for (const key of [
+      'api',
+      'events',
+      'controller',
+      ...(cluster.controller?.sync ? ['webhooks' as const] : []),
+    ] as const) {
+      const section = cluster[key]
+      if (!section?.caFile) continue
       try {
-        const ca = extractCertificates(await read(resolveFrom(folder, login.caFile)))
-        inlined[key] = { ...login, ca }
+        const ca = extractCertificates(await read(resolveFrom(folder, section.caFile)))
+        Object.assign(inlined, { [key]: { ...section, ca } })
       } catch (thrown) {
         const { message } = toAdmissionError(thrown, 'reading the certificates')
         errors.push({ path: `clusters[${index}].${key}.caFile`, message })

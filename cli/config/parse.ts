@@ -10,6 +10,7 @@ import { isRecord } from '#shared/json.ts'
 import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 import { toSource } from './registry-credentials.ts'
+import { checkControllerSecrets } from './schema/controller.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
 import { checkFields, type Issue } from './schema/values.ts'
 import { describeIssue, listErrors } from './schema-errors.ts'
@@ -19,6 +20,7 @@ const CHECKED_CONFIG = CONFIG.check(
   checkFields(checkKmsKeys),
   checkFields(checkEndpoints),
   checkFields(checkKubernetesSink),
+  checkFields(checkControllerSecrets),
 )
 
 /**

@@ -46,7 +46,7 @@ export function createContextPorts(config: Config, platform: Platform): ContextP
 }
 
 /** A fetch that trusts the cluster's private CA, if it has one. */
-export function fetchTo({ ca }: NonNullable<ClusterConfig['api']>, platform: Platform): FetchPort {
+export function fetchTo({ ca }: { ca?: string }, platform: Platform): FetchPort {
   const { trustingFetch } = platform
   if (ca === undefined) return getFetch(platform)
   let made: Promise<FetchPort> | undefined

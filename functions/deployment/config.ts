@@ -83,6 +83,8 @@ export interface ClusterConfig {
     endpoint?: Config['endpoint']
     /** Relative to the config. */
     caFile?: string | false
+    /** The contents of `caFile`, read only if the controller syncs this cluster. */
+    ca?: string
     /** These stand for flags of `countersign webhooks`. `sync` tells `false` from absent. */
     baseName?: string
     service?: string | false
@@ -98,6 +100,8 @@ export interface ClusterConfig {
   api?: ClusterApi
   /** The login of the `kubernetes` event sink. Without it, this cluster gets no Events. */
   events?: ClusterApi
+  /** If absent, the controller leaves the cluster alone. */
+  controller?: ControllerConfig
 }
 
 /** A secret by the name of the variable or binding that holds it. */
@@ -132,6 +136,23 @@ export interface ClusterApi {
   caFile?: string
   /** The contents of `caFile`, once read. */
   ca?: string
+}
+
+/** What the controller does in one cluster. It logs in with either `tokenEnv` or `eks`. */
+export interface ControllerConfig extends Omit<ClusterApi, 'tokenEnv'> {
+  tokenEnv?: string
+  eks?: EksCluster
+  sync?: boolean
+  /** Without it, the webhook token comes from the applied webhooks. */
+  webhookTokenEnv?: string
+  audit?: boolean
+  reports?: boolean | 'policyreport' | 'openreports'
+  intervalMinutes: number
+}
+
+export interface EksCluster {
+  cluster: string
+  region: string
 }
 
 /** The hosts that policies may call with `http.get` and `http.post`. */

@@ -16,7 +16,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   cli: 'files crypto http < config < signing < emulators < pages module < common commands < *',
 }
 
-/** Folders that only the command line runs: no deployed function imports them, not even their types. */
+/** Folders that only the command line and the controller run: no admission function imports them, not even their types. */
 export const COMMAND_LINE_ONLY = [
   'shared/cel/compile',
   'shared/cel/release',
@@ -25,6 +25,8 @@ export const COMMAND_LINE_ONLY = [
   'shared/apiserver',
   'shared/webhook',
   'shared/scan',
+  'shared/fleet/sync',
+  'functions/fleet',
   'cli',
 ]
 

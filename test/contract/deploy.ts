@@ -50,10 +50,13 @@ export async function deploymentOf(
 }
 
 /** A deployment with its bundles, which are there until it is closed. */
-export async function serve(deployment: Deployment): Promise<Served> {
+export async function serve(
+  deployment: Deployment,
+  names?: readonly BundleName[],
+): Promise<Served> {
   const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-contract-'))
-  const reports = await bundleFunctions({ deployment, outDir })
-  // Every name was asked for.
+  const reports = await bundleFunctions({ deployment, outDir, ...(names && { names }) })
+  // A test uses only those that it has asked for.
   const bundles = Object.fromEntries(
     reports.map(({ name, entry }) => [name, entry]),
   ) as Served['bundles']

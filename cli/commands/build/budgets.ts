@@ -20,6 +20,9 @@ export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
   'lambda/image-review': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
   // Cloudflare's free plan takes 3 MB after gzip, so this much fits with room for the policies.
   worker: { totalBytes: 3000 * KB },
+  'controller-worker': { totalBytes: 3000 * KB },
+  // Nobody waits for its start.
+  'lambda/controller': {},
 }
 
 /** Milliseconds in a fresh process; absent where they were not measured. */

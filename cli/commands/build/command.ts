@@ -19,7 +19,12 @@ import { policyKey, policyKeys } from '#shared/policy/types.ts'
 import { BUDGETS, compare, kilobytes, type Measured } from './budgets.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-sizes.ts'
 import { coldStartMs } from './cold-start.ts'
-import { type BundleReport, bundleFunctions, explainMissingWorker } from './functions.ts'
+import {
+  type BundleReport,
+  bundleFunctions,
+  explainMissingControllerWorker,
+  explainMissingWorker,
+} from './functions.ts'
 
 interface BuildCommandOptions {
   config: string
@@ -57,8 +62,8 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
   const placeholders = findPlaceholders(deployment.config)
   if (placeholders.length > 0) io.err(`notes on ${config}:\n${listErrors(placeholders)}`)
-  const withoutWorker = explainMissingWorker(deployment)
-  if (withoutWorker !== undefined) io.err(`${withoutWorker}\n`)
+  for (const why of [explainMissingWorker(deployment), explainMissingControllerWorker(deployment)])
+    if (why !== undefined) io.err(`${why}\n`)
   if (deployment.config.policyBundle?.source.kind === 'r2') io.err(`${R2_NOTE}\n`)
   const reports = await writeBundles(deployment, options.out)
   const bundles = options.budgets ? await timed(reports) : reports.map(compare)

@@ -7,10 +7,10 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import { BUDGETS } from './budgets.ts'
 import { type ColdStart, coldRun, coldStartMs } from './cold-start.ts'
-import { type BundleName, bundleFunctions } from './functions.ts'
+import { type BundleName, bundleFunctions, REVIEW_LAMBDAS } from './functions.ts'
 import { createReference } from './reference.ts'
 
-type LambdaName = Exclude<BundleName, 'worker'>
+type LambdaName = (typeof REVIEW_LAMBDAS)[number]
 
 /** The members that are read of an AdmissionReview or an ImageReview. */
 interface Review {
@@ -26,7 +26,7 @@ interface Review {
 export async function measureFirstAnswers(
   names: readonly BundleName[],
 ): Promise<Partial<Record<BundleName, number>>> {
-  const lambdas = names.filter((name) => name !== 'worker')
+  const lambdas = REVIEW_LAMBDAS.filter((name) => names.includes(name))
   const outDir = await mkdtemp(path.join(tmpdir(), 'countersign-reference-'))
   const registry = await startRegistry()
   try {

@@ -5,8 +5,17 @@ import { type Deployment, formatDeployment } from '#functions/deployment/deploym
 import { assertReplaceable, type NewBundle, removeBundle, replaceBundles } from './folders.ts'
 import { findStartFiles, mergeEagerChunks } from './merge-chunks.ts'
 
-/** The function bundles: a Lambda per phase, one for image reviews, and a Worker serving all. */
-export type BundleName = 'lambda/mutate' | 'lambda/validate' | 'lambda/image-review' | 'worker'
+/** The Lambda functions that answer reviews. One Worker does the work of all three. */
+export const REVIEW_LAMBDAS = ['lambda/mutate', 'lambda/validate', 'lambda/image-review'] as const
+
+const BUNDLE_NAMES = [
+  ...REVIEW_LAMBDAS,
+  'worker',
+  'lambda/controller',
+  'controller-worker',
+] as const
+
+export type BundleName = (typeof BUNDLE_NAMES)[number]
 
 /** Location and sizes of a written function bundle. */
 export interface BundleReport extends BundleSizes {
@@ -19,24 +28,19 @@ export interface BundleReport extends BundleSizes {
 
 export interface BundleOptions {
   deployment: Deployment
-  /** Folder to write into; `lambda/…` and `worker/` in it are replaced. */
+  /** Folder to write into; the bundles' folders in it are replaced. */
   outDir: string
   /** All of them when absent. */
   names?: readonly BundleName[]
 }
-
-const BUNDLE_NAMES: readonly BundleName[] = [
-  'lambda/mutate',
-  'lambda/validate',
-  'lambda/image-review',
-  'worker',
-]
 
 const ENTRIES: Readonly<Record<BundleName, string>> = {
   'lambda/mutate': 'lambda/mutate.ts',
   'lambda/validate': 'lambda/validate.ts',
   'lambda/image-review': 'lambda/image-review.ts',
   worker: 'worker.ts',
+  'lambda/controller': 'lambda/controller.ts',
+  'controller-worker': 'controller-worker.ts',
 }
 
 /** Nearly every first review needs these lazy modules, so they join a Lambda's start chunk. */
@@ -48,6 +52,8 @@ const AHEAD: Readonly<Record<BundleName, readonly string[]>> = {
   'lambda/validate': COMMON,
   'lambda/image-review': VERIFYING,
   worker: [],
+  'lambda/controller': [],
+  'controller-worker': [],
 }
 
 const ROOT = packageRoot()
@@ -62,6 +68,20 @@ export function explainMissingWorker({ config }: Deployment): string | undefined
   return undefined
 }
 
+/** Likewise for the controller's Worker. A deployment without a controller needs no explanation. */
+export function explainMissingControllerWorker({ config }: Deployment): string | undefined {
+  const [key] = config.clusters.flatMap(({ api, controller, webhooks }, index) =>
+    Object.entries({
+      controller,
+      api: controller?.audit ? api : undefined,
+      webhooks: controller?.sync ? webhooks : undefined,
+    })
+      .filter(([, section]) => section?.caFile)
+      .map(([name]) => `clusters[${index}].${name}.caFile`),
+  )
+  return key && `skipping the controller's Worker: Workers only trust public CAs, but ${key} is set`
+}
+
 /**
  * Builds a deployment's function bundles, each with handlers, engine, policies and config embedded.
  * Targets that do not apply to the deployment are skipped and their earlier output is removed.
@@ -70,7 +90,12 @@ export function explainMissingWorker({ config }: Deployment): string | undefined
 export async function bundleFunctions(options: BundleOptions): Promise<BundleReport[]> {
   const { deployment, outDir, names = BUNDLE_NAMES } = options
   const reviewsImages = deployment.config.clusters.some((each) => each.imageReview !== undefined)
+  const hasController = deployment.config.clusters.some((each) => each.controller !== undefined)
   const unmade: BundleName[] = [
+    ...(hasController ? [] : (['lambda/controller'] as const)),
+    ...(hasController && !explainMissingControllerWorker(deployment)
+      ? []
+      : (['controller-worker'] as const)),
     ...(explainMissingWorker(deployment) === undefined ? [] : (['worker'] as const)),
     ...(reviewsImages ? [] : (['lambda/image-review'] as const)),
   ]
@@ -87,8 +112,9 @@ async function bundle(
   { deployment, outDir }: BundleOptions,
 ): Promise<NewBundle & { report: BundleReport }> {
   const outdir = path.resolve(outDir, name)
+  const isLambda = name.startsWith('lambda/')
   const { outputFiles, metafile } = await build({
-    ...(name === 'worker' ? WORKER : LAMBDA),
+    ...(isLambda ? LAMBDA : WORKER),
     absWorkingDir: ROOT,
     entryPoints: [{ in: path.join('functions', 'runtimes', ENTRIES[name]), out: 'index' }],
     outdir,
@@ -106,14 +132,13 @@ async function bundle(
     plugins: [embed(deployment)],
   })
   // A Worker opens no files.
-  const outputs =
-    name !== 'worker'
-      ? await mergeEagerChunks(outputFiles, metafile, { banner: BANNER, build, ahead: AHEAD[name] })
-      : outputFiles
+  const outputs = isLambda
+    ? await mergeEagerChunks(outputFiles, metafile, { banner: BANNER, build, ahead: AHEAD[name] })
+    : outputFiles
   const files = outputs.map(({ path: file, contents }) => ({ name: path.basename(file), contents }))
   return {
     folder: outdir,
-    files,
+    files: name === 'lambda/controller' ? [...files, listSchedules(deployment)] : files,
     report: {
       name,
       entry: path.join(outdir, 'index.mjs'),
@@ -121,6 +146,14 @@ async function bundle(
       ...(deployment.config.policyBundle !== undefined && { forAnyPolicy: true as const }),
     },
   }
+}
+
+/** Tells infra/serverless/controller.cjs which clusters this build is for. */
+function listSchedules({ config }: Deployment): NewBundle['files'][number] {
+  const clusters = config.clusters.flatMap(({ name, controller }) =>
+    controller ? [{ name, controller }] : [],
+  )
+  return { name: 'schedules.mjs', contents: `export default ${JSON.stringify(clusters)}\n` }
 }
 
 type Target = Pick<BuildOptions, 'platform' | 'mainFields' | 'conditions' | 'banner' | 'external'>

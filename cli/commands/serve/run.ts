@@ -1,14 +1,10 @@
 import { once } from 'node:events'
-import { Hono } from 'hono/tiny'
 import { readDeployment } from '#cli/common/deployment.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
-import { listen } from '#cli/common/listen.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { type EnvVars, findMissingVariables, toSecret } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
-import { type Env, INTERNAL_ERROR, respond, textReply, toApp } from '#functions/middleware/http.ts'
-import type { NodeServer } from '#functions/runtimes/node.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { policyKeys } from '#shared/policy/types.ts'
@@ -16,8 +12,9 @@ import type { LogPort } from '#shared/ports.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
 import { type RunningServer, startInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
+import { serveMetrics } from './metrics-server.ts'
 import { startPool } from './pool.ts'
-import { formatSamples, Metrics, type Samples } from './samples.ts'
+import { Metrics } from './samples.ts'
 import { parseSettings, type ServeOptions, type ServeSettings } from './settings.ts'
 import { followTls, readTls, type TlsFiles } from './tls.ts'
 import { isWorker, runWorker } from './worker.ts'
@@ -51,7 +48,7 @@ async function runPrimary(io: Io, options: ServeOptions): Promise<ExitCode> {
     .gauge('info', 'The version, and the hash of config and policies.', { labelNames })
     .set(about, 1)
   let answering: RunningServer | undefined
-  const metrics = await serveMetrics(settings, async () => [
+  const metrics = await serveMetrics(settings.metrics, async () => [
     (await answering?.samples()) ?? [],
     await own.read(),
   ])
@@ -127,25 +124,6 @@ function countReloads(metrics: Metrics, log: LogPort): LogPort {
     reloads.inc({ outcome: String(record.outcome) })
     log(record)
   }
-}
-
-const EXPOSITION = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }
-
-async function serveMetrics(
-  { metrics }: ServeSettings,
-  samples: () => Promise<Samples[]>,
-): Promise<NodeServer | undefined> {
-  if (metrics === undefined) return undefined
-  const hono = new Hono<Env>()
-  hono.all('/metrics', async () =>
-    respond({ status: 200, headers: EXPOSITION, body: await formatSamples(await samples()) }),
-  )
-  hono.notFound(() => respond(textReply(404, 'see /metrics\n')))
-  hono.onError(() => respond(INTERNAL_ERROR))
-  return listen(
-    { app: toApp(hono), ...metrics },
-    { host: '--metrics-host or --host', port: '--metrics-port' },
-  )
 }
 
 /**

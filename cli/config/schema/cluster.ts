@@ -7,8 +7,19 @@ import {
   MAX_TIMEOUT_SECONDS,
   MIN_CLUSTER_BODY_BYTES,
 } from '#shared/limits/review.ts'
+import { CONTROLLER } from './controller.ts'
 import { ENDPOINT } from './endpoint.ts'
-import { ENV_NAME, either, file, formatted, integer, OBJECT_NAME, set, text } from './values.ts'
+import {
+  API_SERVER,
+  ENV_NAME,
+  either,
+  file,
+  formatted,
+  integer,
+  OBJECT_NAME,
+  set,
+  text,
+} from './values.ts'
 
 const LABEL_KEY = text(/^[A-Za-z0-9]([A-Za-z0-9._/-]*[A-Za-z0-9])?$/, 'expected the key of a label')
 const LABEL_VALUE = text(
@@ -124,10 +135,6 @@ const EXCEPTION_NAME = text(
   /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\/[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/,
   'expected namespace/name of a policy exception',
 )
-const SERVER = text(
-  /^https:\/\/([a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:]+\])(:[0-9]{1,5})?$/,
-  'expected https://host[:port] without a path',
-)
 const VERSION = text(/^1\.(0|[1-9][0-9]?)$/, "expected major.minor in quotes, such as '1.31'")
 const IP_RANGE = formatted(
   'ip-range',
@@ -151,7 +158,7 @@ function isTime(time: string): boolean {
 }
 
 const API = z.strictObject({
-  server: SERVER.describe('URL of the API server. Redirects are not followed.'),
+  server: API_SERVER.describe('URL of the API server. Redirects are not followed.'),
   tokenEnv: ENV_NAME.describe(
     'Environment variable with the token of a service account that may get and list what the policies read.',
   ),
@@ -286,6 +293,9 @@ export const CLUSTER = z.strictObject({
     .describe(
       'The login with which the kubernetes event sink writes Events and reports. Policies cannot use it.',
     ),
+  controller: CONTROLLER.exactOptional().describe(
+    'What the controller does in this cluster, and its login. The admission functions do not use it.',
+  ),
   notAfter: TIME.exactOptional().describe(
     'RFC 3339 time after which requests from this cluster are rejected.',
   ),

@@ -138,6 +138,11 @@ export const ORIGIN = text(
   'expected https://host[:port] without a path (http:// only for localhost)',
 )
 
+export const API_SERVER = text(
+  /^https:\/\/([a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:]+\])(:[0-9]{1,5})?$/,
+  'expected https://host[:port] without a path',
+)
+
 /** A URL that the functions call. */
 export const HTTPS_URL = text(
   /^(https:\/\/[a-zA-Z0-9.[\]:-]+|http:\/\/(localhost|127\.0\.0\.1|\[::1\])(:[0-9]{1,5})?)(\/[^?#@\s]*)?$/,

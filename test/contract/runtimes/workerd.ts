@@ -11,6 +11,8 @@ export interface LocalWorker {
   lines: readonly string[]
   /** Stores an object in a bucket that is bound to it. */
   put(bucket: string, key: string, content: string): Promise<void>
+  /** Fires its cron trigger as of this time, and says whether the handler succeeded. */
+  schedule(time: number): Promise<boolean>
   close(): Promise<void>
 }
 
@@ -21,13 +23,15 @@ export interface WorkerOptions {
   r2Buckets?: string[]
   /** `host:port` of a plain HTTP server that gets every request the Worker makes. */
   outside?: string
+  /** A CA that it takes for a public one. It then reaches only this machine. */
+  ca?: string
 }
 
 /** Runs a built Worker, every module of its folder, with these bindings. */
 export async function startWorker(
   entry: string,
   bindings: Record<string, string> = {},
-  { cf = false, r2Buckets = [], outside }: WorkerOptions = {},
+  { cf = false, r2Buckets = [], outside, ca }: WorkerOptions = {},
 ): Promise<LocalWorker> {
   const folder = path.dirname(entry)
   const names = (await readdir(folder)).filter((name) => name.endsWith('.mjs'))
@@ -52,6 +56,10 @@ export async function startWorker(
     cf,
     log: new Log(LogLevel.NONE),
     ...(outside !== undefined && { outboundService: { external: { address: outside, http: {} } } }),
+    ...(ca !== undefined && {
+      outboundService: { network: { allow: ['local'], tlsOptions: { trustedCertificates: [ca] } } },
+    }),
+    unsafeTriggerHandlers: true,
     handleRuntimeStdio: (...streams: Readable[]) => {
       for (const input of streams) createInterface({ input }).on('line', (line) => lines.push(line))
     },
@@ -67,6 +75,8 @@ export async function startWorker(
       }
       await bound.put(key, content)
     },
+    schedule: async (time) =>
+      (await fetch(`${url.origin}/cdn-cgi/handler/scheduled?time=${time}`)).ok,
     close: () => miniflare.dispose(),
   }
 }

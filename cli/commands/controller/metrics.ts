@@ -1,0 +1,47 @@
+import type { ControllerRun } from '#functions/fleet/run-record.ts'
+import { Metrics, type Samples } from '../serve/samples.ts'
+
+/** The metrics of the runs, by cluster. A task that failed keeps its last values. */
+export class ControllerMetrics {
+  readonly #all = new Metrics()
+  readonly #runs = this.#all.counter('controller_runs_total', 'Runs.', ['cluster', 'outcome'])
+  readonly #interval = this.#gauge('controller_interval_seconds', 'Time between runs.')
+  readonly #lastSuccess = this.#gauge(
+    'controller_last_success_timestamp_seconds',
+    'When a run last succeeded; 0 if none has since the start.',
+  )
+  readonly #drift = this.#gauge('webhook_drift', '1 if the last run found the webhooks changed.')
+  readonly #paused = this.#gauge('webhooks_paused', '1 if the webhooks are marked as paused.')
+  readonly #pods = this.#gauge('audit_pods', 'Pods in the last audit.')
+  readonly #findings = this.#gauge('audit_findings', 'Workloads that fail or could not restart.')
+  readonly #unknown = this.#gauge('audit_unknown', 'Workloads that could not be checked.')
+
+  /** Starts a cluster's series, so that an alert also sees one that never succeeds. */
+  add(cluster: string, intervalMs: number): void {
+    for (const outcome of ['success', 'error']) this.#runs.inc({ cluster, outcome }, 0)
+    this.#interval.set({ cluster }, intervalMs / 1000)
+    this.#lastSuccess.set({ cluster }, 0)
+  }
+
+  count({ cluster, sync, audit, errors }: ControllerRun): void {
+    this.#runs.inc({ cluster, outcome: errors.length === 0 ? 'success' : 'error' })
+    if (errors.length === 0) this.#lastSuccess.setToCurrentTime({ cluster })
+    if (sync) {
+      this.#drift.set({ cluster }, Number(sync.hadDrift))
+      this.#paused.set({ cluster }, Number(sync.isPaused))
+    }
+    if (audit) {
+      this.#pods.set({ cluster }, audit.pods)
+      this.#findings.set({ cluster }, audit.findings)
+      this.#unknown.set({ cluster }, audit.unknown)
+    }
+  }
+
+  read(): Promise<Samples> {
+    return this.#all.read()
+  }
+
+  #gauge(name: string, help: string) {
+    return this.#all.gauge(name, help, { labelNames: ['cluster'] })
+  }
+}

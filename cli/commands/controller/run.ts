@@ -1,0 +1,88 @@
+import pLimit from 'p-limit'
+import { findCluster, readDeployment } from '#cli/common/deployment.ts'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { parseHost, parsePort } from '#cli/common/listen.ts'
+import { serverPlatform } from '#cli/common/server-platform.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
+import { createController } from '#functions/controller.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import type { ControllerRun } from '#functions/fleet/run-record.ts'
+import { wait } from '#shared/timeout.ts'
+import { serveMetrics } from '../serve/metrics-server.ts'
+import { ControllerMetrics } from './metrics.ts'
+
+/** Runs at once: a cluster that hangs holds up no other, and few audits share the memory. */
+const CONCURRENT_RUNS = 4
+
+export interface ControllerOptions {
+  config: string
+  cluster?: string[]
+  once?: true
+  metricsPort?: string
+  metricsHost: string
+}
+
+/** Runs the controller until `io.signal` fires, or once. Throws if it cannot start. */
+export async function control(io: Io, options: ControllerOptions): Promise<ExitCode> {
+  const { metricsPort, metricsHost } = options
+  const address =
+    metricsPort === undefined
+      ? undefined
+      : {
+          host: parseHost('--metrics-host', metricsHost),
+          port: parsePort('--metrics-port', metricsPort),
+        }
+  const { deployment, warnings } = await readDeployment(options.config)
+  const clusters = selectClusters(deployment.config, options)
+  const log = createJsonLog((line) => io.out(`${line}\n`))
+  for (const note of warnings) log({ level: 'warn', event: 'note', ...note })
+  const runController = createController(deployment, serverPlatform(io.env, log))
+  const limit = pLimit(CONCURRENT_RUNS)
+  const run = (name: string) => limit(runController, name, io.signal)
+  if (options.once) {
+    const runs = await Promise.all(clusters.map(({ name }) => run(name)))
+    refuseInterrupted(io.signal)
+    return toExitCode(runs)
+  }
+  const metrics = new ControllerMetrics()
+  for (const { name, intervalMs } of clusters) metrics.add(name, intervalMs)
+  const server = await serveMetrics(address, async () => [await metrics.read()], '--metrics-host')
+  const names = clusters.map(({ name }) => name)
+  log({ level: 'info', event: 'started', clusters: names, metricsPort: server?.port })
+  const repeat = async ({ name, intervalMs }: (typeof clusters)[number]) => {
+    while (!io.signal.aborted) {
+      // Node warns of a signal with more than ten listeners, so each wait gets one of its own.
+      const due = wait(intervalMs, AbortSignal.any([io.signal])).catch(() => undefined)
+      metrics.count(await run(name))
+      await due
+    }
+  }
+  try {
+    await Promise.all(clusters.map(repeat))
+    return 0
+  } finally {
+    server?.hangUp()
+    await server?.close()
+  }
+}
+
+function selectClusters(config: Config, { cluster: names, config: file }: ControllerOptions) {
+  const selected = names
+    ? [...new Set(names)].map((name) => findCluster(config, name, file))
+    : config.clusters.filter(({ controller }) => controller !== undefined)
+  if (selected.length === 0) throw badInput(`${file}: no cluster has a controller`)
+  return selected.map(({ name, controller }) => {
+    if (controller === undefined) throw badInput(`${file}: cluster ${name} has no controller`)
+    return { name, intervalMs: controller.intervalMinutes * 60_000 }
+  })
+}
+
+function toExitCode(runs: readonly ControllerRun[]): ExitCode {
+  if (runs.some(({ errors, audit }) => errors.length > 0 || audit?.unknown)) return 2
+  return runs.some(
+    ({ sync, audit }) => audit?.findings || (sync?.hadDrift && sync.outcome !== 'synced'),
+  )
+    ? 1
+    : 0
+}

@@ -1,0 +1,82 @@
+import * as z from 'zod'
+import { isRecord } from '#shared/json.ts'
+import {
+  API_SERVER,
+  AWS_REGION,
+  checkFields,
+  ENV_NAME,
+  either,
+  file,
+  type Issue,
+  integer,
+  text,
+} from './values.ts'
+
+/** The longest interval, minutes: the alarm for a missed run looks back three of them, within a day. */
+const MAX_INTERVAL_MINUTES = 480
+
+const EKS = z.strictObject({
+  cluster: text(/^[0-9A-Za-z][\w-]{0,99}$/, 'expected the name of an EKS cluster').describe(
+    'Name of the cluster in EKS.',
+  ),
+  region: AWS_REGION.describe('Its region.'),
+})
+
+export const CONTROLLER = either(
+  [{ required: ['tokenEnv'] }, { required: ['eks'] }],
+  z.strictObject({
+    server: API_SERVER.describe('URL of the API server. Redirects are not followed.'),
+    caFile: file('prod-ca.pem')
+      .exactOptional()
+      .describe(
+        "PEM file with the cluster's CA, relative to this one. Not available on Workers, which trust only public CAs.",
+      ),
+    tokenEnv: ENV_NAME.exactOptional().describe(
+      'Environment variable with the token of a service account that has the rights that `countersign rbac` prints.',
+    ),
+    eks: EKS.exactOptional().describe('Log in to EKS with the IAM role, in place of a token.'),
+    sync: z.boolean().exactOptional().describe('Keep the webhooks equal to the policies.'),
+    webhookTokenEnv: ENV_NAME.exactOptional().describe(
+      "Environment variable with the cluster's webhook token. Without it, sync takes the token from the applied webhooks, and cannot restore deleted ones.",
+    ),
+    audit: z.boolean().exactOptional().describe('Check the running Pods against the policies.'),
+    reports: z
+      .union([z.boolean(), z.enum(['policyreport', 'openreports'])], {
+        error: 'expected true, false, policyreport or openreports',
+      })
+      .exactOptional()
+      .describe(
+        "Write the audit's results to the cluster. With true, the installed CRDs decide the kind.",
+      ),
+    intervalMinutes: integer(1, MAX_INTERVAL_MINUTES).default(15).describe('Time between runs.'),
+  }),
+).check(checkFields(checkTasks))
+
+function checkTasks({ sync, audit, reports, webhookTokenEnv }: Record<string, unknown>): Issue[] {
+  if (reports && !audit) return [{ path: ['reports'], message: 'needs audit: true' }]
+  if (webhookTokenEnv && !sync) return [{ path: ['webhookTokenEnv'], message: 'needs sync: true' }]
+  return sync || audit
+    ? []
+    : [{ path: [], message: 'has nothing to do: set sync or audit to true' }]
+}
+
+/** Checks that the admission functions are not given a variable of the controller. */
+export function checkControllerSecrets(document: Record<string, unknown>): Issue[] {
+  const variables = listVariables(document, [])
+  const own = variables.filter(({ path }) => path[0] === 'clusters' && path[2] === 'controller')
+  const message = 'is also read by the admission functions: give the controller a login of its own'
+  return own
+    .filter(({ name }) => variables.some((other) => other.name === name && !own.includes(other)))
+    .map(({ path }) => ({ path, message }))
+}
+
+function listVariables(
+  value: unknown,
+  path: Issue['path'],
+): { name: string; path: Issue['path'] }[] {
+  if (Array.isArray(value)) return value.flatMap((item, at) => listVariables(item, [...path, at]))
+  if (isRecord(value))
+    return Object.entries(value).flatMap(([key, item]) => listVariables(item, [...path, key]))
+  const isVariable = typeof value === 'string' && /^env$|Env$/.test(String(path.at(-1)))
+  return isVariable ? [{ name: value, path }] : []
+}

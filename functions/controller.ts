@@ -1,0 +1,124 @@
+import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { needsAction } from '#shared/fleet/audit/exit-code.ts'
+import type { AuditFinding } from '#shared/fleet/audit/report.ts'
+import type { KubeClient } from '#shared/fleet/client.ts'
+import { writeReports } from '#shared/fleet/reports/write.ts'
+import { withTimeout } from '#shared/timeout.ts'
+import { getFetch, type Platform, readSecret } from './adapters/ports.ts'
+import type { ClusterConfig, ControllerConfig } from './deployment/config.ts'
+import type { Deployment } from './deployment/deployment.ts'
+import { auditClusters } from './fleet/audit.ts'
+import { logIn } from './fleet/login.ts'
+import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
+import { syncCluster } from './fleet/sync.ts'
+import { createPolicyReader } from './policy-bundle/current.ts'
+
+/** One run, milliseconds: below the 15 minutes that an EKS token and a cron trigger last. */
+const MAX_RUN_MS = 14 * 60_000
+
+/** Runs the tasks of one cluster and logs the result. It never rejects. */
+export type RunController = (cluster: string, signal: AbortSignal) => Promise<ControllerRun>
+
+/** What a task works with. It writes its results to `run`. */
+interface Job {
+  deployment: Deployment
+  cluster: ClusterConfig
+  controller: ControllerConfig
+  client: KubeClient
+  platform: Platform
+  signal: AbortSignal
+  run: ControllerRun
+}
+
+/** The scheduled function: it syncs, audits and writes reports, as `clusters[].controller` says. */
+export function createController(embedded: Deployment, platform: Platform): RunController {
+  const { now = Date.now, log } = platform
+  const { config } = embedded
+  const metrics = platform.metrics === true && config.metrics !== false
+  const readPolicies = createPolicyReader(embedded, platform)
+
+  async function runTasks(run: ControllerRun, signal: AbortSignal): Promise<void> {
+    const cluster = config.clusters.find(({ name }) => name === run.cluster)
+    const controller = cluster?.controller
+    if (cluster === undefined || controller === undefined)
+      throw new AdmissionError('CONFIG_INVALID', `no cluster ${run.cluster} has a controller`)
+    // Without the published policies nothing runs: older ones would undo webhooks and reports.
+    const { deployment, sequence } = await readPolicies(signal)
+    if (sequence !== undefined) run.sequence = sequence
+    const client = await logIn(controller, platform, signal)
+    const job = { deployment, cluster, controller, client, platform, signal, run }
+    if (controller.sync) await sync(job).catch(noteError(run, 'sync'))
+    if (controller.audit) await audit(job).catch(noteError(run, 'audit'))
+  }
+
+  return async (cluster, signal) => {
+    const started = now()
+    const run: ControllerRun = { cluster, warnings: [], errors: [] }
+    await withTimeout(signal, MAX_RUN_MS, 'the run', (limited) => runTasks(run, limited)).catch(
+      noteError(run, 'controller'),
+    )
+    log(toRunRecord(run, { ms: now() - started, now: now(), metrics }))
+    return run
+  }
+}
+
+async function sync(job: Job): Promise<void> {
+  const { deployment, cluster, controller, client, platform, signal, run } = job
+  const { env, hash, trustingFetch } = platform
+  const ca = cluster.webhooks?.ca
+  const options = {
+    token: controller.webhookTokenEnv && readSecret(env, controller.webhookTokenEnv),
+    // The same bytes as `countersign sync` writes, so that neither sees drift in the other's work.
+    caBundle: ca && btoa(ca.replaceAll('\r', '')),
+    fetch: getFetch(platform),
+    trustingFetch,
+    hash,
+    signal,
+  }
+  const result = await syncCluster(deployment, cluster, client, { ...options, obeyPause: true })
+  const { status, paused: isPaused, error, rollback } = result
+  // A paused cluster is still compared, so that a pause that was forgotten shows as drift.
+  const compared = isPaused
+    ? await syncCluster(deployment, cluster, client, { ...options, mode: 'check' })
+    : result
+  const changed = compared.changes.length > 0
+  // A sync that failed before it compared knows nothing about drift.
+  if (status !== 'failed' || changed) {
+    const hadDrift = changed || compared.status !== 'unchanged'
+    run.sync = { outcome: status, hadDrift, isPaused, ...(rollback && { rollback }) }
+  }
+  run.warnings.push(...compared.warnings)
+  if (error !== undefined) run.errors.push(`sync: ${error}`)
+}
+
+async function audit(job: Job): Promise<void> {
+  const { deployment, cluster, controller, client, platform, signal, run } = job
+  const target = { cluster, connect: async () => client }
+  const report = await auditClusters(deployment, [target], { platform, signal })
+  const [result] = report.clusters
+  if (result === undefined || result.error !== undefined) {
+    run.errors.push(`audit: ${result?.error}`)
+    return
+  }
+  const count = (matches: (finding: AuditFinding) => boolean) =>
+    result.workloads.filter(({ findings }) => findings.some(matches)).length
+  run.audit = {
+    pods: result.pods,
+    findings: count((finding) => finding.type !== 'unknown' && needsAction(finding)),
+    unknown: count(({ type }) => type === 'unknown'),
+  }
+  if (!controller.reports) return
+  const api = controller.reports === true ? 'auto' : controller.reports
+  try {
+    const { warnings, errors, ...counts } = await writeReports(client, result, { ...report, api })
+    run.reports = counts
+    run.warnings.push(...warnings)
+    run.errors.push(...errors.map((error) => `reports: ${error}`))
+  } catch (thrown) {
+    noteError(run, 'reports')(thrown)
+  }
+}
+
+function noteError(run: ControllerRun, task: string): (thrown: unknown) => void {
+  return (thrown) => run.errors.push(`${task}: ${toAdmissionError(thrown, task).message}`)
+}

@@ -1,0 +1,23 @@
+import { fetchTo } from '#functions/adapters/cluster-access.ts'
+import { type Platform, readSecret } from '#functions/adapters/ports.ts'
+import type { ControllerConfig } from '#functions/deployment/config.ts'
+import { KubeClient } from '#shared/fleet/client.ts'
+
+/** A client with the controller's own login. An EKS token lasts 15 minutes, and so longer than a run. */
+export async function logIn(
+  controller: ControllerConfig,
+  platform: Platform,
+  signal: AbortSignal,
+): Promise<KubeClient> {
+  const { server, eks, tokenEnv = '' } = controller
+  const { env, now = Date.now } = platform
+  const token = eks
+    ? await (await import('#functions/adapters/aws/eks.ts')).createEksToken(eks, platform, now())
+    : readSecret(env, tokenEnv)
+  const fetch = fetchTo(controller, platform)
+  const authorization = `Bearer ${token}`
+  return new KubeClient(
+    (path, init) => fetch(server + path, { ...init, headers: { ...init.headers, authorization } }),
+    signal,
+  )
+}

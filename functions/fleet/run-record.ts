@@ -1,0 +1,42 @@
+import { METRICS_NAMESPACE } from '#functions/middleware/metrics.ts'
+import type { SyncResult } from './sync.ts'
+
+/** What one run of the controller found and did in one cluster. What it did not get to is absent. */
+export interface ControllerRun {
+  cluster: string
+  /** The sequence of the policy bundle, if the config has one. */
+  sequence?: number
+  sync?: { outcome: SyncResult['status']; hadDrift: boolean; isPaused: boolean } & Pick<
+    SyncResult,
+    'rollback'
+  >
+  /** `findings` and `unknown` count workloads. */
+  audit?: { pods: number; findings: number; unknown: number }
+  reports?: { created: number; updated: number; unchanged: number; removed: number }
+  warnings: string[]
+  /** A run has succeeded if there is none. */
+  errors: string[]
+}
+
+/** The log record of a run. With `metrics`, its numbers are also CloudWatch embedded metrics. */
+export function toRunRecord(
+  run: ControllerRun,
+  { ms, now, metrics }: { ms: number; now: number; metrics: boolean },
+): Record<string, unknown> {
+  const { sync, audit, errors } = run
+  // A task that failed gives no number, because a zero would clear its alarm.
+  const values = {
+    controllerSuccess: Number(errors.length === 0),
+    ...(sync && { webhookDrift: Number(sync.hadDrift) }),
+    ...(audit && { auditFindings: audit.findings, auditUnknown: audit.unknown }),
+  }
+  const Metrics = Object.keys(values).map((Name) => ({ Name, Unit: 'Count' }))
+  const CloudWatchMetrics = [{ Namespace: METRICS_NAMESPACE, Dimensions: [['cluster']], Metrics }]
+  return {
+    level: errors.length === 0 ? 'info' : 'error',
+    event: 'controller',
+    ...run,
+    ms,
+    ...(metrics && { ...values, _aws: { Timestamp: now, CloudWatchMetrics } }),
+  }
+}

@@ -1,0 +1,32 @@
+import { text } from 'countersign:deployment'
+import { portableHash } from '#functions/adapters/hash-portable.ts'
+import { createJsonLog } from '#functions/adapters/log.ts'
+import type { EnvVars } from '#functions/adapters/ports.ts'
+import { createController, type RunController } from '#functions/controller.ts'
+import { parseDeployment } from '#functions/deployment/deployment.ts'
+import { findTurn } from '#functions/fleet/turns.ts'
+import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
+import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
+
+const deployment = parseDeployment(text)
+
+/** Made with the first trigger, which brings the bindings. */
+let runController: RunController | undefined
+
+/** The controller as a Worker of its own. It has no `fetch`, so nobody can call it. */
+export default {
+  async scheduled({ scheduledTime }: { scheduledTime: number }, env: EnvVars): Promise<void> {
+    const cluster = findTurn(deployment.config.clusters, scheduledTime)
+    if (cluster === undefined) return
+    runController ??= createController(deployment, {
+      env,
+      log: createJsonLog((line) => console.log(line)),
+      hash: portableHash,
+      maxBodyBytes: MAX_BODY_BYTES,
+      maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
+    })
+    const { errors } = await runController(cluster, new AbortController().signal)
+    // Cloudflare then lists the trigger as failed.
+    if (errors.length > 0) throw new Error(errors.join('; '))
+  },
+}
