@@ -19,6 +19,8 @@ params:
     frontDoor: http-api
     # `function` if a built cluster has imageReview: adds the function for ImagePolicyWebhook.
     imageReview: none
+    # If a built cluster has a controller: the variables that only that function gets.
+    controllerEnvironment: infra/serverless/controller-environment.yml
 
     # KMS key that seals; `none` when outcomes.key is `secrets`.
     sealingKey: kms
@@ -63,6 +65,8 @@ params:
     mutateTimeout: 15
     validateTimeout: 10
     imageReviewTimeout: 15
+    # Seconds for one run of the controller in one cluster, at most 900.
+    controllerTimeout: 600
     # MB. 1769 gives a full vCPU.
     memory: 1024
     # Reserved concurrency, so that a runaway cluster cannot starve the account. AWS keeps 100
@@ -146,6 +150,7 @@ functions:
       url: ${file(infra/serverless/${param:frontDoor}.yml):validate.url}
       events: ${file(infra/serverless/${param:frontDoor}.yml):validate.events}
   - ${file(infra/serverless/image-review-${param:imageReview}.yml):functions}
+  - ${file(infra/serverless/controller.cjs):functions}
 
 resources:
   - ${file(infra/serverless/roles.yml)}
@@ -153,3 +158,4 @@ resources:
   - ${file(infra/serverless/${param:frontDoor}.yml):stack}
   - ${file(infra/serverless/image-review-${param:imageReview}.yml):stack}
   - ${file(infra/serverless/image-review-${param:imageReview}.yml):alarms}
+  - ${file(infra/serverless/controller.cjs):stack}

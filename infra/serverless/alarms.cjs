@@ -151,6 +151,8 @@ const DECIDES = {
   ImageReview: 'defaultAllow of ImagePolicyWebhook',
 }
 
+Object.assign(module.exports, { alarm, NAMESPACE })
+
 module.exports.phases = {
   Resources: {
     ...Object.assign({}, ...NAMES.map(filters)),

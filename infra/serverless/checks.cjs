@@ -2,6 +2,7 @@
 // silently omit a permission or an endpoint, or fail halfway through a deployment.
 
 const { bundleErrors, bundleFolders } = require('./bundles.cjs')
+const { controllerErrors } = require('./controller.cjs')
 const { variableErrors } = require('./variables.cjs')
 
 const ANSWERS = {
@@ -121,6 +122,7 @@ module.exports = async ({ resolveVariable }) => {
   const errors = findErrors(given, { endpoint, clusters, policyBundle, outcomes })
   const environment = (await resolveVariable('self:provider.environment, null')) ?? {}
   errors.push(...variableErrors(await resolveVariable(`file(${config})`), environment))
+  errors.push(...(await controllerErrors(resolveVariable, clusters, environment)))
   if (errors.length === 0) {
     const policyMaxAge = policyBundle?.maxAgeSeconds ?? DEFAULT_MAX_AGE
     return { busyMinute: busyMinute(given), policyMaxAge, bundles: bundleFolders(given.bundles) }

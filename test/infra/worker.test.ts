@@ -2,9 +2,13 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { bundleFunctions } from '#cli/commands/build/functions.ts'
+import { parseConfig } from '#cli/config/parse.ts'
+import { having } from '#test/cli/config/parse-setup.ts'
 import { ROOT, run, suite, tool, withoutTools } from './tools.ts'
 
 const CONFIG = 'infra/cloudflare'
+const CONTROLLER = { server: 'https://api.example.com', tokenEnv: 'TOKEN', audit: true }
 
 test('the Worker runs with what the tests run it with, behind its own domain only, and logs no addresses', async () => {
   const [config, runner] = await Promise.all(
@@ -56,6 +60,19 @@ describe.skipIf(withoutTools)(suite('wrangler.jsonc'), () => {
     const ended = await run(tool('wrangler'), args, { cwd: CONFIG })
     expect(ended, ended.text).toMatchObject({ code: 0 })
     expect(ended.text).toMatch(/env\.POLICIES \(countersign-policies\)\s+R2 Bucket/)
+    expect(ended.text).not.toContain('Unexpected fields')
+  }, 120_000)
+
+  test('deploys the controller as a Worker of its own', async () => {
+    const config = parseConfig(having('clusters.0.controller', CONTROLLER))
+    const deployment = { config, policies: [], hash: 'a' }
+    await bundleFunctions({ deployment, outDir: folder, names: ['controller-worker'] })
+    const text = await readFile(`${ROOT}${CONFIG}/wrangler.controller.jsonc`, 'utf8')
+    const file = path.join(folder, 'wrangler.controller.jsonc')
+    await writeFile(file, text.replaceAll('../../dist', folder))
+    const args = ['deploy', '--dry-run', '--config', file, '--outdir', path.join(folder, 'cron')]
+    const ended = await run(tool('wrangler'), args, { cwd: CONFIG })
+    expect(ended, ended.text).toMatchObject({ code: 0 })
     expect(ended.text).not.toContain('Unexpected fields')
   }, 120_000)
 

@@ -98,6 +98,15 @@ async function setUpAws(project: Project, { certificateArn }: InitOptions): Prom
   }
 }
 
+const CONTROLLER_EDITS: readonly TemplateEdit[] = [
+  [
+    'From infra/: `npx wrangler deploy --config cloudflare/',
+    'Deploy it with `npx wrangler deploy --config ',
+  ],
+  ['../node_modules/', 'node_modules/'],
+  [/\.\.\/\.\.\/dist/g, 'dist'],
+]
+
 /** Sets up one Worker at the endpoint, or else on workers.dev. */
 async function setUpCloudflare(_: Project, { endpoint }: InitOptions): Promise<TargetSetup> {
   const host = endpoint === undefined ? undefined : new URL(endpoint).host
@@ -119,6 +128,10 @@ async function setUpCloudflare(_: Project, { endpoint }: InitOptions): Promise<T
       {
         name: 'wrangler.jsonc',
         text: await readTemplate('infra/cloudflare/wrangler.jsonc', edits),
+      },
+      {
+        name: 'wrangler.controller.jsonc',
+        text: await readTemplate('infra/cloudflare/wrangler.controller.jsonc', CONTROLLER_EDITS),
       },
       createSecretsFile(),
     ],

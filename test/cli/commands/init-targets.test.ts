@@ -29,7 +29,7 @@ describe('init --target', () => {
       'cdk.json infra package.json serverless.yml',
       'aws-cdk aws-cdk-lib constructs esbuild osls',
     ],
-    ['cloudflare', `${LOCAL} package.json wrangler.jsonc`, 'wrangler'],
+    ['cloudflare', `${LOCAL} package.json wrangler.controller.jsonc wrangler.jsonc`, 'wrangler'],
     ['server --endpoint https://[::1]:8443', `${LOCAL} infra`, ''],
   ])('%s writes what that needs beside the files of a repository', async (target, own, tools) => {
     await writeFile(inside('README.md'), 'mine')
