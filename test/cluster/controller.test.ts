@@ -1,0 +1,130 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { blocksOf, readPage } from '#test/docs/pages.ts'
+import { recordsOf } from '#test/fakes/served.ts'
+import { pod } from './parts/objects.ts'
+import { freePort } from './parts/ports.ts'
+import { isMissing } from './parts/programs.ts'
+import { installReportCrd } from './parts/reports.ts'
+import { BUILT, serverFile } from './parts/serve.ts'
+import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { succeeded } from './parts/workspace.ts'
+
+const VALIDATE = 'validatingwebhookconfiguration validate.countersign.dev'
+const MANUAL = blocksOf(readPage('docs/guides/fleet.md')).map(({ text }) => text)
+const read = (name: string) => readFileSync(path.join(stage.workspace.folder, name), 'utf8')
+const kubectl = async (line: string) => succeeded(await stage.plane.kubectl(line)).stdout
+
+describeCluster('the controller, under the RBAC that rbac prints', () => {
+  let variables: string[]
+
+  /** Writes the config with these tasks, and applies their RBAC as the manual does. */
+  async function configure(tasks: object, more = {}): Promise<void> {
+    const { server } = JSON.parse(read('.kube/config')).clusters[0].cluster
+    const controller = { server, caFile: 'ca.pem', tokenEnv: 'KUBE_TOKEN', ...tasks }
+    stage.project.write({ policies: [stage.policy('signed')], cluster: { controller, ...more } })
+    succeeded(
+      await stage.project.shell(
+        MANUAL.find((text) => text.includes('countersign rbac')) ?? 'false',
+      ),
+    )
+    const token = await kubectl('-n kube-system create token countersign-controller')
+    variables = [`KUBE_TOKEN=${token.trim()}`, `WEBHOOK_TOKEN=${read('cluster.token')}`]
+  }
+
+  async function runOnce() {
+    const command = [...BUILT, 'controller', '--once', '--config=countersign.yaml']
+    const { code, stdout, stderr } = await stage.workspace.run('env', [...variables, ...command])
+    expect(stderr).toBe('')
+    expect(stdout).not.toContain(read('cluster.token'))
+    return { code, ...recordsOf(stdout).at(-1) }
+  }
+
+  const can = async (what: string) =>
+    (
+      await stage.plane.kubectl(
+        `auth can-i ${what} --as=system:serviceaccount:kube-system:countersign-controller`,
+      )
+    ).code === 0
+
+  beforeAll(() => installReportCrd(stage.plane, 'policyreport'))
+
+  test('audits and writes reports, and may not touch webhooks', async () => {
+    await ns.create(pod(images.unsigned.pinned))
+    await configure({ audit: true })
+    const audit = { pods: 1, findings: 1, unknown: 0 }
+    expect(await runOnce()).toMatchObject({ code: 1, audit, errors: [] })
+    await configure({ audit: true, reports: true })
+    expect(await runOnce()).toMatchObject({ code: 1, reports: { created: 1 }, errors: [] })
+    expect(await runOnce()).toMatchObject({ reports: { created: 0, unchanged: 1 } })
+    await ns.kubectl('delete pod web')
+    expect(await runOnce()).toMatchObject({ code: 0, audit: { pods: 0 }, errors: [] })
+    expect(await can('list validatingwebhookconfigurations')).toBe(false)
+  })
+
+  test('installs the webhooks, repairs them, and leaves paused ones alone', async () => {
+    await configure({ sync: true, webhookTokenEnv: 'WEBHOOK_TOKEN' })
+    await stage.project.deploy()
+    expect(await runOnce()).toMatchObject({ code: 0, sync: { hadDrift: true }, errors: [] })
+    expect(await ns.refusal('create -f -', pod(images.unsigned.pinned))).toContain(
+      'denied the request',
+    )
+
+    // From here on, the token comes from the applied webhooks.
+    await configure({ sync: true })
+    expect(await runOnce()).toMatchObject({ code: 0, sync: { hadDrift: false }, errors: [] })
+    const failurePolicy = () => kubectl(`get ${VALIDATE} -o jsonpath={.webhooks[0].failurePolicy}`)
+    await kubectl(`annotate ${VALIDATE} countersign.dev/paused=incident`)
+    await kubectl(
+      `patch ${VALIDATE} --type=json -p [{"op":"replace","path":"/webhooks/0/failurePolicy","value":"Ignore"}]`,
+    )
+    expect(await runOnce()).toMatchObject({ code: 1, sync: { hadDrift: true, isPaused: true } })
+    expect(await failurePolicy()).toBe('Ignore')
+    await kubectl(`annotate ${VALIDATE} countersign.dev/paused-`)
+    // Failing open may be somebody's choice, until the config says otherwise.
+    expect(await runOnce()).toMatchObject({
+      code: 2,
+      errors: [expect.stringContaining('forceIgnore')],
+    })
+    await configure({ sync: true }, { webhooks: { caFile: 'ca.pem', forceIgnore: false } })
+    expect(await runOnce()).toMatchObject({ code: 0, sync: { hadDrift: true }, errors: [] })
+    expect(await failurePolicy()).toBe('Fail')
+
+    const others = [
+      'patch validatingwebhookconfigurations/other',
+      'create mutatingwebhookconfigurations',
+      'create pods -n kube-system',
+      'list pods',
+    ]
+    expect(await Promise.all(others.map(can))).toEqual(others.map(() => false))
+  })
+
+  test.skipIf(['promtool', 'systemd-analyze'].some(isMissing))(
+    "runs as its systemd unit says, with the metrics of the manual's alerts",
+    async () => {
+      const { workspace } = stage
+      await configure({ sync: true, audit: true })
+      const unit = serverFile('countersign-controller.service')
+      const file = workspace.write('unit/countersign-controller.service', unit)
+      succeeded(await workspace.run('systemd-analyze', ['verify', file]))
+      const [, words = ''] =
+        /^ExecStart=\S+ countersign (.*)/m.exec(unit.replaceAll('\\\n', '')) ?? []
+      const port = await freePort()
+      const args = words.replace('/etc/countersign/', '').replace('9465', `${port}`).split(/ +/)
+      const { child, ended } = workspace.start('env', [...variables, ...BUILT, ...args])
+      onTestFinished(() => void child.kill('SIGKILL'))
+      const metrics = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
+      await expect.poll(metrics).toContain('runs_total{cluster="prod-eu",outcome="success"} 1')
+      const input = await metrics()
+      succeeded(await workspace.run('promtool', ['check', 'metrics'], { input }))
+      const rules = MANUAL.find((text) => text.includes('CountersignControllerMissing')) ?? ''
+      succeeded(
+        await workspace.run('promtool', ['check', 'rules', workspace.write('rules.yaml', rules)]),
+      )
+      for (const name of rules.match(/countersign_\w+/g)!) expect(input).toContain(`\n${name}{`)
+      child.kill('SIGTERM')
+      expect(await ended).toMatchObject({ code: 0, stderr: '' })
+    },
+  )
+})
