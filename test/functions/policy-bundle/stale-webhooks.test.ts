@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest'
+import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
+import { denied, instance, useStore } from './refresher-setup.ts'
+
+useStore()
+
+const EVALUATE = { staleWebhooks: 'evaluate' }
+const UNAVAILABLE = expect.stringContaining('the policy bundle is not available')
+const pathOf = (name: string, policySet: string) =>
+  `validate/${name}/${formatUrlHashes({ policySet, selector: '', labelWebhooks: '' })}`
+const FOREIGN = pathOf('tags', '0'.repeat(12))
+
+test('a stale webhook is judged by the policies of the bundle', async () => {
+  const { ask, put } = await instance({}, {}, EVALUATE)
+  await put('published')
+  for (const path of [FOREIGN, 'validate/renamed']) {
+    expect((await ask('published', path)).said).toEqual(denied('published'))
+    expect((await ask('built', path)).said).toBe('admitted')
+  }
+})
+
+test.each([
+  ['a foreign hash', FOREIGN],
+  ['an unknown name', 'validate/renamed'],
+])('an instance that has fallen back on its embedded policies denies %s', async (_, path) => {
+  const { ask } = await instance({}, {}, EVALUATE)
+  expect((await ask('fine', path)).said).toEqual(UNAVAILABLE)
+})
+
+test('embedded policies answer their own webhooks, and those without hashes', async () => {
+  const { ask } = await instance({}, {}, EVALUATE)
+  for (const path of [pathOf('tags', (await ask('fine')).set), 'validate/tags']) {
+    expect((await ask('fine', path)).said).toBe('admitted')
+    expect((await ask('built', path)).said).toEqual(denied('built'))
+  }
+})
