@@ -10,6 +10,8 @@ const NAMES_AT_ONCE = 16
 export interface NamedPolicies {
   scope: keyof ClusterPolicies['names']
   names: readonly string[]
+  /** The URL's last segment under `staleWebhooks: evaluate`. */
+  hashes?: string | undefined
 }
 
 export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicies[] {
@@ -21,9 +23,16 @@ export function getWebhookPath(
   cluster: string,
   token: string,
   phase: string,
-  { scope, names }: NamedPolicies = { scope: 'ivpol', names: [] },
+  { scope, names, hashes }: NamedPolicies = { scope: 'ivpol', names: [] },
 ): string {
-  return ['/v1', cluster, token, scope, phase, ...names.map(encodeURIComponent)].join('/')
+  return [
+    '/v1',
+    cluster,
+    token,
+    scope,
+    phase,
+    ...names.concat(hashes ?? []).map(encodeURIComponent),
+  ].join('/')
 }
 
 /**
@@ -37,13 +46,15 @@ export async function findUndeployed(
 ): Promise<string[] | undefined> {
   const lacking: string[] = []
   const open = groups.filter(({ names }) => names.length > 0)
-  for (const { scope, names } of open) {
-    const isFine = names.length <= NAMES_AT_ONCE && hasAll(await validate({ scope, names }))
+  for (const named of open) {
+    const { names } = named
+    const isFine = names.length <= NAMES_AT_ONCE && hasAll(await validate(named))
     if (isFine === undefined) return undefined
     if (isFine) continue
     const half = names.length >> 1
     if (half === 0) lacking.push(...names)
-    else open.push({ scope, names: names.slice(0, half) }, { scope, names: names.slice(half) })
+    else
+      open.push({ ...named, names: names.slice(0, half) }, { ...named, names: names.slice(half) })
   }
   return lacking
 }

@@ -184,13 +184,8 @@ function engineCall(
 /**
  * The policy names in `/v1/<cluster>/<token>/<scope>/<phase>/<policy>…`, ignoring empty segments. A
  * path without names selects every policy. In Kyverno a trailing slash would select none and admit
- * everything.
+ * everything. The last segment may hold the hashes instead.
  */
-export function parsePolicyNames(path: string): string[] {
-  return parseWebhookPath(path).policies
-}
-
-/** Splits a webhook's path into its policy names and the last segment, if that holds the hashes. */
 export function parseWebhookPath(path: string): { policies: string[]; hashes: string | undefined } {
   const policies = path
     .split('/')

@@ -1,10 +1,7 @@
-import { sha256, toHex, utf8 } from '../bytes.ts'
 import { loadRegex } from '../cel/regex/load.ts'
 import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../limits/review.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '../limits/webhook.ts'
-import { selectorKey } from '../policy/selector.ts'
 import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
-import { describeLabelWebhooks, formatUrlHashes, URL_HASH_CHARS } from '../policy/url-hashes.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
@@ -24,6 +21,7 @@ import type {
   WebhookOptions,
   WebhookPhase,
 } from './types.ts'
+import { createUrlSegments } from './url-segment.ts'
 import { validateWebhookConfiguration } from './validate.ts'
 
 /**
@@ -89,15 +87,9 @@ async function hashUrls(
 ): Promise<Map<PolicySource, string>> {
   const segments = new Map<PolicySource, string>()
   if (policySet === undefined) return segments
-  const digest = async (text: string) => toHex(await sha256(utf8(text))).slice(0, URL_HASH_CHARS)
   const forms = sources.flatMap(({ base, variants }) => [base, ...variants])
-  const labelWebhooks = await digest(describeLabelWebhooks(forms))
-  for (const source of sources) {
-    // The webhook of a namespaced policy does not have the policy's selector.
-    const own = source.route === 'ivpol' ? source.base.matchConstraints.namespaceSelector : {}
-    const selector = await digest(selectorKey(own))
-    segments.set(source, formatUrlHashes({ policySet, selector, labelWebhooks }))
-  }
+  const getSegment = await createUrlSegments(policySet, forms)
+  for (const source of sources) segments.set(source, await getSegment(source.base))
   return segments
 }
 

@@ -6,7 +6,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
-import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
+import { describeRolloutOrder } from '#cli/common/rollout-order.ts'
 import { knownFileReason } from '#cli/files/file-reason.ts'
 import { makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -81,7 +81,7 @@ async function run(io: Io, options: BuildCommandOptions): Promise<ExitCode> {
     bundles: bundles.map((bundle) => ({ ...bundle, entry: path.relative('', bundle.entry) })),
     ...(options.budgets ? { cel } : {}),
   }
-  print(io, options.output, data, () => text(io, data) + ROLLOUT_ORDER)
+  print(io, options.output, data, () => text(io, data) + describeRolloutOrder(deployment))
   return options.budgets && [...bundles, ...cel].some(({ over }) => over.length > 0) ? 1 : 0
 }
 

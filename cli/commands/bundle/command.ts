@@ -5,7 +5,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
-import { ROLLOUT_ORDER } from '#cli/common/rollout-order.ts'
+import { describeRolloutOrder } from '#cli/common/rollout-order.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -75,7 +75,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   if (verdict.verdict === 'refused') throw new CommandError(verdict.reason)
   await writeWhole([{ file: out, content: text }])
   report(io, options.output, verdict)
-  if (options.output === 'text') io.out(ROLLOUT_ORDER)
+  if (options.output === 'text') io.out(describeRolloutOrder(deployment))
   return 0
 }
 

@@ -1,7 +1,7 @@
 import { readText } from '#cli/files/read.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { parsePolicyNames } from '#functions/middleware/review.ts'
+import { parseWebhookPath } from '#functions/middleware/review.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
 import { validateLabelSelector } from '#shared/apiserver/kinds/validation/selector.ts'
 import { causeText } from '#shared/apiserver/status.ts'
@@ -91,10 +91,12 @@ function parseWebhook(
     const message = `--applied ${file}: invalid webhook ${stringAt(webhook, 'name')}: ${causeText(error)}`
     throw new AdmissionError('CONFIG_INVALID', message)
   }
+  const { policies: names, hashes } = parseWebhookPath(path)
   return {
     scope,
     phase,
-    names: parsePolicyNames(path),
+    names,
+    hashes,
     reach: readReach(webhook),
   }
 }

@@ -6,7 +6,7 @@ import { checkCoverage } from './coverage.ts'
 import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpoints.ts'
 import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
-import { checkApplied, checkNames } from './names.ts'
+import { checkApplied, checkNames, checkUrlHashes } from './names.ts'
 import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
 import {
   checkBodyLimit,
@@ -122,10 +122,10 @@ async function checkFunctions(
     pod = mutated.pod
   } else diagnoses.push(...noMutate)
   const { applied } = probe.target
-  const coverage = applied ? checkCoverage(probe.target.cluster, applied) : []
+  const coverage = applied ? checkCoverage(probe.target, applied) : []
   const noValidate = skipRoute('validate')
   if (!noValidate) {
-    diagnoses.push(...(await checkValidate(probe, pod)))
+    diagnoses.push(...(await checkValidate(probe, pod)), ...(await checkUrlHashes(probe)))
     const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')
     if (isOther) diagnoses.push(await checkNames(probe))
     else if (!noMutate) diagnoses.push(...(await checkRemainingPolicies(probe, image, pod)))

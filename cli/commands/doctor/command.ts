@@ -106,6 +106,7 @@ async function toProbeTarget(
     ...(client && { client }),
     ...(ca && { ca }),
     policySet,
+    hasUrlHashes: deployment.config.staleWebhooks === 'evaluate',
     names,
     policies: own,
     groups: groupBySelector(cluster, own),
@@ -176,9 +177,10 @@ there is neither, it has no image, and the functions call no registry. A policy 
 error, as when a registry or key service refuses the functions, fails the check, also under Audit
 and in audit mode. It warns if a policy rejects --image, or if none checks it.
 
-A webhook that names a policy which the functions lack denies everything. Where other policies are
-deployed, "names" says whether the webhooks of these files can be applied; with --applied, "applied"
-says whether these files can be deployed. docs/guides/clusters.md#changing-policies has the order.
+Without staleWebhooks: evaluate, a webhook that names a policy which the functions lack denies
+everything. Where other policies are deployed, "names" says whether the webhooks of these files can
+be applied; with --applied, "applied" says whether these files can be deployed, and warns of stale
+webhooks. See docs/guides/clusters.md#changing-policies.
 
 With --applied, "coverage" fails if the applied webhooks match fewer requests than those that
 \`countersign webhooks\` generates now (by rules, selectors, matchPolicy or match conditions). It

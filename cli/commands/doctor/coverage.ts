@@ -1,11 +1,10 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { findGaps, findNarrowingTerms } from '#shared/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/webhook/generate.ts'
 import type { WebhookReach } from '#shared/webhook/reach.ts'
 import { formatNames } from './names.ts'
 import { truncate } from './reviews.ts'
-import { type AppliedWebhooks, type Diagnosis, fail, ok, warn } from './types.ts'
+import { type AppliedWebhooks, type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }
@@ -20,11 +19,14 @@ interface Difference {
  * Checks that the applied webhooks match every request that `countersign webhooks` would match now.
  * The functions cannot detect a request that is never sent.
  */
-export function checkCoverage(cluster: ClusterConfig, applied: AppliedWebhooks): Diagnosis[] {
+export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Diagnosis[] {
+  const { cluster } = target
+  const stale = listStaleWebhooks(target, applied)
   const compared = applied.needed.filter(({ phase }) => phase === 'validate' || applied.hasMutating)
   const found = compared.map((need) => {
     const webhooks = findWebhooksFor(need, applied)
-    const { unsent, weaker } = findGaps(need.webhook, webhooks)
+    const others = stale.flatMap(({ phase, reach }) => (phase === need.phase && reach) || [])
+    const { unsent, weaker } = findGaps(need.webhook, [...new Set([...webhooks, ...others])])
     const about = (texts: string[]) => texts.map((text) => ({ need, text }))
     const beyond = cluster.api === undefined ? findMissingSelectors(need, webhooks) : []
     return { unsent: about(unsent), others: about([...weaker, ...beyond]) }
@@ -48,6 +50,16 @@ export function checkCoverage(cluster: ClusterConfig, applied: AppliedWebhooks):
   return diagnoses.length > 0
     ? diagnoses
     : [ok(CHECK, 'the webhooks cover all requests that the policies match')]
+}
+
+/** The webhooks for which functions built from the local files evaluate every policy. */
+function listStaleWebhooks(
+  { hasUrlHashes, policySet }: ProbeTarget,
+  { webhooks }: AppliedWebhooks,
+) {
+  return webhooks.filter(
+    ({ hashes }) => hasUrlHashes && hashes !== undefined && !hashes.startsWith(`${policySet}-`),
+  )
 }
 
 /** Finds the applied webhooks that call this policy. A URL without names calls all of its scope. */

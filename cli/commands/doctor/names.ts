@@ -3,19 +3,40 @@ import {
   listNamedPolicies,
   type NamedPolicies,
 } from '#functions/fleet/deployment-check.ts'
+import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/review.ts'
 import { createTestPod } from './pods.ts'
-import { type Probe, review, truncate } from './reviews.ts'
+import { type Probe, review, truncate, withLocalHashes } from './reviews.ts'
 import { type AppliedWebhook, type Diagnosis, fail, ok, skip, warn } from './types.ts'
 
 const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 
+/** Checks that the functions accept a URL with hashes. Reports only if they do not. */
+export async function checkUrlHashes(probe: Probe): Promise<Diagnosis[]> {
+  if (!probe.target.hasUrlHashes) return []
+  const unnamed = await withLocalHashes(probe.target, { scope: 'ivpol', names: [] })
+  const response = await validate(probe, unnamed)
+  if (response?.auditAnnotations[AUDIT_NOT_LOADED] === undefined) return []
+  return [
+    fail(
+      'stale webhooks',
+      'the functions are from a version without staleWebhooks, and would deny every webhook generated from the local files',
+      'build and deploy before you apply the webhooks',
+    ),
+  ]
+}
+
 /** Checks that webhooks generated from the local files name only policies that are deployed. */
 export async function checkNames(probe: Probe): Promise<Diagnosis> {
   const check = 'names'
-  const lacking = await askForUndeployed(probe, listNamedPolicies(probe.target.names))
+  const local = listNamedPolicies(probe.target.names).map((named) =>
+    withLocalHashes(probe.target, named),
+  )
+  const lacking = await askForUndeployed(probe, await Promise.all(local))
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
   if (lacking.length === 0) {
-    return ok(check, 'all local policies are deployed: their webhooks can be applied')
+    return probe.target.hasUrlHashes
+      ? ok(check, 'the functions accept the webhooks of the local files: they can be applied')
+      : ok(check, 'all local policies are deployed: their webhooks can be applied')
   }
   return fail(
     check,
@@ -37,6 +58,15 @@ export async function checkApplied(
       check,
       `the webhooks name ${formatNames(lacking)}, which the functions do not have, so they deny everything`,
       'deploy the missing policies, or apply `countersign webhooks` without them',
+    )
+  }
+  const { hasUrlHashes, policySet } = probe.target
+  const isCurrent = ({ hashes }: NamedPolicies) => hashes?.startsWith(`${policySet}-`)
+  if (hasUrlHashes && !applied.every(isCurrent)) {
+    return warn(
+      check,
+      'the webhooks were not generated from the local files; once those are deployed, the functions evaluate all policies for each webhook, with a warning',
+      'run `countersign sync`, before or after you deploy',
     )
   }
   const removed = applied.flatMap(({ scope, names }) =>
@@ -70,12 +100,21 @@ function findUncovered(
   return names.filter((name) => !asked.some((each) => each.length === 0 || each.includes(name)))
 }
 
-function askForUndeployed(probe: Probe, groups: readonly NamedPolicies[]) {
-  return findUndeployed(groups, async (named) => {
-    // Without an image, so that no registry is asked.
-    const reviewed = await review(probe, 'validate', createTestPod(), named)
-    return reviewed.status === 'answered' ? reviewed.response : undefined
+/** The names for which the functions deny. Those that evaluate a stale webhook deny for none. */
+async function askForUndeployed(probe: Probe, groups: readonly NamedPolicies[]) {
+  let isEvaluated = false
+  const lacking = await findUndeployed(groups, async (named) => {
+    const response = await validate(probe, named)
+    isEvaluated ||= response?.auditAnnotations[AUDIT_STALE_WEBHOOK] !== undefined
+    return response
   })
+  return lacking && isEvaluated ? [] : lacking
+}
+
+async function validate(probe: Probe, named: NamedPolicies) {
+  // Without an image, so that no registry is asked.
+  const reviewed = await review(probe, 'validate', createTestPod(), named)
+  return reviewed.status === 'answered' ? reviewed.response : undefined
 }
 
 /** Names in quotes, sorted, and cut short if they are many. */

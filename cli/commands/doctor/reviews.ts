@@ -9,6 +9,7 @@ import { createDryRunReview } from '#shared/fleet/dry-run.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
+import { createUrlSegments } from '#shared/webhook/url-segment.ts'
 import type { Caller, TimedResponse } from './caller.ts'
 import { buildRouteUrl, type Endpoint, findEndpoint } from './endpoints.ts'
 import { diagnoseFindings, getFindings } from './findings.ts'
@@ -30,13 +31,29 @@ type Reviewed =
   | { status: 'answered'; response: AcceptedResponse; answered: TimedResponse }
   | { status: 'unusable'; reason: string; answered: TimedResponse }
 
+/** Adds the hashes that the local files would put into a URL with these names. */
+export async function withLocalHashes(
+  { hasUrlHashes, policySet, policies }: ProbeTarget,
+  named: NamedPolicies,
+): Promise<NamedPolicies> {
+  if (!hasUrlHashes) return named
+  const first = policies.find(
+    ({ name, namespace }) =>
+      named.scope === 'ivpol' && namespace === undefined && name === named.names[0],
+  )
+  const getSegment = await createUrlSegments(policySet, policies)
+  return { ...named, hashes: await getSegment(first) }
+}
+
 /** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */
 export async function review(
   { caller, target, endpoints }: Probe,
   phase: Phase,
   object: Record<string, unknown>,
-  named: NamedPolicies | undefined = target.groups[0],
+  given?: NamedPolicies,
 ): Promise<Reviewed> {
+  const [group] = target.groups
+  const named = given ?? (group && (await withLocalHashes(target, group)))
   const { uid, body } = createDryRunReview(object)
   const url = `${buildRouteUrl(target, findEndpoint(endpoints, phase), phase, named)}?timeout=${getTimeout(target.cluster, phase)}s`
   const answered = await caller.post(url, body)
@@ -162,28 +179,32 @@ function diagnosePhase(
 export function diagnosePolicySet(
   check: string,
   deployed: unknown,
-  { expected, cluster }: { expected: string; cluster: string },
+  { expected, cluster, isAnyOrder }: { expected: string; cluster: string; isAnyOrder?: boolean },
 ): Diagnosis {
+  const order = isAnyOrder
+    ? ''
+    : '. If a policy was removed, apply `countersign webhooks` before you deploy (docs/guides/clusters.md#changing-policies)'
   if (deployed === expected) return ok(check, `policy set ${deployed}, matching the local files`)
   return typeof deployed !== 'string'
     ? fail(check, 'the response has no policy set', 'deploy the functions of this version')
     : fail(
         check,
         `policy set ${truncate(deployed)} is deployed, but the local files have ${expected}`,
-        `run \`countersign build\` and deploy: the policies, exceptions or policy list of ${cluster} differ from the deployed ones. If a policy was removed, apply \`countersign webhooks\` before you deploy (docs/guides/clusters.md#changing-policies)`,
+        `run \`countersign build\` and deploy: the policies, exceptions or policy list of ${cluster} differ from the deployed ones${order}`,
       )
 }
 
 function diagnosePolicies(
   check: string,
   reviewed: Reviewed,
-  { policySet, cluster }: ProbeTarget,
+  { policySet, cluster, hasUrlHashes }: ProbeTarget,
 ): Diagnosis {
   return reviewed.status === 'unusable'
     ? skip(check, 'skipped because the response was invalid')
     : diagnosePolicySet(check, reviewed.response.auditAnnotations[AUDIT_POLICY_SET], {
         expected: policySet,
         cluster: cluster.name,
+        isAnyOrder: hasUrlHashes,
       })
 }
 

@@ -50,7 +50,9 @@ export interface ProbeTarget {
   ca?: string
   /** What the audit annotation `image-policy-set` has to be. */
   policySet: string
-  /** The same for image reviews, which may use fewer policies. */
+  /** True if the local files have `staleWebhooks: evaluate`. */
+  hasUrlHashes: boolean
+  /** The policy set of image reviews, which may use fewer policies. */
   reviewedPolicySet: string
   /** The policies that the local files grant to the cluster. */
   names: ClusterPolicies['names']

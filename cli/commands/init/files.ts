@@ -39,6 +39,8 @@ kms:
         env: ${SEAL_VARIABLE}`
   return `# Countersign configuration. It contains no secrets. Check it with \`countersign lint\`.
 policies: policies
+# Lets you deploy changed policies and update the clusters' webhooks in either order.
+staleWebhooks: evaluate
 # The URL that clusters call. Set it after you deploy.
 endpoint: ${endpoint}
 outcomes:

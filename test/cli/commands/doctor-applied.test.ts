@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { countersign } from '../harness.ts'
-import { deploy, doctor, folder, POLICY, TOKEN, useDoctorProject } from './doctor-setup.ts'
+import { CONFIG, deploy, doctor, folder, POLICY, TOKEN, useDoctorProject } from './doctor-setup.ts'
 
 useDoctorProject()
 
@@ -67,6 +67,44 @@ describe('doctor, while policies change', () => {
     const { of } = await doctorWith(endpoint, applied)
     const said = [of('names'), of('applied')].map((each) => each && `${each.status}: ${each.found}`)
     expect(said).toEqual(expected)
+  })
+
+  const STALE = expect.stringMatching(/^warn: the webhooks were not generated from the local files/)
+  const ACCEPTED = 'ok: the functions accept the webhooks of the local files: they can be applied'
+
+  /** Like `havePolicies`; a first word `deny` leaves `staleWebhooks: evaluate` out of the config. */
+  async function haveFiles(keys: string): Promise<void> {
+    const setting = keys.startsWith('deny ') ? '' : 'staleWebhooks: evaluate\n'
+    await writeFile(path.join(folder, 'countersign.yaml'), setting + CONFIG)
+    await havePolicies(keys.replace(/^deny /, ''))
+  }
+
+  test.each([
+    ['nothing is to be done', 'a shop/b', 'a shop/b', 'a shop/b', undefined, DEPLOYABLE],
+    ['a rename can begin with either step', 'a', 'a', 'b', ACCEPTED, STALE],
+    ['a deployed rename only needs a sync', 'a', 'b', 'b', undefined, STALE],
+    ['an applied rename only needs a deployment', 'b', 'a', 'b', ACCEPTED, DEPLOYABLE],
+    ['webhooks without hashes need a sync', 'deny a', 'a', 'a', undefined, STALE],
+    ['functions that still deny need the old order', 'a b', 'deny a', 'a b', LACKS_B, DENYING],
+  ])('says under evaluate that %s', async (_, cluster, functions, files, ...expected) => {
+    await haveFiles(cluster)
+    const applied = await webhooks()
+    await haveFiles(functions)
+    const endpoint = await deploy()
+    await haveFiles(files)
+    const { of } = await doctorWith(endpoint, applied)
+    const said = [of('names'), of('applied')].map((each) => each && `${each.status}: ${each.found}`)
+    expect(said).toEqual(expected)
+    expect(of('coverage')?.status).toBe('ok')
+    expect(of('stale webhooks')).toBeUndefined()
+  })
+
+  test('fails for functions that take the hashes in a URL for a name', async () => {
+    const rewrite = (url: string) => url.replace('.hash.countersign.dev', '')
+    await haveFiles('deny a')
+    const older = await deploy({ rewrite })
+    await haveFiles('a')
+    expect((await doctor(older)).of('stale webhooks')?.status).toBe('fail')
   })
 
   test.each([

@@ -49,6 +49,8 @@ export interface Diagnostics {
   hangUp?: (path: string) => boolean
   /** Answers in place of the functions: a status, or a body. */
   answer?: (path: string) => number | string | undefined
+  /** Changes the path that the functions see. */
+  rewrite?: (path: string) => string
   /** Collects the text of each answer. */
   answers?: string[]
 }
@@ -65,7 +67,7 @@ export async function deploy(errors: Diagnostics = {}): Promise<string> {
       return
     }
     const body = Buffer.concat(chunks)
-    const url = `https://door.example${request.url}`
+    const url = `https://door.example${errors.rewrite?.(request.url ?? '') ?? request.url}`
     const headers = { 'content-type': request.headers['content-type'] ?? '' }
     const init = { method: request.method ?? 'GET', headers }
     const own = errors.answer?.(request.url ?? '')

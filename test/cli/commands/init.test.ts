@@ -39,6 +39,7 @@ describe('init', () => {
     expect(await names()).toEqual(PLAIN)
     const config = await read('countersign.yaml')
     expect(config).toContain(hashOf(tokenIn(out)))
+    expect(config).toContain('\nstaleWebhooks: evaluate\n')
     expect(config).toContain('endpoint: https://a.example.com/x\n')
     expect(await read('policies/signed-images.yaml')).toContain('validationActions: [Audit]')
     const guide = await read('README.md')
