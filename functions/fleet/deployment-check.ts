@@ -1,5 +1,5 @@
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
-import { AUDIT_NOT_LOADED } from '#functions/middleware/review.ts'
+import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/review.ts'
 import type { AcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 
 const SCOPES = ['ivpol', 'nivpol'] as const
@@ -57,6 +57,11 @@ export async function findUndeployed(
       open.push({ ...named, names: names.slice(0, half) }, { ...named, names: names.slice(half) })
   }
   return lacking
+}
+
+/** True if the functions took the URL for a stale webhook's, and evaluated all their policies. */
+export function isEvaluatedAsStale({ auditAnnotations, status }: AcceptedResponse): boolean {
+  return auditAnnotations[AUDIT_STALE_WEBHOOK] !== undefined && Number(status?.code ?? 0) < 429
 }
 
 function hasAll(response: AcceptedResponse | undefined): boolean | undefined {

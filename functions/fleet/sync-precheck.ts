@@ -15,6 +15,7 @@ import { withTimeout } from '#shared/timeout.ts'
 import {
   findUndeployed,
   getWebhookPath,
+  isEvaluatedAsStale,
   listNamedPolicies,
   type NamedPolicies,
 } from './deployment-check.ts'
@@ -65,17 +66,20 @@ async function checkPolicies(check: Precheck): Promise<string[]> {
   const deployed = [await getPolicySet(check, 'validate'), await getPolicySet(check, 'mutate')]
   const other = deployed.find((each) => each !== policySet)
   if (other === undefined) return []
-  const lacking = await findUndeployed(listNamedPolicies(names), (named) =>
-    review(check, 'validate', named),
-  )
+  // The local config may say `evaluate` while the deployed one still denies.
+  let isEvaluated = false
+  const lacking = await findUndeployed(listNamedPolicies(names), async (named) => {
+    const response = await review(check, 'validate', named)
+    isEvaluated ||= isEvaluatedAsStale(response)
+    return response
+  })
   if (lacking?.length === 0)
     return [`policy set ${other} is deployed, but these policies are ${policySet}: deploy them`]
   const found =
     lacking === undefined
       ? 'the validate function did not report its policies'
       : `not deployed: ${lacking.toSorted().join(', ')}`
-  if (deployment.config.staleWebhooks === 'evaluate')
-    return [`${found}; the deployed policies decide until you deploy these`]
+  if (isEvaluated) return [`${found}; the deployed policies decide until you deploy these`]
   const message = `${found}; webhooks that name a missing policy deny everything: deploy first, or deploy staleWebhooks: evaluate`
   throw new AdmissionError('CONFIG_INVALID', message)
 }

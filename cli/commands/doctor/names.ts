@@ -1,9 +1,10 @@
 import {
   findUndeployed,
+  isEvaluatedAsStale,
   listNamedPolicies,
   type NamedPolicies,
 } from '#functions/fleet/deployment-check.ts'
-import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/review.ts'
+import { AUDIT_NOT_LOADED } from '#functions/middleware/review.ts'
 import { createTestPod } from './pods.ts'
 import { type Probe, review, truncate, withLocalHashes } from './reviews.ts'
 import { type AppliedWebhook, type Diagnosis, fail, ok, skip, warn } from './types.ts'
@@ -105,7 +106,7 @@ async function askForUndeployed(probe: Probe, groups: readonly NamedPolicies[]) 
   let isEvaluated = false
   const lacking = await findUndeployed(groups, async (named) => {
     const response = await validate(probe, named)
-    isEvaluated ||= response?.auditAnnotations[AUDIT_STALE_WEBHOOK] !== undefined
+    isEvaluated ||= response !== undefined && isEvaluatedAsStale(response)
     return response
   })
   return lacking && isEvaluated ? [] : lacking
