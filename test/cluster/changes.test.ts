@@ -1,18 +1,15 @@
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { readBlocks } from './parts/guide.ts'
 import { underLoad } from './parts/load.ts'
 import { outcomesOf, pod } from './parts/objects.ts'
 import { matching, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
 import { type Result, succeeded } from './parts/workspace.ts'
 
-const GUIDE = readFileSync(new URL('../../docs/guides/clusters.md', import.meta.url), 'utf8')
-
 /** Runs a block of commands under a heading of the guide. Only the doctor's image is changed, to one of the local registry. */
 async function follow(heading: string, block = 0): Promise<Result> {
-  const section = GUIDE.split(/^##+ /m).find((each) => each.startsWith(`${heading}\n`)) ?? ''
-  const script = [...section.matchAll(/```sh\n(.*?)```/gs)][block]?.[1]
-  if (script === undefined) throw new Error(`the guide has no commands under "${heading}"`)
+  const script = readBlocks('clusters.md', heading, 'sh')[block]
+  if (script === undefined) throw new Error(`the guide has too few commands under "${heading}"`)
   const result = await stage.project.shell(
     script.replace('countersign doctor', `$& --image ${images.signed.pinned}`),
   )
@@ -21,16 +18,41 @@ async function follow(heading: string, block = 0): Promise<Result> {
 }
 
 const named = (...names: string[]) => ({ policies: names.map((name) => stage.policy(name)) })
-const apply = async () => succeeded(await follow('Apply'))
+const apply = async () => succeeded(await follow('Apply with kubectl'))
 /** The mark on the doctor's line about what the cluster has applied. */
-const check = async () => /^(\w+) +applied /m.exec((await follow('Check')).stdout)?.[1]
+const check = async () =>
+  /^(\w+) +applied /m.exec((await follow('Check the applied webhooks')).stdout)?.[1]
 
 /** The doctor's lines about what the cluster sends. */
-const coverage = async () => (await follow('Check')).stdout.match(/^\w+ +coverage .*/gm)?.join('\n')
+const coverage = async () =>
+  (await follow('Check the applied webhooks')).stdout.match(/^\w+ +coverage .*/gm)?.join('\n')
 
 async function deploy(): Promise<void> {
   await stage.project.deploy()
-  succeeded(await follow('Deploy'))
+  await stage.project.countersign(
+    `doctor --cluster prod-eu --token-file cluster.token --image ${images.signed.pinned}`,
+  )
+}
+
+const sync = async () => succeeded(await follow('Changing policies'))
+
+/** The policies before any change under `staleWebhooks: evaluate`, and after each kind of change. */
+function listChanges() {
+  const about = (name: string, expression: string) =>
+    stage.policy(name, { matchImageReferences: [{ expression }] })
+  const isUnsigned = `ref.startsWith('${images.unsigned.tag.replace(/:[^:]*$/, '')}:')`
+  const before = [stage.policy('signed'), stage.policy('second', ownWebhooks('second'))]
+  return {
+    before,
+    // One policy is split, and what refuses the unsigned image has a name that no webhook knows.
+    split: [
+      about('signed', `!${isUnsigned}`),
+      about('second', `!${isUnsigned}`),
+      about('rest', isUnsigned),
+    ],
+    // Every name that the webhooks know is gone, and so is every cluster-wide policy.
+    moved: [stage.policy(`${ns.name}/renamed`)],
+  }
 }
 
 /** Beside `signed`, two policies that each need a companion. */
@@ -71,7 +93,28 @@ describeCluster('changes to a running installation', () => {
     expect(stage.functions.calls.at(-1)?.status).toBe(404)
   })
 
-  test('a policy is renamed under load, by adding one and removing one, without a wrong verdict', async () => {
+  test('under evaluate, policies change and roll back under load in either order, without a wrong verdict', async () => {
+    const { project } = stage
+    const { before, split, moved } = listChanges()
+    const write = (policies: object[]) => async () =>
+      project.write({ policies, cluster: { context: 'test' }, staleWebhooks: 'evaluate' })
+    const warnings = async () =>
+      (await ns.kubectl('create --dry-run=server -f -', pod(images.signed.tag))).stderr
+    const isStale = async () => expect(await warnings()).toMatch(/^Warning: .*countersign sync`\n$/)
+    const isCurrent = async () => expect(await warnings()).toBe('')
+    await stage.install({ policies: before })
+    // The deployed functions still say deny, whatever the files say.
+    await write(moved)()
+    await expect(sync()).rejects.toThrow('deploy first')
+    await underLoad(write(before), project.deploy, isStale, sync, isCurrent)
+    for (const policies of [split, before])
+      await underLoad(write(policies), project.deploy, isStale, sync, isCurrent)
+    for (const policies of [moved, before])
+      await underLoad(write(policies), sync, isStale, project.deploy, isCurrent)
+    await expect.poll(() => ns.audited()).toContain('image-policy-stale-webhook')
+  })
+
+  test('under deny, a policy is renamed under load, by adding one and removing one, without a wrong verdict', async () => {
     await stage.install(named('old'))
     stage.project.write(named('old', 'new'))
     await underLoad(deploy)
@@ -80,7 +123,7 @@ describeCluster('changes to a running installation', () => {
     expect(outcomesOf(await ns.create(pod(images.signed.tag)))).toEqual({ new: 'pass' })
   })
 
-  test('a removal that is deployed first, against the doctor, denies all until it is applied', async () => {
+  test('under deny, a removal that is deployed first, against the doctor, denies all until it is applied', async () => {
     await stage.install(named('signed', 'old'))
     stage.project.write(named('signed'))
     expect(await check()).toBeOneOf(['warn', 'FAIL'])
@@ -130,7 +173,7 @@ describeCluster('changes to a running installation', () => {
       await stage.plane.kubectl(`patch ${name.trim()} --type=json -p ${JSON.stringify(patch)}`),
     )
     await apply()
-    expect((await follow('Check')).stdout).toMatch(
+    expect((await follow('Check the applied webhooks')).stdout).toMatch(
       /^FAIL +coverage .* objectSelector requires app in \(one\)\n.*`kubectl replace -f -`/m,
     )
     succeeded(await stage.plane.kubectl('replace -f -', await stage.project.webhooks()))
@@ -164,14 +207,14 @@ describeCluster('changes to a running installation', () => {
 
   test('companions are deleted by their labels, and the webhooks stay', async () => {
     await installWithCompanions()
-    succeeded(await follow('Apply', 1))
+    succeeded(await follow('Apply with kubectl', 1))
     expect(await companions()).toBe('')
     expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(UNSIGNED)
   })
 
   test('after the last policy nothing is left, and nobody is asked', async () => {
     await installWithCompanions()
-    succeeded(await follow('The last policy'))
+    succeeded(await follow('Remove the webhooks'))
     await ns.create(pod(images.unsigned.tag))
     expect(ns.calls()).toEqual([])
     expect(await companions()).toBe('')

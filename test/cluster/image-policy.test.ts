@@ -1,9 +1,11 @@
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { readBreakGlassCommand, readBreakGlassException } from './parts/guide.ts'
 import { pod, workload } from './parts/objects.ts'
 import type { Outside } from './parts/outside.ts'
 import { matching, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { succeeded } from './parts/workspace.ts'
 
 const DENIED = `image policy webhook backend denied one or more images: Policy signed failed: ${UNSIGNED}`
 
@@ -13,6 +15,7 @@ async function prepare({ project, policy, workspace }: Outside): Promise<string[
   project.write({
     policies: [
       policy('signed', { matchConstraints: matching(['pods', 'pods/ephemeralcontainers']) }),
+      readBreakGlassException(),
     ],
     cluster: { imageReview: true },
   })
@@ -56,6 +59,17 @@ function scenarios(): void {
     await ns.create(workload('Deployment', images.unsigned.pinned))
     await expect.poll(() => ns.events()).toContain(DENIED)
     expect(await ns.list('Pod')).toEqual([])
+  })
+
+  test("the runbook's annotation lets a Pod in without the registry, and only in its namespace", async () => {
+    const shop = await stage.namespace('shop')
+    const command = readBreakGlassCommand(images.unsigned.pinned)
+    const refusalOf = async (script: string) => (await stage.project.shell(script)).stderr
+    expect(await refusalOf(command.replace(/--annotations.*/, ''))).toContain(DENIED)
+    expect(await refusalOf(command.replace('INC-1234', ''))).toContain(DENIED)
+    expect(await refusalOf(command.replace('--namespace shop', `-n ${ns.name}`))).toContain(DENIED)
+    succeeded(await stage.registry.while('down', () => stage.project.shell(command)))
+    await expect.poll(() => shop.audited()).toContain('image-policy-exceptions')
   })
 
   test('while the function is down, only what the API server has an answer for gets in', async () => {

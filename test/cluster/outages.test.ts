@@ -1,8 +1,15 @@
 import { describe, expect, test } from 'vitest'
 import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
+import {
+  readBlocks,
+  readBreakGlassCommand,
+  readBreakGlassException,
+  readSection,
+} from './parts/guide.ts'
 import { outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, matching, ownWebhooks, trusting } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { succeeded } from './parts/workspace.ts'
 
 const STATES = [
   ['down', /EOF|connection reset/],
@@ -13,6 +20,23 @@ const STATES = [
 function impatient(...phases: string[]): object {
   const seconds = (phase: string) => (phases.includes(phase) ? 2 : 30)
   return { timeouts: { mutateSeconds: seconds('mutate'), validateSeconds: seconds('validate') } }
+}
+
+/** Runs a line of the runbook's commands for the label, in the test's namespace. */
+async function labelNamespace(line: number): Promise<void> {
+  const [commands] = readBlocks('operations.md', 'Let workloads in now', 'sh')
+  succeeded(await stage.project.shell(commands.split('\n')[line]!.replace('shop', ns.name)))
+}
+
+/** The sum of our webhooks' series of a metric that the runbook names, by a word of its name. */
+async function readMetric(word: string, label = ''): Promise<number> {
+  const named = readSection('operations.md', 'Watch the API server').match(/apiserver_\w+/g)
+  const metric = named?.find((name) => name.includes(word))
+  return (await stage.plane.api('GET', '/metrics'))
+    .split('\n')
+    .filter((line) => line.startsWith(`${metric}{`) && line.includes(label))
+    .filter((line) => /[{,]name="[^"]*countersign\.dev"/.test(line))
+    .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0)
 }
 
 describeCluster('outages', () => {
@@ -38,10 +62,10 @@ describeCluster('outages', () => {
         const line = ['create -f -', pod(images.unsigned.tag)] as const
         await (await stage.namespace('kube-system')).kubectl(...line)
         expect(await ns.refusal(...line)).toContain('failed calling webhook')
-        await ns.kubectl(`label namespace/${ns.name} countersign.dev/break-glass=outage`)
+        await labelNamespace(0)
         await expect.poll(() => ns.attempt(...line)).toMatchObject({ code: 0 })
       })
-      await ns.kubectl(`label namespace/${ns.name} countersign.dev/break-glass-`)
+      await labelNamespace(1)
       await expect
         .poll(
           async () =>
@@ -67,6 +91,57 @@ describeCluster('outages', () => {
         await expect.poll(() => ns.audited()).toContain('failed-open.validating')
       },
     )
+  })
+
+  describe('as the runbook handles them', () => {
+    const hasTeam = "request.name != 'unlabelled' || object.metadata.labels.team == 'a'"
+    installed(() => ({
+      policies: [
+        stage.policy('signed'),
+        stage.policy('open', {
+          failurePolicy: 'Ignore',
+          validationActions: ['Audit'],
+          matchConditions: [{ name: 'team', expression: hasTeam }],
+        }),
+        readBreakGlassException(),
+      ],
+    }))
+
+    test.each([
+      ['a denial', 'rejection', 'error_type="no_error"', {}, 'web'],
+      [
+        'a failed call',
+        'rejection',
+        'error_type="calling_webhook_error"',
+        { validate: 'down' },
+        'web',
+      ],
+      ['a call that fails open', 'fail_open', '', { validate: 'down' }, 'web'],
+      ['an error in a match condition', 'match_condition', '', {}, 'unlabelled'],
+    ] as const)('the API server counts %s', async (_, word, label, outage, name) => {
+      const before = await readMetric(word, label)
+      await stage.functions.while(outage, () =>
+        ns.refusal('create -f -', pod(images.unsigned.tag, { name })),
+      )
+      expect(await readMetric(word, label)).toBeGreaterThan(before)
+    })
+
+    test('the annotation lets a Pod and a Deployment past the webhooks', async () => {
+      const shop = await stage.namespace('shop')
+      const deployment = workload('Deployment', images.unsigned.tag)
+      expect(await shop.refusal('create -f -', deployment)).toContain(DENIED)
+      const command = readBreakGlassCommand(images.unsigned.tag)
+      const [, key = '', ticket] = /--annotations (\S+)=(\S+)/.exec(command) ?? []
+      const metadata = { annotations: { [key]: ticket } }
+      const patch = { metadata, spec: { template: { metadata } } }
+      const line = `patch --local -f - -o json --type merge -p ${JSON.stringify(patch)}`
+      const annotated = JSON.parse((await shop.kubectl(line, deployment)).stdout)
+      await stage.registry.while('down', async () => {
+        succeeded(await stage.project.shell(command))
+        await shop.create(annotated)
+        await expect.poll(() => shop.list('Pod')).toHaveLength(2)
+      })
+    })
   })
 
   describe('of mutate under Ignore', () => {

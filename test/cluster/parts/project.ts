@@ -16,6 +16,7 @@ const CLI = path.resolve(
 /** What a scenario wants of config, policies and webhooks. */
 export interface Setup {
   policies: readonly object[]
+  staleWebhooks?: 'evaluate'
   /** Members of `outcomes` in the config. */
   outcomes?: object
   /** `events` in the config. */
@@ -58,9 +59,10 @@ export function createProject(
       })
     },
 
-    write({ policies, outcomes, events, cluster }: Setup): void {
+    write({ policies, staleWebhooks, outcomes, events, cluster }: Setup): void {
       const config = {
         policies: 'policies',
+        staleWebhooks,
         endpoint: functions.url,
         outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] }, ...outcomes },
         events,

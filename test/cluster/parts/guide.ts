@@ -1,0 +1,30 @@
+import { readFileSync } from 'node:fs'
+import { parse } from 'yaml'
+
+/** The code blocks of one language under a heading of a page in docs/guides. Throws if there are none. */
+export function readBlocks(page: string, heading: string, language: string): [string, ...string[]] {
+  const blocks = readSection(page, heading).matchAll(/```(\w+)\n(.*?)```/gs)
+  const [first, ...rest] = [...blocks].flatMap(([, kind, code = '']) =>
+    kind === language ? code : [],
+  )
+  if (first === undefined) throw new Error(`${page} has no ${language} under "${heading}"`)
+  return [first, ...rest]
+}
+
+/** The text under a heading of a page in docs/guides. */
+export function readSection(page: string, heading: string): string {
+  const text = readFileSync(new URL(`../../../docs/guides/${page}`, import.meta.url), 'utf8')
+  return text.split(/^##+ /m).find((each) => each.startsWith(`${heading}\n`)) ?? ''
+}
+
+const BY_ANNOTATION = ['operations.md', 'Let one Pod in by annotation'] as const
+
+/** The runbook's break-glass exception, for the policy `signed`. */
+export function readBreakGlassException(): object {
+  return parse(readBlocks(...BY_ANNOTATION, 'yaml')[0].replace('signed-images', 'signed'))
+}
+
+/** The runbook's command that starts an annotated Pod, with this image. */
+export function readBreakGlassCommand(image: string): string {
+  return readBlocks(...BY_ANNOTATION, 'sh')[0].replace(/--image \S+/, `--image ${image}`)
+}
