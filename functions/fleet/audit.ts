@@ -10,6 +10,7 @@ import { toAdmissionError } from '#shared/errors.ts'
 import { AttestorTally } from '#shared/fleet/audit/attestors.ts'
 import { auditCluster, type ClusterOptions } from '#shared/fleet/audit/cluster.ts'
 import { getExitCode } from '#shared/fleet/audit/exit-code.ts'
+import { createPlanner } from '#shared/fleet/audit/plans.ts'
 import { describePolicy, whySkipped } from '#shared/fleet/audit/policies.ts'
 import type { AuditReport, ClusterAudit } from '#shared/fleet/audit/report.ts'
 import { createApiSource, createDumpSource } from '#shared/fleet/audit/resources.ts'
@@ -46,8 +47,7 @@ export async function auditClusters(
   const { now = Date.now } = platform
   const time = new Date(now()).toISOString()
   const options: ClusterOptions = {
-    policies: proposed ?? own,
-    current: proposed && own,
+    getPlan: createPlanner(proposed ?? own, proposed && own),
     live: deduplicateCalls(live ?? createLive(config, platform, createKms(platform))),
     context: createContextPorts(config, platform),
     tally: new AttestorTally(),
@@ -57,7 +57,7 @@ export async function auditClusters(
   }
   const limit = pLimit(CONCURRENT_CLUSTERS)
   const clusters = await Promise.all(targets.map((target) => limit(auditTarget, target, options)))
-  const policies = options.policies.filter(
+  const policies = (proposed ?? own).filter(
     (policy) =>
       policy.autogen === undefined &&
       targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),

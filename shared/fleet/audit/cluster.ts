@@ -1,14 +1,13 @@
 import pLimit from 'p-limit'
 import { AdmissionError } from '../../errors.ts'
 import { labelsIn, matchesLabels } from '../../policy/selector.ts'
-import type { CompiledPolicy } from '../../policy/types.ts'
 import type { AttestorTally } from './attestors.ts'
 import { EXCLUDED_BY_LABELS, type Exclusion, Namespaces } from './coverage.ts'
 import { createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
 import { listOwners, type Owned, readOwned } from './owners.ts'
+import type { SharedPlan } from './plans.ts'
 import { type RunningPod, readPod } from './pod.ts'
-import { type AuditedCluster, type AuditPlan, planAudit } from './policies.ts'
-import { createPodKey } from './reads.ts'
+import type { AuditedCluster } from './policies.ts'
 import { toRunningImages } from './replay.ts'
 import type { ClusterAudit, RunningImage } from './report.ts'
 import type { ObjectSource } from './resources.ts'
@@ -20,9 +19,7 @@ import { groupByOwner } from './workloads.ts'
 const CONCURRENT_PODS = 8
 
 export interface ClusterOptions extends JudgePorts {
-  policies: readonly CompiledPolicy[]
-  /** The policies in force, if `policies` are only proposed. */
-  current?: readonly CompiledPolicy[] | undefined
+  getPlan: (cluster: AuditedCluster) => Promise<SharedPlan>
   tally: AttestorTally
   /** Called as Pods are listed and judged. The audit waits for a promise that it returns. */
   onProgress?: ((step: 'listed' | 'judged', pods: number) => Promise<void> | undefined) | undefined
@@ -30,6 +27,7 @@ export interface ClusterOptions extends JudgePorts {
 
 /** Pods that the policies cannot tell apart. Only the first is kept. */
 interface PodGroup {
+  key: string
   first: RunningPod
   images: readonly RunningImage[]
   keepsTags: boolean
@@ -50,9 +48,8 @@ export async function auditCluster(
   source: ObjectSource,
   options: ClusterOptions,
 ): Promise<ClusterAudit> {
-  const plan = await planAudit(options.policies, cluster)
-  const current = options.current && (await planAudit(options.current, cluster))
-  const pods = await listPods(cluster, source, current ? [plan, current] : [plan])
+  const shared = await options.getPlan(cluster)
+  const pods = await listPods(cluster, source, shared)
   await options.onProgress?.('listed', pods.length)
   // These come after the Pods, so that the namespace and owner of a new Pod are among them.
   const namespaces = await Namespaces.list(source)
@@ -62,7 +59,7 @@ export async function auditCluster(
   // Each Pod under way listens to the signal, and Node warns if one signal has many listeners.
   const signal = AbortSignal.any([options.signal])
   const ports = { ...options, signal, context: { ...options.context, cluster: () => client } }
-  const judge = createGroupJudge(plan, current, ports)
+  const judge = createGroupJudge(shared, ports)
   const exclusions = new Map<string, Exclusion | undefined>()
   const findExclusion = ({ namespace, isSelected }: ListedPod) => {
     if (!exclusions.has(namespace))
@@ -74,7 +71,7 @@ export async function auditCluster(
       const { name, namespace, group } = pod
       const exclusion = findExclusion(pod)
       const verdict = exclusion
-        ? exclude(group, exclusion, current !== undefined)
+        ? exclude(group, exclusion, shared.current !== undefined)
         : await judge(group)
       await options.onProgress?.('judged', 1)
       return { name, namespace, owner: findTopOwner(pod), images: group.images, verdict }
@@ -88,11 +85,8 @@ export async function auditCluster(
 async function listPods(
   { pin, webhooks }: AuditedCluster,
   source: ObjectSource,
-  plans: readonly AuditPlan[],
+  { getKey }: SharedPlan,
 ): Promise<ListedPod[]> {
-  const getKey = createPodKey(
-    plans.flatMap((plan) => [...plan.policies.values()].map(({ policy }) => policy)),
-  )
   const groups = new Map<string, PodGroup>()
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
     const pod = readPod(stored)
@@ -100,6 +94,7 @@ async function listPods(
     const keepsTags = pin === 'pods' && hasController(pod)
     const key = `${keepsTags}${getKey(pod)}`
     const group = groups.get(key) ?? {
+      key,
       first: pod,
       images: toRunningImages(pod.containers),
       keepsTags,
@@ -112,11 +107,7 @@ async function listPods(
 }
 
 /** Returns a function that judges each group once. */
-function createGroupJudge(
-  plan: AuditPlan,
-  current: AuditPlan | undefined,
-  options: ClusterOptions,
-) {
+function createGroupJudge({ plan, current, share }: SharedPlan, options: ClusterOptions) {
   const judge = createPodJudge(plan, options)
   const before = current && { plan: current, judge: createPodJudge(current, options) }
   const limit = pLimit(CONCURRENT_PODS)
@@ -130,7 +121,7 @@ function createGroupJudge(
     return markNew({ plan, verdict }, { plan: before.plan, verdict: old })
   }
   return (group: PodGroup) => {
-    const verdict = verdicts.get(group) ?? limit(judgeOnce, group)
+    const verdict = verdicts.get(group) ?? share(group.key, () => limit(judgeOnce, group))
     verdicts.set(group, verdict)
     return verdict
   }

@@ -1,0 +1,209 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { renderPolicy } from '#cli/commands/init/policy.ts'
+import { readDeployment } from '#cli/common/deployment.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { auditClusters } from '#functions/fleet/audit.ts'
+import { readPod } from '#shared/fleet/audit/pod.ts'
+import { createPodKey } from '#shared/fleet/audit/reads.ts'
+import { KubeClient, type KubeTransport } from '#shared/fleet/client.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { runningPod, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
+import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
+
+let world: World
+let folder: string
+let images: PushedImage[]
+
+beforeAll(async () => {
+  world = await createWorld()
+  folder = await mkdtemp(path.join(tmpdir(), 'audit-'))
+  images = [await world.push('signed', ['release']), await world.push('unsigned', [])]
+})
+beforeEach(() => world.reset())
+afterAll(async () => {
+  await world.close()
+  await rm(folder, { recursive: true })
+})
+
+const refusal = (code: number) =>
+  Response.json(
+    { kind: 'Status', message: 'refused' },
+    { status: code, headers: { 'retry-after': '0' } },
+  )
+
+/** An API server with four Pods, one to a page. The odd ones are unsigned. */
+function createApi(
+  interfere: (path: string) => Response | undefined = () => undefined,
+): KubeTransport {
+  return async (address) => {
+    const url = new URL(address, 'https://api.test')
+    const at = Number(url.searchParams.get('continue'))
+    const { tagged, reference, digest } = images[at % 2]!
+    const lists: Record<string, object> = {
+      '/api/v1/pods': {
+        items: [runningPod(`web-${at}`, [[tagged, `${reference}@${digest}`]])],
+        metadata: { continue: at < 3 ? `${at + 1}` : '' },
+      },
+      '/api/v1/namespaces': { items: [storedNamespace('shop')] },
+    }
+    return interfere(address) ?? Response.json(lists[url.pathname] ?? { items: null })
+  }
+}
+
+async function audit(
+  apis: readonly KubeTransport[],
+  {
+    policy = policyText(world.keys),
+    own = [] as object[],
+    signal = new AbortController().signal,
+  } = {},
+) {
+  const clusters = apis.map((_, at) => ({ name: `prod-${at}`, ...own[at] }))
+  const file = await writeAuditProject(folder, world.registry.host, [policy], clusters)
+  const { deployment } = await readDeployment(file)
+  const targets = deployment.config.clusters.map((cluster, at) => ({
+    cluster,
+    connect: async () => new KubeClient(apis[at]!, signal),
+  }))
+  const platform = { env: {}, log: () => undefined, hash: nodeHash, maxBodyBytes: 0 }
+  const report = await auditClusters(deployment, targets, { platform, signal })
+  const failing = report.clusters.map(({ workloads }) =>
+    workloads.flatMap(({ findings }) => findings.flatMap(({ pods }) => pods)).join(),
+  )
+  return { report, failing }
+}
+
+test('no registry request is made twice, whatever the number of clusters and Pods', async () => {
+  // The condition reads the name, so every Pod is evaluated.
+  const spec = `  matchConditions: [{name: named, expression: "request.name != ''"}]`
+  const apis = Array.from({ length: 5 }, () => createApi())
+  const { failing } = await audit(apis, { policy: policyText(world.keys, { spec }) })
+  expect(failing).toEqual(apis.map(() => 'web-1,web-3'))
+  const requests = world.registry.requests.map(({ method, url }) => `${method} ${url}`)
+  expect(requests).toEqual([...new Set(requests)])
+})
+
+test("one cluster's exception does not reach another", async () => {
+  const policy = `${policyText(world.keys)}---
+apiVersion: policies.kyverno.io/v1
+kind: PolicyException
+metadata: {name: all, namespace: shop}
+spec:
+  policyRefs: [{name: signed, kind: ImageValidatingPolicy}]
+`
+  const own = [{ exceptions: ['shop/all'] }, { exceptions: [] }]
+  const { failing } = await audit([createApi(), createApi()], { policy, own })
+  expect(failing).toEqual(['', 'web-1,web-3'])
+})
+
+test.each([
+  ['a selector', '    namespaceSelector: {matchLabels: {tier: a}}'],
+  [
+    'a condition',
+    `  matchConditions: [{name: a, expression: "namespaceObject.metadata.labels.tier == 'a'"}]`,
+  ],
+])("%s gets each cluster's own labels of a namespace", async (_, spec) => {
+  const apis = ['a', 'b', 'a'].map((tier) =>
+    createApi((address) =>
+      address.includes('namespaces')
+        ? Response.json({ items: [storedNamespace('shop', { tier })] })
+        : undefined,
+    ),
+  )
+  const own = apis.map(() => ({ api: { server: 'https://api.shop.test', tokenEnv: 'API' } }))
+  const { failing } = await audit(apis, { policy: policyText(world.keys, { spec }), own })
+  expect(failing).toEqual(['web-1,web-3', '', 'web-1,web-3'])
+})
+
+test('everything is listed before anything is verified, and owners by their metadata', async () => {
+  const seen: string[] = []
+  const api: KubeTransport = (address, init) => {
+    const isMetadata = JSON.stringify(init.headers).includes('PartialObjectMetadataList')
+    seen.push(`${address.split('?')[0]} ${isMetadata} ${world.registry.requests.length}`)
+    return createApi()(address, init)
+  }
+  await audit([api])
+  expect([...new Set(seen)]).toEqual([
+    '/api/v1/pods false 0',
+    '/api/v1/namespaces false 0',
+    '/apis/apps/v1/replicasets true 0',
+    '/apis/batch/v1/jobs true 0',
+  ])
+})
+
+test.each([
+  ['expires', 410],
+  ['is throttled', 429],
+])('a list that %s half-way has every Pod once', async (_, code) => {
+  let times = 0
+  const api = createApi((address) =>
+    address.includes('continue=2') && times++ === 0 ? refusal(code) : undefined,
+  )
+  const { report, failing } = await audit([api])
+  expect(failing).toEqual(['web-1,web-3'])
+  expect(report).toMatchObject({ exitCode: 1, clusters: [{ pods: 4 }] })
+})
+
+const refusing = (part: string, code: number) => () =>
+  createApi((address) => (address.includes(part) ? refusal(code) : undefined))
+
+test.each<[string, () => KubeTransport, RegExp]>([
+  ['is down', () => () => Promise.reject(new Error('ECONNREFUSED')), /pods: ECONNREFUSED/],
+  ['forbids the Pods', refusing('pods', 403), /pods: refused \(403\)/],
+  ['forbids the Namespaces', refusing('namespaces', 403), /namespaces: refused \(403\)/],
+  ['forbids the Jobs', refusing('jobs', 403), /jobs: refused \(403\)/],
+  ['always throttles', refusing('pods', 429), /429/],
+  ['always lets the list expire', refusing('continue=2', 410), /410/],
+  ['answers with a web page', () => async () => new Response('<html>'), /unexpected response/],
+])('a cluster that %s is not clean, and the next is still reported', async (_, broken, message) => {
+  const { report, failing } = await audit([broken(), createApi()])
+  expect(report.clusters[0]?.error).toMatch(message)
+  expect({ failing, code: report.exitCode }).toEqual({ failing: ['', 'web-1,web-3'], code: 2 })
+})
+
+test('an audit that runs out of time reports no results, which would replace good ones', async () => {
+  const deadline = new AbortController()
+  const api = createApi((address) => {
+    if (address.includes('jobs')) world.registry.failures.add({ kind: 'stall' })
+    return undefined
+  })
+  const done = audit([api], { signal: deadline.signal })
+  await expect.poll(() => world.registry.requests.length, { timeout: 30_000 }).toBeGreaterThan(0)
+  deadline.abort()
+  expect((await done).report.clusters).toMatchObject([
+    { error: 'the audit did not finish in time', workloads: [] },
+  ])
+})
+
+test.each<[string, JsonObject[], boolean]>([
+  ['the names of their token volumes', [{ name: 'token-a' }, { name: 'token-b' }], true],
+  [
+    'an image volume by digest',
+    [{ name: 'a' }, { image: { reference: `a@sha256:${'1'.repeat(64)}` } }],
+    false,
+  ],
+  [
+    'an image volume by tag',
+    [{ image: { reference: 'a:1' } }, { image: { reference: 'a:2' } }],
+    false,
+  ],
+])(
+  "to init's policy, replicas that differ in their nodes and %s are alike: %j %s",
+  async (_, volumes, isAlike) => {
+    const getKey = await createPodKey(
+      await world.load([renderPolicy({ publicKey: world.keys.release })]),
+    )
+    const [a, b] = volumes.map((volume, at) => {
+      const spec = {
+        nodeName: `node-${at}`,
+        volumes: [volume],
+        containers: [{ name: 'c0', image: 'a' }],
+      }
+      return getKey(readPod({ ...runningPod(`web-${at}`, []), spec })!)
+    })
+    expect(a === b).toBe(isAlike)
+  },
+)
