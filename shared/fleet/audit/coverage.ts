@@ -39,8 +39,9 @@ export class Namespaces {
   /** Why the webhooks are not called for a namespace. One that a dump lacks has no break-glass label. */
   findExclusion(name: string, { webhooks }: AuditedCluster): Exclusion | undefined {
     const type = 'not-covered'
-    if (UNVERIFIED_NAMESPACES.includes(name))
-      return { type, message: `the webhooks always leave namespace ${name} out` }
+    const isSafe = webhooks?.safeSelectors !== false
+    if (isSafe && UNVERIFIED_NAMESPACES.includes(name))
+      return { type, message: `the webhooks leave namespace ${name} out` }
     const object = this.#objects.get(name)
     const labels = object && labelsIn(object)
     const isSelected = matchesNamespace(webhooks?.namespaceSelector, toRequestIn(name), labels)
@@ -49,7 +50,7 @@ export class Namespaces {
         type,
         message: `webhooks.namespaceSelector of the config leaves namespace ${name} out`,
       }
-    if (labels !== undefined && Object.hasOwn(labels, BREAK_GLASS_LABEL)) {
+    if (isSafe && labels !== undefined && Object.hasOwn(labels, BREAK_GLASS_LABEL)) {
       const message = `namespace ${name} has the label ${BREAK_GLASS_LABEL}, so nothing in it is verified`
       return { type, message, isBreakGlass: true }
     }

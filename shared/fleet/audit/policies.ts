@@ -18,7 +18,9 @@ export interface AuditedCluster {
   /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]
-  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'forceIgnore'>
+  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'forceIgnore'> & {
+    safeSelectors?: boolean
+  }
 }
 
 /** A policy as an audit evaluates it. */

@@ -283,6 +283,16 @@ spec:
       'a label in a condition',
       () => [policyWith(`  ${where("object.metadata.labels.app == 'b'")}`)],
     ],
+    [
+      'a condition that a creation does not decide',
+      () => [
+        policyWith(`  ${where("oldObject != null || object.?metadata.name.orValue('') == 'b'")}`),
+      ],
+    ],
+    [
+      'a test for a member of the request',
+      () => [policyWith(`  ${where("has(request.name) && request.name == 'b'")}`)],
+    ],
     ['the name in the request', () => [policyWith(`  ${where("request.name == 'b'")}`)]],
     [
       'the namespace in the request',
@@ -415,6 +425,12 @@ spec:
     expect(await judge('  failurePolicy: Ignore')).toEqual(['web fail'])
   })
 
+  test('kube-system is judged where the webhooks cover it', async () => {
+    const cluster = { webhooks: { safeSelectors: false } }
+    const system = unsignedPod('dns', { namespace: 'kube-system' })
+    expect((await audit([system], { cluster })).found).toEqual(['dns fail'])
+  })
+
   test('kube-system is not covered, and only break-glass makes that exit with 1', async () => {
     const system = unsignedPod('dns', { namespace: 'kube-system' })
     expect(await audit([system])).toMatchObject({ found: ['dns not-covered'], code: 0 })
@@ -538,7 +554,7 @@ describe('output', () => {
       / {2}fail {2}shop\/Pod\/=web\S+ {2}policy signed\n {4}every image must be signed\n/,
     )
     expect(out).toContain('attestor release: no signature')
-    expect(out).toContain('not-covered  1 Pod: the webhooks always leave namespace kube-system out')
+    expect(out).toContain('not-covered  1 Pod: the webhooks leave namespace kube-system out')
     expect(out).toContain(
       '2 workloads in 1 cluster: 1 failing, 0 unable to restart, 0 unknown, 1 not covered',
     )
