@@ -2,7 +2,6 @@ import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
-import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -19,6 +18,7 @@ import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import { getLocalVariables, toLocalDeployment } from '../simulate/own/local.ts'
 import { createProjectClients } from '../test/live.ts'
+import { connectChecked } from './connect.ts'
 
 export interface InputOptions {
   config: string
@@ -45,7 +45,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
   const targets: AuditTarget[] = clusters.map((cluster) =>
     dump
       ? { cluster, objects: dump }
-      : { cluster, connect: () => connectCluster(cluster, io, options) },
+      : { cluster, connect: () => connectChecked(cluster, config, io, options) },
   )
   const platform: Platform = {
     ...nodeNetwork,
