@@ -1,0 +1,221 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { parse, stringify } from 'yaml'
+import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import { AUDIT_RESOURCES } from '#shared/fleet/audit/resources.ts'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
+import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
+import { Namespace } from './parts/namespace.ts'
+import { pod, workload } from './parts/objects.ts'
+import { DENIED, trusting, UNSIGNED } from './parts/policies.ts'
+import type { Image } from './parts/registry.ts'
+import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { succeeded, Workspace } from './parts/workspace.ts'
+
+const MANUAL = readPage('docs/guides/fleet.md')
+
+const read = ({ folder }: Workspace, name: string) => readFileSync(path.join(folder, name), 'utf8')
+const idOf = ({ pinned }: Image) => pinned.replace(':1@', '@')
+
+/** Gives the namespace's pending Pods this `imageID`, as a kubelet would. */
+async function start(namespace: Namespace, count: number, imageID: string): Promise<void> {
+  await vi.waitFor(async () => expect(await namespace.list('Pod')).toHaveLength(count), 60_000)
+  const status = { name: 'app', image: 'other:1', imageID, ready: true, restartCount: 0 }
+  await namespace.runPods({ phase: 'Running', containerStatuses: [status] })
+}
+
+async function audit(line: string) {
+  const { code, stdout, stderr } = await stage.project.shell(`${line} -o json`)
+  expect(stdout, stderr).not.toBe('')
+  const report: AuditReport = JSON.parse(stdout)
+  const found = report.clusters.map(({ workloads }) =>
+    workloads.flatMap(({ kind, name, findings }) =>
+      findings.map(({ type, pods }) => `${kind} ${name} ${type} ${pods.length}`),
+    ),
+  )
+  return { code, report, found }
+}
+
+describeCluster('audit', () => {
+  const second = new Workspace()
+  let other: ControlPlane
+  afterAll(() => second.close())
+
+  beforeAll(async () => {
+    other = await startControlPlane(second, stage.tls, [])
+    const rules = AUDIT_RESOURCES.map(({ group, resource, verbs }) => ({
+      apiGroups: [group],
+      resources: [resource],
+      verbs,
+    }))
+    const role = { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'ClusterRole' }
+    succeeded(await other.kubectl('create -f -', { ...role, metadata: { name: 'audit' }, rules }))
+    succeeded(
+      await other.kubectl('create clusterrolebinding audit --clusterrole=audit --user=auditor'),
+    )
+    const [eu, us] = [stage.workspace, second].map((each) => JSON.parse(read(each, '.kube/config')))
+    const context = (name: string, cluster: string, user: string) => ({
+      name,
+      context: { cluster, user },
+    })
+    const as = (name: string) => ({ name, user: { ...us.users[0].user, as: name } })
+    stage.workspace.write('.kube/config', {
+      ...eu,
+      clusters: [
+        ...eu.clusters,
+        { ...us.clusters[0], name: 'us' },
+        { name: 'down', cluster: { server: 'https://127.0.0.1:1' } },
+      ],
+      users: [...eu.users, as('auditor'), as('stranger')],
+      contexts: [
+        ...eu.contexts,
+        context('prod-eu', 'test', 'test'),
+        context('prod-us', 'us', 'auditor'),
+        context('forbidden', 'us', 'stranger'),
+        context('down', 'down', 'test'),
+      ],
+    })
+  })
+
+  async function deleteWorkloads(): Promise<void> {
+    await ns.kubectl('delete deployments,replicasets,jobs,cronjobs,pods --all --force')
+    await vi.waitFor(async () => expect(await ns.list('Pod')).toEqual([]), 60_000)
+  }
+
+  test('two clusters are judged by what runs, and those that cannot be read are named', async () => {
+    const { signed, unsigned } = images
+    const moved = await stage.registry.push('moved', { key: 'team' })
+    const manifest = await fetch(`http://${idOf(signed).replace(/\/(.*)@/, '/v2/$1/manifests/')}`, {
+      headers: { accept: 'application/vnd.oci.image.manifest.v1+json' },
+    })
+    const { config } = (await manifest.json()) as { config: { digest: string } }
+    const rows = [
+      ['containerd', signed.tag, idOf(signed)],
+      ['docker', signed.tag, `docker-pullable://${idOf(signed)}`],
+      ['loaded', signed.tag, config.digest],
+      ['loaded-by-docker', unsigned.tag, `docker://${config.digest}`],
+      ['moved', moved.tag, idOf(moved)],
+      ['waiting', signed.tag, ''],
+    ] as const
+    for (const [at, [name, image, imageID]] of rows.entries()) {
+      await ns.create(pod(image, { name }))
+      await start(ns, at + 1, imageID)
+    }
+    await stage.registry.push('moved')
+
+    const us = new Namespace('default', other, stage.functions)
+    await us.create(workload('Deployment', unsigned.tag, {}, { replicas: 2 }))
+    await us.create(workload('CronJob', unsigned.tag, { name: 'nightly' }, { suspend: true }))
+    await us.kubectl('create job nightly-1 --from=cronjob/nightly')
+    await start(us, 3, idOf(unsigned))
+
+    await stage.install({ policies: [stage.policy('signed')] })
+    const own = parse(read(stage.workspace, 'countersign.yaml'))
+    const more = [{ name: 'prod-us' }, { name: 'forbidden' }, { name: 'down' }, { name: 'absent' }]
+    const added = [...more, { name: 'mistaken', context: 'prod-eu' }].map((each, at) => ({
+      ...each,
+      tokens: [`${at}`.padEnd(64, 'a')],
+    }))
+    stage.workspace.write(
+      'fleet.yaml',
+      stringify({ ...own, clusters: [...own.clusters, ...added] }),
+    )
+
+    const { code, found, report } = await audit('countersign audit --config fleet.yaml')
+    expect(found.slice(0, 2)).toEqual([
+      ['Pod loaded-by-docker unknown 1', 'Pod moved cannot-restart 1', 'Pod waiting unknown 1'],
+      ['CronJob nightly fail 1', 'Deployment web fail 2'],
+    ])
+    expect(report.clusters.map(({ error }) => error)).toEqual([
+      undefined,
+      undefined,
+      expect.stringMatching(/cannot list resource "pods".*403/),
+      expect.stringContaining('ECONNREFUSED'),
+      expect.stringContaining('kubeconfig context absent'),
+      expect.stringContaining('belong to cluster prod-eu'),
+    ])
+    expect(code).toBe(2)
+
+    const command = blockUnder(MANUAL, 'Audit').text.trim()
+    for (const line of [command, command.replace('-o json', '-o yaml')])
+      expect((await audit(line)).report.clusters).toEqual([report.clusters[0]])
+    await deleteWorkloads()
+  })
+
+  describe('the procedures of the manual', () => {
+    /** Runs a block of the manual, with `IMAGE` as the audit has named it. */
+    function step(heading: string, index: number, image = '') {
+      const { text } = blockUnder(MANUAL, heading, index)
+      return stage.project.shell(`export COSIGN_PASSWORD= IMAGE=${image}\n${text}`)
+    }
+    const propose = (policy: object) =>
+      stage.workspace.write('policies-next/all.yaml', stringify(policy))
+    const findImage = (text: string) => /^ {4}(\S+@sha256:\w+)$/m.exec(text)?.[1]
+
+    /** Deletes the Deployment's Pod, and waits for the next. */
+    async function replacePod(): Promise<void> {
+      await ns.kubectl('delete pods --all --force')
+      await start(ns, 1, '')
+    }
+
+    test('from Audit to Deny', async () => {
+      const run = (index: number, image?: string) => step('From Audit to Deny', index, image)
+      const image = await stage.registry.push('legacy')
+      stage.workspace.write('cosign.key', read(stage.workspace, 'team.key'))
+      await stage.install({ policies: [stage.policy('signed', { validationActions: ['Audit'] })] })
+      await ns.create(workload('Deployment', image.tag))
+      await start(ns, 1, idOf(image))
+
+      const first = await run(0)
+      expect(first).toMatchObject({ code: 1, stdout: expect.stringContaining(UNSIGNED) })
+      const denying = stage.policy('signed', { validationActions: ['Deny'] })
+      propose(denying)
+      expect(await run(2)).toMatchObject({
+        code: 1,
+        stdout: expect.stringContaining('1 newly failing'),
+      })
+      succeeded(await run(1, findImage(first.stdout)))
+      succeeded(await run(2))
+
+      await stage.install({ policies: [denying] })
+      await replacePod()
+      expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(DENIED)
+      await deleteWorkloads()
+    })
+
+    test('rotating a signing key', async () => {
+      const run = (index: number, image?: string) => step('Rotating a signing key', index, image)
+      const keys = {
+        old: read(stage.workspace, 'team.pub'),
+        new: await stage.registry.newKey('new'),
+      }
+      const accepting = (...names: (keyof typeof keys)[]) =>
+        stage.policy('signed', {
+          attestors: names.map((name) => ({ ...trusting({ data: keys[name] })[0], name })),
+          validations: [
+            {
+              expression: `images.containers.all(image, verifyImageSignatures(image, [${names.map((name) => `attestors.${name}`)}]) > 0)`,
+              message: UNSIGNED,
+            },
+          ],
+        })
+      const image = await stage.registry.push('rotated', { key: 'team' })
+      await stage.install({ policies: [accepting('old', 'new')] })
+      await ns.create(workload('Deployment', image.tag))
+      await start(ns, 1, idOf(image))
+
+      expect(succeeded(await run(0)).stdout).toMatch(/signed +old +1 +1\n +signed +new +0 +0\n/)
+      propose(accepting('new'))
+      const whatIf = await run(1)
+      expect(whatIf.code).toBe(1)
+      succeeded(await run(2, findImage(whatIf.stdout)))
+      expect(succeeded(await run(0)).stdout).toMatch(/signed +old +1 +0\n +signed +new +1 +0\n/)
+      succeeded(await run(1))
+
+      await stage.install({ policies: [accepting('new')] })
+      await replacePod()
+      expect(await ns.refusal('create -f -', pod(images.signed.tag))).toContain(DENIED)
+    })
+  })
+})
