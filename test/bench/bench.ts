@@ -1,4 +1,5 @@
 import { admissionRows } from './admission.ts'
+import { printAudit } from './audit.ts'
 import { benchBeside } from './beside.ts'
 import { celReport, printCel } from './cel.ts'
 import { growthError, growthRows } from './growth.ts'
@@ -13,6 +14,7 @@ console.log(`Node ${process.versions.node}`)
 const args = process.argv.slice(2)
 if (args.includes('--peers')) process.exitCode = await benchPeers(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
+else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1
 else await benchAlone()
 
 async function benchAlone(): Promise<void> {
@@ -29,4 +31,5 @@ async function benchAlone(): Promise<void> {
   if (!printCel(await celReport())) process.exitCode = 1
   if (!printRegex(regexReport())) process.exitCode = 1
   if (!printScan()) process.exitCode = 1
+  if (!(await printAudit())) process.exitCode = 1
 }

@@ -4,13 +4,14 @@ import { CASES, type Case } from './cases.ts'
 export interface PeerOptions {
   cases: readonly Case[]
   hasCel: boolean
+  hasAudit: boolean
   /** Paths of Node binaries, or `24` for a Node 24 from npm. */
   nodes: readonly string[]
   /** The share of the admissions and rounds of a full run. */
   scale: number
 }
 
-const NAMES = [...CASES.map(({ name }) => name), 'cel']
+const NAMES = [...CASES.map(({ name }) => name), 'cel', 'audit']
 
 export const USAGE = `Usage: npm run bench -- --peers [--short] [--case NAME]… [--node PATH|24]…
   --short  a fifth of the admissions, and too few to warm a JIT: for a first look
@@ -35,6 +36,7 @@ export function peerOptions(args: string[]): PeerOptions {
       ({ name, kind }) => values.case.includes(name) || values.case.includes(kind),
     ),
     hasCel: values.case.includes('cel'),
+    hasAudit: values.case.includes('audit'),
     nodes: values.node,
     scale: values.short ? 0.2 : 1,
   }

@@ -2,6 +2,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { startApiServer } from '#test/cluster/parts/control-plane.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
+import { compareAudit } from './audit.ts'
 import { MOST_CONTAINERS } from './cases.ts'
 import { compareCel } from './cel-go.ts'
 import type { Contender, Ground } from './contender.ts'
@@ -36,10 +37,11 @@ export async function benchPeers(args: string[]): Promise<number> {
       return undefined
     }
   }
-  const { hasCel, cases, scale } = options
+  const { hasCel, hasAudit, cases, scale } = options
   const met = [
     // First, while this process has no garbage of the load to collect.
     !hasCel || (await attempt('cel-go', () => compareCel(ownProgram('cel-go'), scale))),
+    !hasAudit || (await attempt('audit', () => compareAudit(scale))),
     cases.length === 0 || (await attempt('admission', () => admission(options, attempt))),
   ]
   if (failed.length > 0) console.log(`\nNOT MEASURED: ${failed.join(', ')}`)
