@@ -112,14 +112,14 @@ A cluster is reached by the kubeconfig context in clusters[].context, or else of
 token the first time and after a rotation; otherwise it is read from the applied webhooks.
 
 One cluster after the other, sync checks that the deployment answers and has the policies, writes
-what differs, and creates a Pod as a dry run. If the functions do not answer that, the cluster is put
-back and the rollout stops. A cluster that fails before any write does not stop the others.
+what differs, and creates a Pod as a dry run. If the functions do not answer that, the cluster is
+put back and the rollout stops. A cluster that fails before any write does not stop the others.
 
 What \`countersign webhooks\` takes as flags stands under clusters[].webhooks in the config. If the
 applied webhooks were made with such a flag and the config is silent, sync names the key to set.
 
-Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded), 2 a cluster failed,
-or bad input.
+Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded), 2 a cluster
+failed, or bad input.
 
 Examples:
   $ countersign sync --token-dir tokens
