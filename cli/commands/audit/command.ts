@@ -89,6 +89,8 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     for (const { name, error } of report.clusters)
       if (error)
         io.err(escapePlain(`countersign audit: cluster ${name} was not audited: ${error}\n`))
+    for (const { key, skipped } of report.policies)
+      if (skipped) io.err(escapePlain(`countersign audit: policy ${key} is left out: ${skipped}\n`))
   }
   return exitCode
 }

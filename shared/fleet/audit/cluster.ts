@@ -7,7 +7,7 @@ import { createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
 import { listOwners, type Owned, readOwned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
 import { type RunningPod, readPod } from './pod.ts'
-import type { AuditedCluster } from './policies.ts'
+import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
 import { toRunningImages } from './replay.ts'
 import type { ClusterAudit, RunningImage } from './report.ts'
 import type { ObjectSource } from './resources.ts'
@@ -41,7 +41,7 @@ interface ListedPod extends Owned {
 
 /**
  * Audits one cluster. It lists everything first, because a list expires within minutes. Throws if
- * the cluster cannot be read, or the signal aborts.
+ * the cluster cannot be read, all of its policies are left out, or the signal aborts.
  */
 export async function auditCluster(
   cluster: AuditedCluster,
@@ -49,6 +49,7 @@ export async function auditCluster(
   options: ClusterOptions,
 ): Promise<ClusterAudit> {
   const shared = await options.getPlan(cluster)
+  refuseIfAllSkipped(shared.plan)
   const pods = await listPods(cluster, source, shared)
   await options.onProgress?.('listed', pods.length)
   // These come after the Pods, so that the namespace and owner of a new Pod are among them.

@@ -2,6 +2,7 @@ import { ruleMismatch } from '../../admission/rule.ts'
 import { loadRegex } from '../../cel/regex/load.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import type { EngineCall } from '../../engine/types.ts'
+import { AdmissionError } from '../../errors.ts'
 import { everyExpression } from '../../policy/prepare.ts'
 import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
@@ -105,6 +106,14 @@ export function whySkipped({ background, matchConstraints }: CompiledPolicy): st
   return resourceRules.some((rule) => ruleMismatch(rule, POD_CREATION) === undefined)
     ? undefined
     : 'it does not match the creation of Pods'
+}
+
+/** Throws `CONFIG_INVALID` if there are policies and all are left out: nothing would be checked. */
+export function refuseIfAllSkipped({ policies, routes }: AuditPlan): void {
+  if (policies.size === 0 || routes.length > 0) return
+  const reasons = [...policies].map(([key, { policy }]) => `${key}: ${whySkipped(policy)}`)
+  const message = `none of its policies can be audited (${reasons.join('; ')})`
+  throw new AdmissionError('CONFIG_INVALID', message)
 }
 
 export function describePolicy(policy: CompiledPolicy): AuditedPolicy {

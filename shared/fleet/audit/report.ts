@@ -13,7 +13,7 @@ export interface AuditReport {
 
 export interface ClusterAudit {
   name: string
-  /** Why the cluster could not be read. Such a cluster is never clean. */
+  /** Why the cluster could not be audited. Such a cluster is never clean. */
   error?: string | undefined
   pods: number
   /** Every top owner, those without findings too. */

@@ -410,10 +410,16 @@ spec:
       /background/,
     ],
     ['matches no Pod creation', () => policyWith('').replace('CREATE, ', ''), /creation of Pods/],
-  ])('a policy that %s is named as left out', async (_, policy, why) => {
-    const { found, report } = await audit([unsignedPod('web')], { policies: [policy()] })
-    expect(found).toEqual([])
+  ])('a policy that %s is named as left out, and alone is never clean', async (_, policy, why) => {
+    const policies = [policy(), validating('true').replace('name: signed', 'name: trivial')]
+    const { found, code, report } = await audit([unsignedPod('web')], { policies })
+    expect({ found, code }).toEqual({ found: [], code: 0 })
     expect(report.policies[0]?.skipped).toMatch(why)
+    expect((await run([unsignedPod('web')], { policies, args: ['-o', 'csv'] })).err).toMatch(why)
+    expect(await audit([unsignedPod('web')], { policies: [policy()] })).toMatchObject({
+      code: 2,
+      report: { clusters: [{ error: expect.stringMatching(why) }] },
+    })
   })
 
   test('evidence for required counts only within one webhook', async () => {
