@@ -14,6 +14,7 @@ import { createPlanner } from '#shared/fleet/audit/plans.ts'
 import { describePolicy, whySkipped } from '#shared/fleet/audit/policies.ts'
 import type { AuditReport, ClusterAudit } from '#shared/fleet/audit/report.ts'
 import { createApiSource, createDumpSource } from '#shared/fleet/audit/resources.ts'
+import { hasUnknownEffect, ignoreBackground } from '#shared/fleet/audit/what-if.ts'
 import type { KubeClient } from '#shared/fleet/client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
@@ -46,8 +47,9 @@ export async function auditClusters(
 ): Promise<AuditReport> {
   const { now = Date.now } = platform
   const time = new Date(now()).toISOString()
+  const judged = proposed?.map(ignoreBackground) ?? own
   const options: ClusterOptions = {
-    getPlan: createPlanner(proposed ?? own, proposed && own),
+    getPlan: createPlanner(judged, proposed && own.map(ignoreBackground)),
     live: deduplicateCalls(live ?? createLive(config, platform, createKms(platform))),
     context: createContextPorts(config, platform),
     tally: new AttestorTally(),
@@ -57,17 +59,23 @@ export async function auditClusters(
   }
   const limit = pLimit(CONCURRENT_CLUSTERS)
   const clusters = await Promise.all(targets.map((target) => limit(auditTarget, target, options)))
-  const policies = (proposed ?? own).filter(
+  const policies = judged.filter(
     (policy) =>
       policy.autogen === undefined &&
       targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),
   )
+  const unknown = proposed ? policies.filter((policy) => hasUnknownEffect(policy, own)) : []
   return {
-    exitCode: getExitCode(clusters),
+    exitCode: unknown.length > 0 ? 2 : getExitCode(clusters),
     time,
     ...(proposed && { isWhatIf: true }),
     clusters,
-    policies: policies.map(describePolicy),
+    policies: policies.map((policy) => ({
+      ...describePolicy(policy),
+      ...(unknown.includes(policy) && {
+        skipped: `${whySkipped(policy)}, so what its change would deny is unknown`,
+      }),
+    })),
     attestors: policies.flatMap((policy) =>
       whySkipped(policy) ? [] : options.tally.count(policy),
     ),

@@ -1,6 +1,27 @@
+import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
 import type { PodVerdict } from './judge.ts'
-import type { AuditPlan } from './policies.ts'
+import { type AuditPlan, whySkipped } from './policies.ts'
 import type { PodFinding } from './report.ts'
+
+/** `--policies` asks what admission would deny, so a policy cannot opt out of it. */
+export function ignoreBackground({ background: _, ...policy }: CompiledPolicy): CompiledPolicy {
+  return policy
+}
+
+/** True for a proposed policy that would deny, is new or changed, and cannot be audited. */
+export function hasUnknownEffect(
+  proposed: CompiledPolicy,
+  current: readonly CompiledPolicy[],
+): boolean {
+  const isSame = (each: CompiledPolicy) =>
+    policyKey(each) === policyKey(proposed) && each.hash === proposed.hash
+  return (
+    proposed.mode !== 'JSON' &&
+    proposed.validationActions.includes('Deny') &&
+    whySkipped(proposed) !== undefined &&
+    !current.some(isSame)
+  )
+}
 
 /** A Pod's verdict under one set of policies. */
 export interface Judgement {

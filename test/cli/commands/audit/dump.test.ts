@@ -528,6 +528,32 @@ describe('--policies', () => {
     expect(found).toEqual({ code: 0, isNew: [[false]] })
   })
 
+  test('judges a policy that opts out of background scans too', async () => {
+    const spec = '  evaluation: {background: {enabled: false}}'
+    const other = policyText(world.keys, { spec, attestors: ['other'] })
+    const found = await whatIf(policyWith(spec), other, [signedPod('a'), unsignedPod('b')])
+    expect(found).toEqual({ code: 1, isNew: [[true], [false]] })
+  })
+
+  test.each([
+    ['stays as it is', 'Deny', 'Deny', 0],
+    ['only audits', 'Warn', 'Audit', 0],
+    ['begins to deny', 'Audit', 'Deny', 2],
+  ])('a policy that matches no Pod and %s', async (_, before, after, expected) => {
+    const withAction = (action: string) => [
+      policyWith(''),
+      policyText(world.keys, { name: 'updates', spec: `  validationActions: [${action}]` }).replace(
+        'CREATE, ',
+        '',
+      ),
+    ]
+    const next = path.join(folder, 'next')
+    await writePolicies(next, withAction(after))
+    const setup = { policies: withAction(before), args: ['--policies', next] }
+    const { code, out } = await run([signedPod('a')], setup)
+    expect([code, out.includes('would deny is unknown')]).toEqual([expected, expected === 2])
+  })
+
   test('counts as new what would be denied instead of audited', async () => {
     const found = await whatIf(policyWith('  validationActions: [Audit]'), policyWith(''), [
       unsignedPod('b'),
