@@ -10,6 +10,7 @@ import { getFetch, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { AuditTarget } from '#functions/fleet/audit.ts'
+import { stringAt } from '#shared/apiserver/fields.ts'
 import { eachObject } from '#shared/apiserver/input/stream.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -99,6 +100,8 @@ async function loadProposed(
   return policies
 }
 
+const MAKE_DUMP = 'make a dump with `kubectl get pods,replicasets,jobs,namespaces -A -o json`'
+
 async function readDump(io: Io, names: readonly string[], clusters: readonly ClusterConfig[]) {
   if (clusters.length > 1) {
     const known = clusters.map(({ name }) => name).join(', ')
@@ -109,15 +112,16 @@ async function readDump(io: Io, names: readonly string[], clusters: readonly Clu
   const errors: InputError[] = []
   for (const name of names) {
     const { file, text } = await readInput(io, name, MAX_SCAN_BYTES)
+    // A kubectl that failed leaves an empty dump, which must not pass for a clean cluster.
+    if (text.trim() === '') throw badInput(`${file} is empty: ${MAKE_DUMP}`)
     for (const each of eachObject(file, text)) {
       if ('message' in each) errors.push(each)
+      else if (each.around.some(({ value }) => stringAt(value, 'metadata', 'continue') !== ''))
+        throw badInput(`${file} is only one page of a list: ${MAKE_DUMP}`)
       else objects.push(each.value)
     }
   }
   throwIfErrors(errors)
-  // A kubectl that failed leaves an empty dump, which must not pass for a clean cluster.
   if (objects.some(({ apiVersion, kind }) => apiVersion === 'v1' && kind === 'Pod')) return objects
-  throw badInput(
-    `no Pods in ${names.join(', ')}: make a dump with \`kubectl get pods,replicasets,jobs,namespaces -A -o json\``,
-  )
+  throw badInput(`no Pods in ${names.join(', ')}: ${MAKE_DUMP}`)
 }

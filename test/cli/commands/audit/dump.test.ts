@@ -668,7 +668,14 @@ describe('input', () => {
   })
 
   test.each<[string, string, string[], RegExp]>([
-    ['an empty dump', '', [], /no Pods in/],
+    ['an empty dump', '', [], /dump\.json is empty/],
+    ['an empty list', '{"apiVersion": "v1", "kind": "List", "items": []}', [], /no Pods in/],
+    [
+      'one page of a list',
+      '{"kind": "PodList", "apiVersion": "v1", "metadata": {"continue": "a"}, "items": [{}]}',
+      [],
+      /only one page/,
+    ],
     [
       'a dump that is cut off',
       '{"apiVersion": "v1", "kind": "List", "items": [{"kind"',
@@ -683,6 +690,12 @@ describe('input', () => {
       out: '',
       err: expect.stringMatching(message),
     })
+  })
+
+  test('an empty file beside a good one exits with 2', async () => {
+    const empty = path.join(folder, 'empty.json')
+    await writeFile(empty, '')
+    expect((await run([signedPod('web')], { args: ['-f', empty] })).code).toBe(2)
   })
 
   test.each([[{}], [{ containers: [{ name: 'a' }] }], [{ containers: [{ image: 'No Image' }] }]])(
