@@ -37,6 +37,7 @@ export function getIdentity(subject: Subject): Identity {
     cluster: cluster.name,
     clusters: deployment.config.clusters.map(({ name }) => name),
     names: [configurationName('mutate', baseName), configurationName('validate', baseName)],
+    hasCompanion: cluster.webhooks?.companion === true,
     isOwnDeployment: (webhook) => {
       const url = parseWebhookUrl(webhook)
       if (url === undefined) return false

@@ -39,6 +39,8 @@ export interface Identity {
   clusters: readonly string[]
   /** The names that the config gives the two webhook configurations. */
   names: readonly string[]
+  /** True if the config asks for companion policies. */
+  hasCompanion: boolean
   /** True if the webhook has a token of this cluster, or calls its endpoint. */
   isOwnDeployment: (webhook: JsonObject) => boolean
 }
@@ -79,12 +81,21 @@ export function findInstallation(objects: readonly JsonObject[], identity: Ident
       )
     if (isInTheWay) throw nameTaken(object)
   }
+  const stranger = own.find((each) => callsOtherDeployment(pairOf(each), identity))
+  if (stranger !== undefined)
+    throw refusal(
+      `${describeObject(stranger)} has neither a token nor the endpoint of this config, so it belongs to another deployment: set webhooks.baseName to run beside it, or delete it`,
+    )
   const others = named.filter((each) => !own.includes(each))
+  // Some companions have the same name under every base name, so only the config tells whose they are.
+  const isOthers = (name: string) =>
+    others.some((other) => name.endsWith(`.${getName(other)}`)) ||
+    (others.length > 0 &&
+      !identity.hasCompanion &&
+      !own.some((each) => name.endsWith(`.${getName(each)}`)))
   const companions = objects.filter(
     (each) =>
-      !isWebhookConfiguration(each) &&
-      isCompanion(each, cluster) &&
-      !others.some((other) => getName(each).endsWith(`.${getName(other)}`)),
+      !isWebhookConfiguration(each) && isCompanion(each, cluster) && !isOthers(getName(each)),
   )
   return { own: [...own, ...companions], others }
 }
@@ -99,6 +110,15 @@ export function nameTaken(object: JsonObject): AdmissionError {
 /** The URLs of those webhooks in the objects that call Countersign. */
 export function listUrls(objects: readonly JsonObject[]): WebhookUrl[] {
   return objects.flatMap(getWebhooks).flatMap((webhook) => parseWebhookUrl(webhook) ?? [])
+}
+
+/** A Service names no endpoint, so only a URL can show another deployment. */
+function callsOtherDeployment(pair: readonly JsonObject[], { isOwnDeployment }: Identity): boolean {
+  const webhooks = pair.flatMap(getWebhooks).filter((each) => parseWebhookUrl(each) !== undefined)
+  return (
+    webhooks.some((each) => stringAt(each, 'clientConfig', 'url') !== '') &&
+    !webhooks.some(isOwnDeployment)
+  )
 }
 
 function getPairName(object: JsonObject): string {

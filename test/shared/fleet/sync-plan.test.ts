@@ -138,11 +138,12 @@ describe('whose objects they are', () => {
   const foreign = hook('x', '', { clientConfig: { url: 'https://other/check' } })
   const staging = hook('x', '', { clientConfig: { url: 'https://staging/v1/prod/t/ivpol/mutate' } })
   const of = (cluster: string) => ({ 'countersign.dev/cluster': cluster })
-  const find = (objects: JsonObject[]) =>
+  const find = (objects: JsonObject[], hasCompanion = false) =>
     findInstallation(objects, {
       cluster: 'prod',
       clusters: ['prod', 'lab'],
       names: ['mutate.countersign.dev', 'validate.countersign.dev'],
+      hasCompanion,
       isOwnDeployment: (webhook) => webhook === a,
     }).own.map(getName)
 
@@ -160,6 +161,11 @@ describe('whose objects they are', () => {
       [...pair([staging], 'b'), ...companion('failed-open.x.mutate.b')],
       [],
     ],
+    [
+      'a Service with a revoked token is ours',
+      pair([hook('x', '', { clientConfig: { service: { path: '/v1/prod/t/ivpol/mutate' } } })]),
+      ['mutate.countersign.dev', 'validate.countersign.dev'],
+    ],
     ["a cluster's that the config lacks are not", pair([a], 'b', of('else')), []],
     ["a user's policy with our label is not", companion('require-labels'), []],
   ])('%s', (_, objects, names) => expect(find(objects)).toEqual(names))
@@ -170,6 +176,7 @@ describe('whose objects they are', () => {
       pair([foreign], undefined, {}),
       /not made by Countersign/,
     ],
+    ["our name and label on another deployment's webhooks", pair([staging]), /another deployment/],
     ['our name without a label or webhooks', pair([], undefined, {}), /not made by Countersign/],
     [
       'our name with the label of another cluster',
@@ -182,6 +189,14 @@ describe('whose objects they are', () => {
       /belongs to cluster lab/,
     ],
   ])('%s is refused', (_, objects, error) => expect(() => find(objects)).toThrow(error))
+
+  test('beside another deployment, a companion without a base name is ours only by the config', () => {
+    const guard = companion('annotations.countersign.dev')
+    const objects = [...pair([staging], 'b'), ...guard]
+    expect(find(objects)).toEqual([])
+    expect(find(objects, true)).toEqual(guard.map(getName))
+    expect(find(guard)).toEqual(guard.map(getName))
+  })
 })
 
 describe('a choice that was made with a flag', () => {
