@@ -9,6 +9,7 @@ import type { ClusterConfig, ControllerConfig } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
 import { auditClusters } from './fleet/audit.ts'
 import { logIn } from './fleet/login.ts'
+import { refuseOtherCluster } from './fleet/other-cluster.ts'
 import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
 import { syncCluster } from './fleet/sync.ts'
 import { createPolicyReader } from './policy-bundle/current.ts'
@@ -93,6 +94,9 @@ async function sync(job: Job): Promise<void> {
 
 async function audit(job: Job): Promise<void> {
   const { deployment, cluster, controller, client, platform, signal, run } = job
+  // Only sync's rights include the webhooks, and a refusal in every run would fill the audit log.
+  if (controller.sync)
+    await refuseOtherCluster(client, cluster, deployment.config, 'controller.server')
   const target = { cluster, connect: async () => client }
   const report = await auditClusters(deployment, [target], { platform, signal })
   const [result] = report.clusters

@@ -2,6 +2,7 @@ import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -10,6 +11,7 @@ import { getFetch, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { AuditTarget } from '#functions/fleet/audit.ts'
+import { refuseOtherCluster } from '#functions/fleet/other-cluster.ts'
 import { stringAt } from '#shared/apiserver/fields.ts'
 import { eachObject } from '#shared/apiserver/input/stream.ts'
 import type { InputError } from '#shared/apiserver/source.ts'
@@ -19,7 +21,6 @@ import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { policyKeys } from '#shared/policy/types.ts'
 import { getLocalVariables, toLocalDeployment } from '../simulate/own/local.ts'
 import { createProjectClients } from '../test/live.ts'
-import { connectChecked } from './connect.ts'
 
 export interface InputOptions {
   config: string
@@ -43,10 +44,13 @@ export async function loadInputs(io: Io, options: InputOptions) {
       ? undefined
       : await loadProposed(io, options.policies, options, clusters)
   const dump = options.filename && (await readDump(io, options.filename, clusters))
+  const connect = async (cluster: ClusterConfig) => {
+    const client = await connectCluster(cluster, io, options)
+    await refuseOtherCluster(client, cluster, config, 'context')
+    return client
+  }
   const targets: AuditTarget[] = clusters.map((cluster) =>
-    dump
-      ? { cluster, objects: dump }
-      : { cluster, connect: () => connectChecked(cluster, config, io, options) },
+    dump ? { cluster, objects: dump } : { cluster, connect: () => connect(cluster) },
   )
   const platform: Platform = {
     ...nodeNetwork,

@@ -1,5 +1,3 @@
-import type { Io } from '#cli/common/io.ts'
-import { connectCluster } from '#cli/common/kubeconfig.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getObjects } from '#shared/fleet/audit/fields.ts'
@@ -13,22 +11,25 @@ const WEBHOOKS = {
 }
 
 /**
- * Connects to a cluster. Throws `CLUSTER_REFUSED` if its webhooks show that the context points at
- * another one, whose Pods would otherwise be reported under the wrong name.
+ * Throws `CLUSTER_REFUSED` if the webhooks show that the client reaches another cluster of the config,
+ * whose Pods would be judged by the wrong policies. `key` is the config key that led there.
  */
-export async function connectChecked(
+export async function refuseOtherCluster(
+  client: KubeClient,
   cluster: ClusterConfig,
   { clusters }: Config,
-  io: Io,
-  options: { kubeconfig?: string | undefined },
-): Promise<KubeClient> {
-  const client = await connectCluster(cluster, io, options)
+  key: 'context' | 'controller.server',
+): Promise<void> {
   const called = await listCalledClusters(client)
   const other = clusters.find(({ name }) => called.includes(name))
-  if (other === undefined || called.includes(cluster.name)) return client
+  if (other === undefined || called.includes(cluster.name)) return
+  const where =
+    key === 'context'
+      ? `in kubeconfig context ${cluster.context ?? cluster.name}`
+      : `at ${cluster.controller?.server}`
   throw new AdmissionError(
     'CLUSTER_REFUSED',
-    `the webhooks in kubeconfig context ${cluster.context ?? cluster.name} belong to cluster ${other.name}: correct clusters[].context`,
+    `the webhooks ${where} belong to cluster ${other.name}: correct clusters[].${key}`,
   )
 }
 
