@@ -23,7 +23,7 @@ export function createMutateApp(services: Services, mutate = createMutate(servic
     review(services, 'mutate', denyIfMalformed),
     async (c) => {
       const { decision, error } = await evaluate(c, mutate, allowUnchanged)
-      return respondWithReview(c, reportStaleWebhook(c, decision), error)
+      return respondWithReview(c, await reportStaleWebhook(c, decision), error)
     },
   )
   return app

@@ -31,7 +31,7 @@ export function createValidateApp(
     async (c) => {
       const { decision, error } = await evaluate(c, validate, denyUnchecked)
       // Under `staleWebhooks: deny`, a policy that the URL names and the functions lack denies.
-      return respondWithReview(c, reportStaleWebhook(c, decision, denied), error)
+      return respondWithReview(c, await reportStaleWebhook(c, decision, denied), error)
     },
   )
   return app

@@ -1,5 +1,5 @@
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
-import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/review.ts'
+import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/stale-webhook.ts'
 import type { AcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 
 const SCOPES = ['ivpol', 'nivpol'] as const

@@ -10,29 +10,25 @@ import { errorDecision, type Phase, toReview } from '#shared/admission/response.
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
 import { type EngineCall, type EngineDecision, getPinScope } from '#shared/engine/types.ts'
-import { AdmissionError, type ErrorCode, toAdmissionError, toPublicError } from '#shared/errors.ts'
+import {
+  type AdmissionError,
+  type ErrorCode,
+  toAdmissionError,
+  toPublicError,
+} from '#shared/errors.ts'
 import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
-import { URL_HASH_SUFFIX } from '#shared/policy/url-hashes.ts'
+import { URL_HASH_SUFFIX } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
 import { type Bindings, type Env, jsonReply, respond, textReply } from './http.ts'
 import type { LogVariables, Outcome } from './log.ts'
-import type { ReadStaleUrl, StaleUrl } from './stale-webhook.ts'
+import type { StaleUrl } from './stale-webhook.ts'
 
 /** The audit annotation on every response: a hash prefix of the policies and exceptions in force. */
 export const AUDIT_POLICY_SET = 'image-policy-set'
-/** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
-export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
-/** The audit annotation of a response to a stale webhook under `staleWebhooks: evaluate`. */
-export const AUDIT_STALE_WEBHOOK = 'image-policy-stale-webhook'
-
-/** The same for every webhook, so that the API server shows it once. */
-const STALE_WARNING =
-  'the webhooks were generated from other policies than the deployed ones: an operator has to finish the deployment, or run `countersign sync`'
-
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
 
 export interface ReviewOptions {
@@ -74,13 +70,6 @@ export function review(
 ): MiddlewareHandler<Env<ReviewVariables>> {
   const clusterPolicies = perCluster((cluster) => getClusterPolicies(deployment, cluster, hash))
   const evaluatesStale = deployment.config.staleWebhooks === 'evaluate'
-  const staleReaders = new Map<ClusterPolicies, ReadStaleUrl>()
-  const getStaleReader = async (granted: ClusterPolicies) => {
-    const { createStaleUrlReader } = await loadStaleWebhook()
-    const read = staleReaders.get(granted) ?? createStaleUrlReader(deployment, granted, hash)
-    staleReaders.set(granted, read)
-    return read
-  }
   return async (c, next) => {
     const parsed = parseBody(await readReviewBody(c, maxBodyBytes))
     const granted = clusterPolicies(c.get('cluster'))
@@ -97,8 +86,11 @@ export function review(
       const unknown = policies.filter((name) => !granted.names[scope].has(name))
       c.set('unknownPolicies', unknown)
       const url = { scope, policies, hashes, hasUnknownPolicies: unknown.length > 0 }
-      if (evaluatesStale && isStale(url, granted, c.env))
-        call.stale = (await getStaleReader(granted))(url)
+      if (evaluatesStale && isStale(url, granted, c.env)) {
+        const { readStaleUrl, refuseFallback } = await loadStaleWebhook()
+        call.stale = readStaleUrl(url, deployment, granted, hash)
+        if (c.env.isFallback) c.env.refused ??= refuseFallback()
+      }
       return next()
     }
     const { uid, error } = parsed
@@ -223,12 +215,6 @@ export async function evaluate(
   try {
     const refused = c.get('slot').refused ?? c.env.refused
     if (refused !== undefined) throw refused
-    // The embedded policies may be far older than those that the webhook was generated from.
-    if (c.env.isFallback && c.get('call').stale) {
-      const message =
-        'the policy bundle is not available, and the webhooks need other policies than the built-in ones; see the function log'
-      throw new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', message)
-    }
     return { decision: await c.get('deadline').race(engine(c.get('request'), c.get('call'))) }
   } catch (thrown) {
     const error = toAdmissionError(thrown, `evaluating the ${c.get('phase')} phase`)
@@ -245,44 +231,18 @@ export function denyUnchecked(error: AdmissionError): Decision {
  * Reports a webhook that does not fit the policies. Where not all policies were evaluated instead,
  * `onAllowed` may turn an admission into a denial.
  */
-export function reportStaleWebhook(
+export async function reportStaleWebhook(
   c: ReviewContext,
   decision: EngineDecision,
   onAllowed?: (message: string) => Decision,
-): EngineDecision {
+): Promise<EngineDecision> {
   const unknown = c.get('unknownPolicies')
-  if (c.get('call').stale === undefined) return reportUnknownPolicies(decision, unknown, onAllowed)
-  const { auditAnnotations, record } = reportUnknownPolicies(decision, unknown)
-  return {
-    ...decision,
-    warnings: [...decision.warnings, STALE_WARNING],
-    auditAnnotations: { ...auditAnnotations, [AUDIT_STALE_WEBHOOK]: STALE_WARNING },
-    record: { ...record, staleWebhook: true },
-  }
-}
-
-/**
- * Adds a warning about policy names that the cluster does not have, which Kyverno would ignore.
- * `onAllowed` may also turn an admission into a denial.
- */
-function reportUnknownPolicies(
-  decision: EngineDecision,
-  names: readonly string[],
-  onAllowed?: (message: string) => Decision,
-): EngineDecision {
-  if (names.length === 0) return decision
-  const listed = names.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
-  const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
-  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded: an operator has to deploy it, or apply \`countersign webhooks\` without it`
-  const { allowed, status } = (decision.allowed && onAllowed?.(text)) || decision
-  return {
-    ...decision,
-    allowed,
-    ...(status && { status }),
-    warnings: [...decision.warnings, text],
-    auditAnnotations: { ...decision.auditAnnotations, [AUDIT_NOT_LOADED]: text },
-    record: { ...decision.record, notLoaded: list },
-  }
+  const { stale } = c.get('call')
+  if (stale === undefined && unknown.length === 0) return decision
+  const { reportEvaluated, reportUnknownPolicies } = await loadStaleWebhook()
+  return stale
+    ? reportEvaluated(decision, unknown)
+    : reportUnknownPolicies(decision, unknown, onAllowed)
 }
 
 /** Applies the cluster's audit mode and adds the policy set annotation. */

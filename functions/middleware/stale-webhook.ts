@@ -1,6 +1,8 @@
 import type { ClusterPolicies, Deployment } from '#functions/deployment/deployment.ts'
+import type { Decision } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
-import type { EngineCall, StaleWebhook } from '#shared/engine/types.ts'
+import type { EngineCall, EngineDecision, StaleWebhook } from '#shared/engine/types.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import { selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import {
@@ -11,6 +13,15 @@ import {
 } from '#shared/policy/url-hashes.ts'
 import type { HashPort } from '#shared/ports.ts'
 
+/** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
+export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
+/** The audit annotation of a response to a stale webhook under `staleWebhooks: evaluate`. */
+export const AUDIT_STALE_WEBHOOK = 'image-policy-stale-webhook'
+
+/** The same for every webhook, so that the API server shows it once. */
+const STALE_WARNING =
+  'the webhooks were generated from other policies than the deployed ones: an operator has to finish the deployment, or run `countersign sync`'
+
 /** What the URL of a stale webhook says. */
 export interface StaleUrl extends Pick<EngineCall, 'scope' | 'policies'> {
   /** The segment with the hashes. Webhooks from before `staleWebhooks: evaluate` have none. */
@@ -18,11 +29,23 @@ export interface StaleUrl extends Pick<EngineCall, 'scope' | 'policies'> {
   hasUnknownPolicies: boolean
 }
 
-/** Tells from a stale webhook's URL what the API server has found out about the namespace. */
-export type ReadStaleUrl = (url: StaleUrl) => StaleWebhook
+type ReadStaleUrl = (url: StaleUrl) => StaleWebhook
 
-/** Creates the reader for the policies of one cluster. */
-export function createStaleUrlReader(
+const readers = new WeakMap<ClusterPolicies, ReadStaleUrl>()
+
+/** Tells from a stale webhook's URL what the API server has found out about the namespace. */
+export function readStaleUrl(
+  url: StaleUrl,
+  deployment: Deployment,
+  granted: ClusterPolicies,
+  hash: HashPort,
+): StaleWebhook {
+  const read = readers.get(granted) ?? createStaleUrlReader(deployment, granted, hash)
+  readers.set(granted, read)
+  return read(url)
+}
+
+function createStaleUrlReader(
   deployment: Deployment,
   { granted }: ClusterPolicies,
   hash: HashPort,
@@ -59,4 +82,49 @@ function trustNames(
 
 function getSelector({ matchConstraints }: CompiledPolicy): string {
   return selectorKey(matchConstraints.namespaceSelector)
+}
+
+/** The embedded policies may be far older than those that the webhook was generated from. */
+export function refuseFallback(): AdmissionError {
+  const message =
+    'the policy bundle is not available, and the webhooks need other policies than the built-in ones; see the function log'
+  return new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', message)
+}
+
+/** Adds the warning, audit annotations and log field of a stale webhook under `evaluate`. */
+export function reportEvaluated(
+  decision: EngineDecision,
+  unknown: readonly string[],
+): EngineDecision {
+  const { auditAnnotations, record } = reportUnknownPolicies(decision, unknown)
+  return {
+    ...decision,
+    warnings: [...decision.warnings, STALE_WARNING],
+    auditAnnotations: { ...auditAnnotations, [AUDIT_STALE_WEBHOOK]: STALE_WARNING },
+    record: { ...record, staleWebhook: true },
+  }
+}
+
+/**
+ * Adds a warning about policy names that the cluster does not have, which Kyverno would ignore.
+ * `onAllowed` may also turn an admission into a denial.
+ */
+export function reportUnknownPolicies(
+  decision: EngineDecision,
+  names: readonly string[],
+  onAllowed?: (message: string) => Decision,
+): EngineDecision {
+  if (names.length === 0) return decision
+  const listed = names.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
+  const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
+  const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded: an operator has to deploy it, or apply \`countersign webhooks\` without it`
+  const { allowed, status } = (decision.allowed && onAllowed?.(text)) || decision
+  return {
+    ...decision,
+    allowed,
+    ...(status && { status }),
+    warnings: [...decision.warnings, text],
+    auditAnnotations: { ...decision.auditAnnotations, [AUDIT_NOT_LOADED]: text },
+    record: { ...decision.record, notLoaded: list },
+  }
 }

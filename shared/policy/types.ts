@@ -214,3 +214,9 @@ export type ImagesResult =
       exempted?: ReadonlyMap<string, string>
     }
   | { status: 'error'; message: string }
+
+/**
+ * Ends a webhook URL's hashes. The API server takes only DNS subdomains in the path of a
+ * Service, and so any segment could be a name. Policies may not end in this one.
+ */
+export const URL_HASH_SUFFIX = '.hash.countersign.dev'

@@ -1,6 +1,6 @@
 import { goJson, type JsonValue } from '../json.ts'
 import { asksLabels } from './selector.ts'
-import type { CompiledPolicy } from './types.ts'
+import { type CompiledPolicy, URL_HASH_SUFFIX } from './types.ts'
 
 /** What a webhook's URL says about the policies that it was generated from: prefixes of SHA-256 hex. */
 export interface UrlHashes {
@@ -14,12 +14,6 @@ export interface UrlHashes {
 
 /** The length of each hash. */
 export const URL_HASH_CHARS = 12
-
-/**
- * Ends the path segment with the hashes. The API server takes only DNS subdomains in the path of a
- * Service, and so any segment could be a name. Policies may not end in this one.
- */
-export const URL_HASH_SUFFIX = '.hash.countersign.dev'
 
 /** Writes the hashes as one segment of a path. */
 export function formatUrlHashes({ policySet, selector, labelWebhooks }: UrlHashes): string {

@@ -4,7 +4,7 @@ import {
   listNamedPolicies,
   type NamedPolicies,
 } from '#functions/fleet/deployment-check.ts'
-import { AUDIT_NOT_LOADED } from '#functions/middleware/review.ts'
+import { AUDIT_NOT_LOADED } from '#functions/middleware/stale-webhook.ts'
 import { createTestPod } from './pods.ts'
 import { type Probe, review, truncate, withLocalHashes } from './reviews.ts'
 import { type AppliedWebhook, type Diagnosis, fail, ok, skip, warn } from './types.ts'

@@ -1,5 +1,5 @@
 import { isRecord } from '../../json.ts'
-import { URL_HASH_SUFFIX } from '../url-hashes.ts'
+import { URL_HASH_SUFFIX } from '../types.ts'
 import { isNamespace, isSubdomain } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
