@@ -4,6 +4,7 @@ import { createLive } from '#functions/adapters/live.ts'
 import { createKms, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
+import { toImageReviewCluster } from '#functions/deployment/image-review-policies.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { toAdmissionError } from '#shared/errors.ts'
@@ -89,7 +90,8 @@ async function auditTarget(target: AuditTarget, options: ClusterOptions): Promis
       'objects' in target
         ? createDumpSource(target.objects)
         : createApiSource(await target.connect())
-    return await auditCluster(cluster, source, options)
+    const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
+    return await auditCluster({ ...cluster, reviewed }, source, options)
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
     return { name: cluster.name, error: message, pods: 0, workloads: [] }

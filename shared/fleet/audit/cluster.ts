@@ -61,6 +61,7 @@ export async function auditCluster(
   const signal = AbortSignal.any([options.signal])
   const ports = { ...options, signal, context: { ...options.context, cluster: () => client } }
   const judge = createGroupJudge(shared, ports)
+  const judgeReviewed = await createReviewJudge(cluster, ports)
   const exclusions = new Map<string, Exclusion | undefined>()
   const findExclusion = ({ namespace, isSelected }: ListedPod) => {
     if (!exclusions.has(namespace))
@@ -72,7 +73,7 @@ export async function auditCluster(
       const { name, namespace, group } = pod
       const exclusion = findExclusion(pod)
       const verdict = exclusion
-        ? exclude(group, exclusion, shared.current !== undefined)
+        ? exclude(group, exclusion, shared.current !== undefined, await judgeReviewed?.(group))
         : await judge(group)
       await options.onProgress?.('judged', 1)
       return { name, namespace, owner: findTopOwner(pod), images: group.images, verdict }
@@ -128,7 +129,20 @@ function createGroupJudge({ plan, current, share }: SharedPlan, options: Cluster
   }
 }
 
-function exclude({ images }: PodGroup, exclusion: Exclusion, isWhatIf: boolean): PodVerdict {
+/** ImagePolicyWebhook has no selectors, so its policies also judge what the webhooks leave out. */
+async function createReviewJudge({ name, reviewed }: AuditedCluster, options: ClusterOptions) {
+  if (reviewed === undefined) return undefined
+  const shared = await options.getPlan({ name, ...reviewed })
+  // The keys of the groups are from another plan, so they mean nothing to other clusters.
+  return createGroupJudge({ ...shared, share: (_, judge) => judge() }, options)
+}
+
+function exclude(
+  { images }: PodGroup,
+  exclusion: Exclusion,
+  isWhatIf: boolean,
+  reviewed: PodVerdict = { passed: [], findings: [], evidence: [] },
+): PodVerdict {
   const finding = { ...exclusion, images, reasons: [], ...(isWhatIf && { isNew: false }) }
-  return { passed: [], findings: [finding], evidence: [] }
+  return { ...reviewed, findings: [finding, ...reviewed.findings] }
 }

@@ -19,6 +19,8 @@ export interface AuditedCluster {
   /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]
+  /** What applies to image reviews, if the cluster has them. */
+  reviewed?: Pick<AuditedCluster, 'policies' | 'exceptions'> | undefined
   webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'forceIgnore'> & {
     safeSelectors?: boolean
   }

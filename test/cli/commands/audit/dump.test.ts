@@ -437,6 +437,20 @@ spec:
     expect((await audit([system], { cluster })).found).toEqual(['dns fail'])
   })
 
+  test('kube-system is judged by the policies of image reviews alone', async () => {
+    const policies = [
+      policyWith(''),
+      policyText(world.keys, { name: 'strict', attestors: ['other'] }),
+    ]
+    const cluster = { imageReview: { policies: ['signed'] } }
+    const system = { namespace: 'kube-system' }
+    const pods = [signedPod('good', system), unsignedPod('bad', system)]
+    expect(await audit(pods, { policies, cluster })).toMatchObject({
+      found: ['bad fail', 'bad not-covered', 'good not-covered'],
+      code: 1,
+    })
+  })
+
   test('kube-system is not covered, and only break-glass makes that exit with 1', async () => {
     const system = unsignedPod('dns', { namespace: 'kube-system' })
     expect(await audit([system])).toMatchObject({ found: ['dns not-covered'], code: 0 })
