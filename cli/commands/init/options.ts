@@ -28,7 +28,7 @@ export function resolveRegion({ region, certificateArn = '' }: InitOptions): str
 /** Throws `CommandError` listing every option that is invalid in a config or for the target. */
 export function checkOptions(options: InitOptions): void {
   throwIfAny('invalid value for', checkValues(options))
-  throwIfAny('invalid combination of options with', [
+  throwIfAny('missing or conflicting option', [
     ...checkTarget(options),
     ...checkCertificate(options),
   ])
