@@ -14,7 +14,7 @@ export const MAX_DOCUMENT_LINES = 500_000
 
 /** Offsets count in `text`, whose lines end in line feeds. An empty document has the value null. */
 export type ParsedPart =
-  | { text: string; value: JsonValue; outline(): SourceNode; comments: readonly number[] }
+  | { text: string; value: JsonValue; getRoot(): SourceNode; comments: readonly number[] }
   | { text: string; errors: readonly TextError[] }
 
 /** The library accepts these patterns, but kubectl rejects them or reads them differently. */
@@ -61,14 +61,14 @@ function parseYamlPart(text: string): ParsedPart {
   }
   const read = readCommonYaml(text, MAX_DOCUMENT_VALUES) ?? readUncommonYaml(text)
   if ('errors' in read) return { text, errors: read.errors }
-  return { text, value: read.root.value, outline: () => read.root, comments: read.comments }
+  return { text, value: read.root.value, getRoot: () => read.root, comments: read.comments }
 }
 
 function parseJsonPart(text: string): ParsedPart {
   try {
     const value = parseJson(text, { maxValues: MAX_DOCUMENT_VALUES })
     let root: SourceNode | undefined
-    return { text, value, outline: () => (root ??= parseJsonNodes(text, value)), comments: [] }
+    return { text, value, getRoot: () => (root ??= parseJsonNodes(text, value)), comments: [] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const [, at = 0, cause = ''] =

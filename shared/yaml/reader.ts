@@ -64,10 +64,10 @@ export function getProblems(document: Document, text: string): YAMLError[] {
 export function readNodes(
   document: Document,
   maxValues: number,
-): { value: JsonValue; outline: SourceNode; errors: readonly YamlError[] } {
+): { value: JsonValue; root: SourceNode; errors: readonly YamlError[] } {
   const reader = new Reader(document, maxValues)
   const root = reader.run()
-  return { value: root.value, outline: root, errors: reader.errors }
+  return { value: root.value, root, errors: reader.errors }
 }
 
 /** Ends a document that has become too large. */

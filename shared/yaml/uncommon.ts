@@ -31,7 +31,7 @@ export function readUncommonYaml(
     // Later syntax errors mostly follow from the first.
     const [problem] = getProblems(document, text)
     if (problem !== undefined) return { errors: [syntaxError(problem, text)] }
-    const { outline: root, errors } = readNodes(document, MAX_DOCUMENT_VALUES)
+    const { root, errors } = readNodes(document, MAX_DOCUMENT_VALUES)
     if (errors.length === 0) return { root, comments }
     const listed = errors.slice(0, MAX_LISTED_ERRORS)
     return {

@@ -54,7 +54,7 @@ export function tokensCommand(cli: Cli): Command {
   return tokens
 }
 
-/** Rejects an invalid name up front, so that the error blames the option and not the file. */
+/** Rejects an invalid name up front, so that the error names the option and not the file. */
 function checkClusterName(name: string): void {
   const rejection = getRejection(CLUSTER_NAME, name)
   if (rejection === undefined) return

@@ -16,7 +16,7 @@ const MAX_INPUT_VALUES = 1_000_000
 export interface WrittenValue {
   value: JsonValue
   source: Source
-  outline(): SourceNode
+  getRoot(): SourceNode
   /** Offsets in `source`, in order. */
   comments: readonly number[]
 }
@@ -27,7 +27,7 @@ export function readInputDocuments(
   text: string,
 ): { documents: SourceDocument<JsonValue>[]; errors: InputError[] } {
   const { values, errors } = keepAll(file, text, eachDocument(file, text))
-  return { documents: values.map((each) => sourceDocument(each.source, each.outline())), errors }
+  return { documents: values.map((each) => sourceDocument(each.source, each.getRoot())), errors }
 }
 
 function* eachDocument(file: string, text: string): Generator<WrittenValue | InputError> {
@@ -42,7 +42,7 @@ export function readPart(file: string, part: TextPart): WrittenValue | InputErro
   const parsed = parsePart(part)
   const source = new Source(parsed.text, part)
   if ('value' in parsed) {
-    return { value: parsed.value, source, outline: parsed.outline, comments: parsed.comments }
+    return { value: parsed.value, source, getRoot: parsed.getRoot, comments: parsed.comments }
   }
   return parsed.errors.map(({ message, offset }) => ({
     message,

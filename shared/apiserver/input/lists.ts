@@ -41,7 +41,7 @@ export function openUnparsedList(
       if (!areAllRelevant && !isRelevant(part.text)) continue
       const read = readPart(file, part)
       if (Array.isArray(read)) yield* read
-      else if (Array.isArray(read.value)) yield* getItems(read, read.outline(), list)
+      else if (Array.isArray(read.value)) yield* getItems(read, read.getRoot(), list)
       else yield { ...read, value: typed(read.value, list) }
     }
   }
@@ -58,7 +58,7 @@ function joined(parts: readonly WrittenValue[]): JsonValue {
 
 /** Opens a value for which `isList` holds. */
 export function openParsedList(list: WrittenValue): OpenList {
-  const root = list.outline()
+  const root = list.getRoot()
   const items = getChild(root, 'items') ?? root
   const start = list.source.text.indexOf('\n', items.keyEnd)
   const fields = [...(root.children?.values() ?? [])]
@@ -85,7 +85,7 @@ function* getItems(
     const first = taken
     while ((comments[taken] ?? end) < end) taken++
     const value = typed(item.value, list)
-    yield { value, source, outline: () => item, comments: comments.slice(first, taken) }
+    yield { value, source, getRoot: () => item, comments: comments.slice(first, taken) }
   }
 }
 

@@ -17,12 +17,12 @@ export function readObjects(
 
 export function toInputObject(
   file: string,
-  { value, source, outline }: WrittenObject,
+  { value, source, getRoot }: WrittenObject,
 ): InputObject {
   const locate = (field: string, offset?: number): InputPlace => {
     const path = splitFieldPath(field, value)
-    const inText = offset === undefined ? undefined : source.placeInText(outline(), path, offset)
-    return { file, ...(inText?.line ? inText : source.placeOf(outline(), path)) }
+    const inText = offset === undefined ? undefined : source.placeInText(getRoot(), path, offset)
+    return { file, ...(inText?.line ? inText : source.placeOf(getRoot(), path)) }
   }
   return { object: value, locate }
 }

@@ -82,17 +82,17 @@ function* readList(file: string, list: OpenList, outer: readonly WrittenValue[])
 
 function asObject(
   file: string,
-  { value, source, outline, comments }: WrittenValue,
+  { value, source, getRoot, comments }: WrittenValue,
   around: readonly WrittenValue[],
 ): WrittenObject | InputError {
   const missing = ['apiVersion', 'kind'].filter((field) => stringAt(value, field) === '')
   if (!isJsonObject(value) || missing.length > 0) {
     const message = `not a Kubernetes object: ${missing.join(' and ')} not set`
-    return { message, place: { file, ...source.placeOf(outline(), []) } }
+    return { message, place: { file, ...source.placeOf(getRoot(), []) } }
   }
-  if (!Object.hasOwn(value, 'items')) return { value, source, outline, comments, around }
+  if (!Object.hasOwn(value, 'items')) return { value, source, getRoot, comments, around }
   return {
     message: 'kubectl takes any object with "items" for a List, and would not send this one',
-    place: { file, ...source.placeOf(outline(), ['items'], 'key') },
+    place: { file, ...source.placeOf(getRoot(), ['items'], 'key') },
   }
 }

@@ -55,16 +55,16 @@ function failedBefore(
   old: Finding,
   found: Finding,
   view: RequestView,
-  { resolver: { isInDoubt }, callCache }: PreexistingOptions,
+  { resolver: { isInconclusive }, callCache }: PreexistingOptions,
 ): boolean {
   // A failure that names an image means missing evidence. That is a known breach only if
   // verification was attempted and conclusive.
   const isSure =
     old.image === undefined ||
-    (callCache.evidence(old.prepared.policy, old.image) === 'attempted' && !isInDoubt)
+    (callCache.evidence(old.prepared.policy, old.image) === 'attempted' && !isInconclusive)
   if (old.status === 'fail' && isSure) return true
   if (old.status !== found.status || old.message !== found.message) return false
-  if (!isInDoubt) return true
+  if (!isInconclusive) return true
   // Without the namespace it is unknown whether the policy even matched the old object.
   return view.namespace.state.status !== 'unknown' && !changesVerdict(found.prepared, view)
 }

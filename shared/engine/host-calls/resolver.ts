@@ -38,7 +38,7 @@ export class Resolver {
   readonly #found = new Map<string, Promise<Verification | AttestationVerification>>()
   readonly #cached = new Set<unknown>()
   #cacheHits = 0
-  #isInDoubt = false
+  #isInconclusive = false
   #context: ContextSession | undefined
 
   constructor(options: ResolverOptions) {
@@ -100,8 +100,8 @@ export class Resolver {
   }
 
   /** True once any question could not be answered. */
-  get isInDoubt(): boolean {
-    return this.#isInDoubt
+  get isInconclusive(): boolean {
+    return this.#isInconclusive
   }
 
   /** Answers the questions and stores the results, failures included, in the call cache. */
@@ -126,7 +126,7 @@ export class Resolver {
 
   #noteError({ code }: AdmissionError): void {
     // "Not found" is a conclusive answer.
-    if (code !== 'REGISTRY_NOT_FOUND') this.#isInDoubt = true
+    if (code !== 'REGISTRY_NOT_FOUND') this.#isInconclusive = true
   }
 
   #readValue(question: ValueQuestion): Promise<JsonValue | AdmissionError> {
@@ -241,7 +241,7 @@ export class Resolver {
       return { status: 'known', object }
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'reading the namespace')
-      this.#isInDoubt = true
+      this.#isInconclusive = true
       return {
         status: 'unknown',
         message: `namespace ${JSON.stringify(name)} is not known: ${message}`,

@@ -37,7 +37,7 @@ export async function explainRestart(
   const { result } = restart
   const containers = running?.containers ?? pod.containers
   const judged = running ? selectContainers(containers, listJudged(running.result)) : []
-  const blamed = result.reasons.map(({ image }) => image.replace(/@.*/, ''))
+  const failing = result.reasons.map(({ image }) => image.replace(/@.*/, ''))
   const tagged: Container[] = []
   const gone: Change[] = []
   const moved: Change[] = []
@@ -48,7 +48,7 @@ export async function explainRestart(
     tagged.push(own)
     try {
       const digest = await tags.resolve(tag, policy)
-      if (digest !== container.digest && (blamed.length === 0 || blamed.includes(tag)))
+      if (digest !== container.digest && (failing.length === 0 || failing.includes(tag)))
         moved.push({ container: own, text: `tag ${tag} has moved to ${digest}` })
     } catch (thrown) {
       // The result has any other error in its message.

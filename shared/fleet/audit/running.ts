@@ -42,7 +42,7 @@ export async function retryWithTags(
   { pod, replay, tags }: PodRun,
 ): Promise<RunningResult> {
   const judged = selectContainers(pod.containers, listJudged(result))
-  const suspects = result.status === 'pass' ? [] : selectBlamed(result, pod.containers)
+  const suspects = result.status === 'pass' ? [] : selectFailing(result, pod.containers)
   const containers = [...pod.containers]
   let lookupError: string | undefined
   for (const each of judged) {
@@ -58,21 +58,21 @@ export async function retryWithTags(
   }
   const again = (await replay.run(containers.map(getRunningReference))).get(policyKey(policy))
   // The running manifest may have a good signature that could not be checked.
-  const isInDoubt =
+  const isInconclusive =
     again?.status === 'fail' &&
     result.status === 'error' &&
     result.checks.some(({ status }) => status === 'inconclusive')
-  return again === undefined || isInDoubt
+  return again === undefined || isInconclusive
     ? { result, containers: pod.containers, lookupError }
     : { result: again, containers, lookupError }
 }
 
 /** The containers that the reasons name, or else all that the policy was about. */
-function selectBlamed(result: AppliedPolicy, containers: readonly Container[]): Container[] {
-  return selectContainers(containers, listBlamed(result))
+function selectFailing(result: AppliedPolicy, containers: readonly Container[]): Container[] {
+  return selectContainers(containers, listFailing(result))
 }
 
-function listBlamed(result: AppliedPolicy): string[] {
+function listFailing(result: AppliedPolicy): string[] {
   const named = result.reasons.map(({ image }) => image)
   return named.length > 0 ? [...new Set(named)] : listJudged(result)
 }
@@ -103,17 +103,17 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
     const now = `; with the image that its tag points to now: ${result.message}`
     return findings.map((each) => ({ ...each, message: each.message + now }))
   }
-  const images = listBlamed({ ...result, reasons }).flatMap((reference) => {
+  const images = listFailing({ ...result, reasons }).flatMap((reference) => {
     const own = pod.containers.filter((_, at) => isJudgedAs(containers[at] ?? _, reference))
     return own.length > 0 ? own : [toRunningImage(reference)]
   })
   const isCertain = status === 'fail' && lookupError === undefined
-  const doubt = `; the image may be part of a signed index, but its tag could not be read: ${lookupError}`
+  const caveat = `; the image may be part of a signed index, but its tag could not be read: ${lookupError}`
   return [
     {
       type: isCertain ? 'fail' : 'unknown',
       policy,
-      message: status === 'fail' && !isCertain ? result.message + doubt : result.message,
+      message: status === 'fail' && !isCertain ? result.message + caveat : result.message,
       images: toRunningImages(images),
       reasons: toReasons(reasons, containers),
     },

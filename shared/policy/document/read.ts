@@ -94,7 +94,7 @@ function readDocument(
     into.errors.push({ message, place: source.place(offset) })
   }
   if (problems.length > 0 || document.contents === null) return
-  const { value, outline: root, errors } = readNodes(document, maxValues)
+  const { value, root, errors } = readNodes(document, maxValues)
   for (const { message, node } of errors) {
     into.errors.push({ message, place: source.place(node.range?.[0] ?? 0) })
   }

@@ -117,7 +117,7 @@ export class ScanCallCache extends CallCache {
   }
 
   #isUnanswered({ name }: HostCall, image: string | undefined): boolean {
-    if (image !== undefined) return this.#run.resolver.isInDoubt
+    if (image !== undefined) return this.#run.resolver.isInconclusive
     if (name.startsWith('resource.')) return !this.#run.asked.context.cluster.isComplete
     return name.startsWith('http.')
   }

@@ -47,7 +47,7 @@ export function* readManifests(
 
 /** Implements `ScanManifest.locate`. */
 function findFieldRegion(file: string, written: WrittenValue, path: FieldSteps): ScanRegion {
-  const root = written.outline()
+  const root = written.getRoot()
   const { node } = descend(root, path)
   const shown = node === root ? ownKind(root) : node
   const start = shown.keyStart < 0 ? shown.start : shown.keyStart
