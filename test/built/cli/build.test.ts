@@ -28,7 +28,7 @@ test('build says in which order to deploy and to apply webhooks', async () => {
     path.join(folder, 'out'),
   ])
   expect(out).toMatch(/policy added +deploy this, then apply/)
-  expect(out).toMatch(/policy removed +apply .* then deploy this/)
+  expect(out).toMatch(/policy removed +run .* then deploy this/)
 })
 
 describe('build --out', () => {
