@@ -372,8 +372,12 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     const down = await fleet.functions.while({ mutate: 'down' }, () => fleet.sync())
     expect(down.error).toMatch(/^the mutate function at https:\S+ does not answer/)
     const policies = [policy('signed'), policy('new')]
-    fleet.write({ policies, config: { staleWebhooks: 'deny' } })
-    expect((await fleet.sync()).error).toMatch(/^not deployed: new; /)
+    // The deployed setting decides, although the local config says `evaluate`.
+    await fleet.deploy({ staleWebhooks: 'deny' })
+    fleet.write({ policies })
+    const refused = await fleet.sync()
+    await fleet.deploy()
+    expect(refused.error).toMatch(/^not deployed: new; /)
     expect(await names()).toEqual([])
     fleet.write({ policies })
     expect(await fleet.sync()).toMatchObject({

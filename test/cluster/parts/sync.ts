@@ -148,8 +148,12 @@ export async function startFleet(workspace: Workspace) {
   workspace.write('ca.pem', tls.ca)
   workspace.write('tokens/one.token', `${TOKENS.one}\n`)
   workspace.write('tokens/two.token', TOKENS.two)
-  write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) } })
-  await project.deploy()
+  await deploy()
+
+  async function deploy(config: object = {}) {
+    write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) }, config })
+    await project.deploy()
+  }
 
   /** Syncs the cluster `one` in this process, where a test can step in between two requests. */
   async function sync(options: Partial<SyncOptions> = {}, observe?: Observer) {
@@ -181,5 +185,5 @@ export async function startFleet(workspace: Workspace) {
     succeeded(await one.kubectl('apply -f -', (await project.countersign(line)).stdout))
   }
 
-  return { ...outside, one, two, write, sync, applyByHand }
+  return { ...outside, one, two, write, deploy, sync, applyByHand }
 }
