@@ -254,7 +254,7 @@ describe('countersign playground', () => {
   test.each([
     ['-f absent', 'cannot read absent: no such file or folder'],
     ['--out .', 'cannot write .: is a folder'],
-    ['-f big --old big', 'big does not fit: a page holds 8 MiB of files'],
+    ['-f big --old big', 'big does not fit: a page holds at most 8 MiB of files'],
   ])('%s is bad input', (flags, message) => {
     const ran = countersign(`playground ${flags}`, { big: ' '.repeat(MAX_PLAYGROUND_BYTES) })
     expect(ran).toMatchObject({ status: 2, stderr: `countersign playground: ${message}\n` })
