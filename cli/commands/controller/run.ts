@@ -34,9 +34,9 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
           port: parsePort('--metrics-port', metricsPort),
         }
   const { deployment, warnings } = await readDeployment(options.config)
-  const clusters = selectClusters(deployment.config, options)
   const log = createJsonLog((line) => io.out(`${line}\n`))
   for (const note of warnings) log({ level: 'warn', event: 'note', ...note })
+  const clusters = selectClusters(deployment.config, options)
   const runController = createController(deployment, serverPlatform(io.env, log))
   const limit = pLimit(CONCURRENT_RUNS)
   const run = (name: string) => limit(runController, name, io.signal)

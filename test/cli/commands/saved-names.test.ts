@@ -53,6 +53,9 @@ describe('a file in the policy folder that is not read', () => {
     'test @/t',
     `webhooks ${CLUSTER} --token-placeholder`,
     `doctor ${CLUSTER} --token-file @/token --endpoint https://127.0.0.1:1`,
+    `sync ${CLUSTER} --check --kubeconfig @/none`,
+    `audit ${CLUSTER} --kubeconfig @/none`,
+    'controller --config @/countersign.yaml --once',
   ]
   const FILES = {
     ...PROJECT,
@@ -91,7 +94,7 @@ describe('a file in the policy folder that is not read', () => {
   })
 
   test('is named by every command that takes a config, unless it reads no policies', async () => {
-    const lines = [...READERS, ...WARNING_ALL, 'tokens', 'trust', 'sign', 'attest']
+    const lines = [...READERS, ...WARNING_ALL, 'tokens', 'trust', 'sign', 'attest', 'rbac']
     for (const [name, [, load]] of Object.entries(COMMANDS)) {
       const command = (await load())({ io: recorder().io, action: () => async () => undefined })
       const options = [command, ...command.commands].flatMap((each) => each.options)
