@@ -7,7 +7,7 @@ import { CONFIG, POD, POLICY, PROJECT, SECOND, saved, TEST } from './saved-proje
 
 const LINT = 'lint --config @/countersign.yaml'
 /** These print every warning about the policies, and take long to succeed. */
-const WARNING_ALL = ['build', 'bundle', 'dev', 'serve --plain-http']
+const WARNING_ALL = ['build', 'bundle', 'dev', 'serve --plain-http', 'controller --once']
 const CLEAN = { code: 0, out: '1 file, 1 policy: no errors, 0 warnings\n', err: '' }
 
 describe('a file in the policy folder that is not read', () => {
@@ -55,7 +55,6 @@ describe('a file in the policy folder that is not read', () => {
     `doctor ${CLUSTER} --token-file @/token --endpoint https://127.0.0.1:1`,
     `sync ${CLUSTER} --check --kubeconfig @/none`,
     `audit ${CLUSTER} --kubeconfig @/none`,
-    'controller --config @/countersign.yaml --once',
   ]
   const FILES = {
     ...PROJECT,
