@@ -70,8 +70,16 @@ export class KubeClient {
   }
 
   /** Undefined if there is no such object. */
-  get(collection: Collection, name: string): Promise<JsonObject | undefined> {
-    return this.send({ path: objectPath(collection, name) }).then(({ body }) => body, ifNotFound)
+  get(
+    collection: Collection,
+    name: string,
+    { metadataOnly = false } = {},
+  ): Promise<JsonObject | undefined> {
+    const headers = metadataOnly ? { accept: METADATA } : {}
+    return this.send({ path: objectPath(collection, name), headers }).then(
+      ({ body }) => body,
+      ifNotFound,
+    )
   }
 
   /**
@@ -197,6 +205,7 @@ export class KubeClient {
   }
 }
 
+const METADATA = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1'
 const METADATA_LIST = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1'
 
 function ifNotFound(thrown: unknown): undefined {

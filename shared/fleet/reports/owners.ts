@@ -1,6 +1,5 @@
-import { objectPath } from '../../cluster/path.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
-import { type KubeClient, KubeStatusError } from '../client.ts'
+import type { KubeClient } from '../client.ts'
 
 /** An object, as an owner reference names it. */
 export interface Owner {
@@ -21,8 +20,6 @@ export const POD_OWNERS = [
   { apiVersion: 'batch/v1', kind: 'CronJob', resource: 'cronjobs' },
   { apiVersion: 'batch/v1', kind: 'Job', resource: 'jobs' },
 ] as const
-
-const METADATA = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1'
 
 /** The resource name of a kind in `POD_OWNERS`. */
 export function findResource(object: Pick<Owner, 'apiVersion' | 'kind'>): string | undefined {
@@ -61,14 +58,9 @@ export async function findTopOwner(
 ): Promise<Owner | undefined> {
   const resource = findResource(object)
   if (resource === undefined) return undefined
-  const path = objectPath({ apiVersion: object.apiVersion, resource, namespace }, object.name)
-  const metadata = await client.send({ path, headers: { accept: METADATA } }).then(
-    ({ body }) => getOwn(body, 'metadata'),
-    (thrown) => {
-      if (thrown instanceof KubeStatusError && thrown.status === 404) return undefined
-      throw thrown
-    },
-  )
+  const collection = { apiVersion: object.apiVersion, resource, namespace }
+  const stored = await client.get(collection, object.name, { metadataOnly: true })
+  const metadata = stored && getOwn(stored, 'metadata')
   if (!isJsonObject(metadata) || getOwn(metadata, 'uid') !== object.uid) return undefined
   if (getOwn(metadata, 'deletionTimestamp') !== undefined) return undefined
   return (isBelowTop(object) && getController(metadata)) || object
