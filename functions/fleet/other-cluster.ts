@@ -1,7 +1,7 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { getObjects } from '#shared/fleet/audit/fields.ts'
 import { type KubeClient, KubeStatusError } from '#shared/fleet/client.ts'
+import { getObjects } from '#shared/fleet/fields.ts'
 import { parseWebhookUrl } from '#shared/webhook/url.ts'
 
 const WEBHOOKS = {

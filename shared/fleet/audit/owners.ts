@@ -1,5 +1,5 @@
 import type { JsonObject } from '../../json.ts'
-import { getObject, getObjects, getString } from './fields.ts'
+import { getObject, getObjects, getString } from '../fields.ts'
 import type { AuditedWorkload } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 

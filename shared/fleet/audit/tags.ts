@@ -2,7 +2,7 @@ import { isDigest } from '../../bytes.ts'
 import type { Live } from '../../engine/host-calls/types.ts'
 import { parseReference } from '../../image/reference.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import { getObject, getObjects, getString } from './fields.ts'
+import { getObject, getObjects, getString } from '../fields.ts'
 import type { Container } from './pod.ts'
 
 /** The scope of cached verdicts. All clusters share it, because they share the config's logins. */

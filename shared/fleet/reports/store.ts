@@ -1,6 +1,6 @@
 import { groupPath } from '../../cluster/path.ts'
 import { AdmissionError } from '../../errors.ts'
-import { canonicalJson, getOwn, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
+import { canonicalJson, getOwn, type JsonObject } from '../../json.ts'
 import {
   type PolicyReport,
   type PolicyReportResult,
@@ -9,6 +9,7 @@ import {
   toReportObject,
 } from '../../reports/policy-report.ts'
 import { type KubeClient, KubeStatusError } from '../client.ts'
+import { getObject, getObjects } from '../fields.ts'
 import { REPORT_LABEL } from './report.ts'
 
 /** `auto` takes the API whose CRD is installed, and OpenReports if both are. */
@@ -30,13 +31,13 @@ const PREFERRED: readonly ReportApi[] = ['openreports', 'policyreport']
 /** The report APIs that a cluster serves, the preferred one first. Discovery needs no RBAC rule. */
 export async function listReportApis(client: KubeClient): Promise<ReportApi[]> {
   const { body } = await client.send({ path: '/apis' })
-  const versions = getItems(body, 'groups').flatMap((group) => getItems(group, 'versions'))
+  const versions = getObjects(body, 'groups').flatMap((group) => getObjects(group, 'versions'))
   const served: ReportApi[] = []
   for (const api of PREFERRED) {
     const { apiVersion, resource } = REPORT_APIS[api]
     if (!versions.some((each) => getText(each, 'groupVersion') === apiVersion)) continue
     const found = await client.send({ path: groupPath(apiVersion) })
-    if (getItems(found.body, 'resources').some((each) => getText(each, 'name') === resource))
+    if (getObjects(found.body, 'resources').some((each) => getText(each, 'name') === resource))
       served.push(api)
   }
   return served
@@ -110,19 +111,19 @@ export function isNamespaceGone(thrown: unknown): boolean {
 const STATUSES = ['pass', 'fail', 'warn', 'skip'] as const
 
 export function readStoredReport(object: JsonObject): StoredReport {
-  const metadata = getMap(object, 'metadata')
+  const metadata = getObject(object, 'metadata')
   return {
     name: getText(metadata, 'name') ?? '',
     namespace: getText(metadata, 'namespace') ?? '',
     resourceVersion: getText(metadata, 'resourceVersion') ?? '',
-    writer: getText(getMap(metadata, 'labels'), REPORT_LABEL),
-    ownerUids: getItems(metadata, 'ownerReferences').map((each) => getText(each, 'uid')),
-    results: getItems(object, 'results').map(readResult),
+    writer: getText(getObject(metadata, 'labels'), REPORT_LABEL),
+    ownerUids: getObjects(metadata, 'ownerReferences').map((each) => getText(each, 'uid')),
+    results: getObjects(object, 'results').map(readResult),
   }
 }
 
 function readResult(result: JsonObject): PolicyReportResult {
-  const [timestamp, properties] = [getMap(result, 'timestamp'), getMap(result, 'properties')]
+  const [timestamp, properties] = [getObject(result, 'timestamp'), getObject(result, 'properties')]
   const read = (key: string) => Number(getOwn(timestamp, key)) || 0
   return {
     policy: getText(result, 'policy') ?? '',
@@ -141,14 +142,4 @@ function readResult(result: JsonObject): PolicyReportResult {
 function getText(object: JsonObject, key: string): string | undefined {
   const value = getOwn(object, key)
   return typeof value === 'string' ? value : undefined
-}
-
-function getMap(object: JsonObject, key: string): JsonObject {
-  const value = getOwn(object, key)
-  return isJsonObject(value) ? value : {}
-}
-
-function getItems(object: JsonObject, key: string): JsonObject[] {
-  const value: JsonValue | undefined = getOwn(object, key)
-  return Array.isArray(value) ? value.filter(isJsonObject) : []
 }

@@ -1,4 +1,4 @@
-import { getOwn, isJsonObject, type JsonObject } from '../../json.ts'
+import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 
 /** The member as an object; an empty one if it is anything else. */
 export function getObject(object: JsonObject, key: string): JsonObject {
