@@ -113,6 +113,16 @@ async function findPolicyErrors(
   }
 }
 
+/** The clusters that `--cluster` names, each once and in that order, or else all. */
+export function findClusters(
+  config: Config,
+  names: readonly string[] | undefined,
+  configFile: string,
+): readonly ClusterConfig[] {
+  if (names === undefined) return config.clusters
+  return [...new Set(names)].map((name) => findCluster(config, name, configFile))
+}
+
 /** Looks up a cluster by name. Throws `CONFIG_INVALID` listing the known names. */
 export function findCluster(
   { clusters }: Config,

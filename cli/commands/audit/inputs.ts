@@ -1,4 +1,4 @@
-import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
@@ -34,9 +34,7 @@ export interface InputOptions {
 export async function loadInputs(io: Io, options: InputOptions) {
   const { deployment } = await loadDeployment(options.config, onStderr(io, 'audit'))
   const { config } = deployment
-  const clusters = options.cluster
-    ? [...new Set(options.cluster)].map((name) => findCluster(config, name, options.config))
-    : config.clusters
+  const clusters = findClusters(config, options.cluster, options.config)
   const [first] = clusters
   if (first === undefined) throw badInput(`${options.config} has no cluster`)
   const proposed =

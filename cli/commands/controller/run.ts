@@ -1,5 +1,5 @@
 import pLimit from 'p-limit'
-import { findCluster, readDeployment } from '#cli/common/deployment.ts'
+import { findClusters, readDeployment } from '#cli/common/deployment.ts'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { parseHost, parsePort } from '#cli/common/listen.ts'
@@ -69,7 +69,7 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
 
 function selectClusters(config: Config, { cluster: names, config: file }: ControllerOptions) {
   const selected = names
-    ? [...new Set(names)].map((name) => findCluster(config, name, file))
+    ? findClusters(config, names, file)
     : config.clusters.filter(({ controller }) => controller !== undefined)
   if (selected.length === 0) throw badInput(`${file}: no cluster has a controller`)
   return selected.map(({ name, controller }) => {

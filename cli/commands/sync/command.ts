@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
-import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { connectCluster, KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
@@ -52,9 +52,7 @@ export function syncCommand(cli: Cli): Command {
 async function run(io: Io, flags: Flags): Promise<ExitCode> {
   const { deployment } = await loadDeployment(flags.config, onStderr(io, 'sync'))
   const { config } = deployment
-  const clusters = [...new Set(flags.cluster ?? config.clusters.map(({ name }) => name))].map(
-    (name) => findCluster(config, name, flags.config),
-  )
+  const clusters = findClusters(config, flags.cluster, flags.config)
   const direct = clusters.filter(({ webhooks }) => !webhooks?.service)
   const [placeholder] = flags.remove ? [] : findPlaceholders(config, direct)
   if (placeholder !== undefined)
