@@ -29,7 +29,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await import('./commands/controller/command.ts')).controllerCommand,
   ],
   rbac: [
-    'Print the least RBAC for a login',
+    'Print minimal RBAC for the controller or the event sink',
     async () => (await import('./commands/rbac.ts')).rbacCommand,
   ],
   build: [

@@ -19,11 +19,11 @@ interface RbacCommandOptions {
 
 export function rbacCommand(cli: Cli): Command {
   return new Command('rbac')
-    .description('Print the least RBAC for the controller or the event sink in a cluster.')
+    .description('Print minimal RBAC for the controller or the event sink in a cluster.')
     .addOption(configOption('required'))
     .requiredOption('--cluster <name>', 'the cluster of the config')
     .addOption(
-      new Option('--for <task...>', "what the login does, if not the controller's tasks").choices(
+      new Option('--for <task...>', 'tasks to allow (default: those of the controller)').choices(
         RBAC_TASKS,
       ),
     )

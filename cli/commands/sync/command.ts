@@ -30,7 +30,7 @@ interface Flags {
 
 export function syncCommand(cli: Cli): Command {
   return new Command('sync')
-    .description('Bring the webhooks of the clusters to what the policies need.')
+    .description('Apply and test the webhook configurations of the clusters.')
     .option('--cluster <names...>', 'only these clusters, in this order (default: all)')
     .addOption(configOption('required'))
     .option(...KUBECONFIG_OPTION)
@@ -111,10 +111,10 @@ token the first time and after a rotation; otherwise it is read from the applied
 
 One cluster after the other, sync checks that the deployment answers and has the policies, writes
 what differs, and creates a Pod as a dry run. If the functions do not answer that, the cluster is
-put back and the rollout stops. A cluster that fails before any write does not stop the others.
+rolled back and the rollout stops. A cluster that fails before any write does not stop the others.
 
-What \`countersign webhooks\` takes as flags stands under clusters[].webhooks in the config. If the
-applied webhooks were made with such a flag and the config is silent, sync names the key to set.
+The flags of \`countersign webhooks\` have keys under clusters[].webhooks in the config. If the
+applied webhooks were made with such a flag and its key is not set, sync stops and names the key.
 
 Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded), 2 a cluster
 failed, or bad input.
