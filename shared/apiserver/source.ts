@@ -5,6 +5,8 @@ export interface InputPlace {
   file: string
   line: number
   column: number
+  /** Only the file is known. The line and the column are then 1. */
+  isFileOnly?: true | undefined
 }
 
 /** A Kubernetes object and, if it was read from a file, where its fields are. */

@@ -1,12 +1,30 @@
 import type { UserInfo } from '../admission/types.ts'
 import type { InputError, InputObject } from '../apiserver/source.ts'
 import type { JsonObject } from '../json.ts'
-import type { FieldSteps, ScanNotice, ScanRegion } from './report.ts'
+import type { FieldSteps, RenderSource, ScanNotice, ScanRegion } from './report.ts'
 
 /** YAML or JSON, with any line ends and with or without a byte order mark. */
 export interface ScanFile {
   name: string
   text: string
+  /** Present if a tool printed the text. The name is then `rendered.from.name`. */
+  rendered?: Rendering | undefined
+}
+
+/** Where the output of kustomize or Helm came from. */
+export interface Rendering {
+  from: RenderSource
+  /** The files that `trace` can name. Baselines and excerpts need them. */
+  sources: readonly ScanFile[]
+  /** Gives a rendered object the places and the comments of its source. */
+  trace(manifest: ScanManifest): ScanManifest
+}
+
+/** A kustomization or chart without output. It is reported as unknown. */
+export interface Unrendered {
+  from: RenderSource
+  /** Why it was not rendered, and the command to run. */
+  message: string
 }
 
 /** An object as a file has it. */
@@ -23,12 +41,16 @@ export interface ScanManifest {
   template: string | undefined
   /** The YAML comments that start with `countersign`, without their `#`. */
   directives: readonly { text: string; place: ScanRegion }[]
+  renderedFrom?: RenderSource | undefined
+  /** The object as its source file has it, if it was rendered from a whole one. */
+  original?: JsonObject | undefined
 }
 
 /** What is scanned, against what, and as which request. */
 export interface ScanInput {
   /** The files to check. Their policies, params, CRDs and Namespaces also make up the cluster. */
   files: readonly ScanFile[]
+  unrendered?: readonly Unrendered[] | undefined
   /** Policies and other cluster objects. They are not scanned. */
   policies?: readonly ScanFile[] | undefined
   /** Like `policies`, but a library's policies need not match anything. */

@@ -68,6 +68,18 @@ export interface SkippedPolicy {
   reason: string
 }
 
+/** A kustomization or a chart. What it renders is one apply. */
+export interface RenderSource {
+  type: 'kustomization' | 'chart'
+  /** Its folder, or whatever else tells it from the others of the scan. */
+  name: string
+  /** Its `kustomization.yaml` or `Chart.yaml`. */
+  file: string
+}
+
+/** The `check` of the unknown finding that stands for a kustomization or chart without output. */
+export const NOT_RENDERED = 'render'
+
 /** A manifest and each policy's verdict on it. */
 export interface ScannedObject {
   apiVersion: string
@@ -80,6 +92,8 @@ export interface ScannedObject {
   place: ScanRegion
   /** The file of a Helm chart that it was rendered from. */
   template?: string | undefined
+  /** The kustomization or chart that rendered it. */
+  renderedFrom?: RenderSource | undefined
   /**
    * The first of fail, unknown, warn, pass and skip that applies. Suppressed findings are ignored.
    */

@@ -38,7 +38,7 @@ export async function fixOnDisk(
   }
   const { saved, errors } = await saveAll(io, changes)
   const texts = new Map(saved.map((change) => [change.name, change.after]))
-  const files = input.files.map(({ name, text }) => ({ name, text: texts.get(name) ?? text }))
+  const files = input.files.map((file) => ({ ...file, text: texts.get(file.name) ?? file.text }))
   const fixed = { ...input, files, errors: [...(input.errors ?? []), ...errors] }
   const report = errors.length === 0 ? after : await scan(fixed)
   return withNotes(fixed, report, [...left, summary('fixed', saved)])

@@ -35,6 +35,7 @@ export interface OpenedImages {
 export interface ScanFlags {
   exclude?: string[]
   skipKind?: string[]
+  render?: true
   fix?: true
   dryRun?: true
   watch?: true

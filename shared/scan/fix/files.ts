@@ -34,6 +34,10 @@ export async function fixFiles(
   }
   const closed = new Map(input.files.map((file) => [file.name, findWhyUneditable(file, mayEdit)]))
   const repairs = before.objects.map((_, index) => new Repair(index))
+  for (const { rendered } of input.files) {
+    const why = `it is rendered by the ${rendered?.from.type} ${rendered?.from.name}; edit it yourself`
+    for (const { name } of rendered?.sources ?? []) closed.set(name, why)
+  }
   const fileOf = ({ index }: Repair) => before.objects[index]?.place.file ?? ''
   const trials = new Trials({ files: input.files, report: before }, (files) =>
     scan(withFiles(input, files)),

@@ -7,6 +7,7 @@ import { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
 import type { ScanPorts } from '../ports.ts'
 import { readManifests } from '../read/manifests.ts'
+import { listSourceNames, toUnknownObject } from '../rendered.ts'
 import { isFailing, type ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { ManifestJudge } from './manifest.ts'
@@ -52,6 +53,7 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
       await judgeAll(waiting.splice(0), judge, suppressions, tally, diagnostics)
   }
   await judgeAll(waiting, judge, suppressions, tally, diagnostics)
+  for (const each of input.unrendered ?? []) tally.add(toUnknownObject(each))
   client.finish()
   diagnostics.take(suppressions.finish())
   return buildReport(input, cluster, tally, diagnostics)
@@ -81,6 +83,7 @@ async function judgeAll(
       findings: suppressions.apply(manifest, object, placed, asked),
       ...object,
       template: manifest.template,
+      renderedFrom: manifest.renderedFrom,
       ...verdicts.others,
     })
   }
@@ -114,7 +117,7 @@ function getSuppressions(
     policies: cluster.knownPolicies,
     isApplied: (policy) => applied.has(policy),
     isJudged: (object) => !isOfKinds({ object }, skipKinds),
-    files: files.map(({ name }) => name),
+    files: listSourceNames(files),
     now,
     minor: cluster.chain.cluster.minor,
   })
@@ -137,7 +140,7 @@ function buildReport(
   if (tally.size === 0) diagnostics.addError('no objects were found to scan')
   else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics)
   const { errors, notices } = diagnostics
-  const report = { files: input.files.map(({ name }) => name), ...result, faults: errors, notices }
+  const report = { files: listSourceNames(input.files), ...result, faults: errors, notices }
   const { isStrict, failsOnWarnings } = input
   return { exitCode: getExitCode(report, input), isStrict, failsOnWarnings, ...report }
 }

@@ -70,6 +70,7 @@ export class ScanTally {
         namespace,
         place,
         ...(template && { template }),
+        ...(judged.renderedFrom && { renderedFrom: judged.renderedFrom }),
         verdict,
         findings,
         passed,

@@ -17,7 +17,7 @@ const HELM_SOURCE = /# Source: ((?:[^\s/]+\/)?(?:templates|charts|crds)\/.*\S)/y
  * which is much cheaper. Never throws.
  */
 export function* readManifests(
-  { name, text }: ScanFile,
+  { name, text, rendered }: ScanFile,
   kinds?: ReadonlySet<string>,
 ): Iterable<ScanManifest | InputError> {
   let around: readonly WrittenValue[] = []
@@ -35,13 +35,14 @@ export function* readManifests(
     }
     around = each.around
     const own = findDirectives(name, each)
-    yield {
+    const manifest: ScanManifest = {
       object: each.value,
       input: toInputObject(name, each),
       locate: (path) => findFieldRegion(name, each, path),
       template: getTemplate(each) ?? template,
       directives: own.length === 0 ? shared : [...shared, ...own],
     }
+    yield rendered ? { ...rendered.trace(manifest), renderedFrom: rendered.from } : manifest
   }
 }
 

@@ -1,6 +1,7 @@
 import type { NonEmpty } from '../../../grouped.ts'
 import { printable } from '../../../reports/escape.ts'
 import type { ScanFile } from '../../input.ts'
+import { listSources } from '../../rendered.ts'
 import type { FieldSteps, ScanFinding, ScannedObject } from '../../report.ts'
 
 /** Fields below which people put credentials, under any key. */
@@ -58,7 +59,7 @@ export class Excerpts {
 
   constructor(files: readonly ScanFile[]) {
     // If two files have the same name, an excerpt from the wrong one could reveal anything.
-    for (const { name, text } of files)
+    for (const { name, text } of listSources(files))
       this.#texts.set(name, (this.#texts.get(name) ?? text) === text ? text : '')
   }
 

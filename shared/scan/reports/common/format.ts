@@ -13,8 +13,8 @@ import { type ObjectFinding, takeFirstFew } from './groups.ts'
 // Nothing here is escaped: each format does that in its own way.
 
 /** `app.yaml:3:5`, which terminals and editors turn into a link. */
-export function formatPlace({ file, line, column }: InputPlace): string {
-  return `${file}:${line}:${column}`
+export function formatPlace({ file, line, column, isFileOnly }: InputPlace): string {
+  return isFileOnly ? file : `${file}:${line}:${column}`
 }
 
 export function formatInputError({ place, message }: InputError): string {
