@@ -51,6 +51,11 @@ export interface ChainContext {
   annotate(key: string, value: string): void
   /** Records a guess that the verdict rests on, and what input would replace it. */
   assume(text: string): void
+  /**
+   * Records that the API server has a check here which is not modelled. `text` follows "assumes
+   * that". No input can settle it, so a scan with `--complete` calls the object unknown.
+   */
+  assumeValid(text: string): void
   /** Lets an observer replace the request that a mutating policy's expressions read. */
   shown?(request: RequestAttributes): RequestAttributes
   /** Adds the cost of an expression. Throws 504 once a real API server would have timed out. */

@@ -56,6 +56,8 @@ export interface ChainObserver {
   /** A field that the API server refuses. */
   invalid(path: string, message: string): void
   assumed(text: string, stage: TraceStage): void
+  /** Follows `assumed`, if the assumption stands in for a check of the API server. */
+  notModelled?(text: string): void
 }
 
 /** What the chain needs from outside. */

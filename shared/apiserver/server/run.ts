@@ -145,6 +145,11 @@ export class RequestRun implements HookContext {
     this.observer?.assumed(text, this.#current.stage)
   }
 
+  assumeValid(text: string): void {
+    this.assume(text)
+    this.observer?.notModelled?.(text)
+  }
+
   succeeded(code: number): ChainResult {
     const isOpen = this.#steps.some((step) => step.outcome === 'unknown')
     return this.#result(isOpen ? 'undecided' : 'admitted', { code, reason: '', message: '' })

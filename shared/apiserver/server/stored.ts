@@ -24,6 +24,7 @@ export function pastContext(cluster: ClusterState, now: number): ChainContext {
     warn: ignore,
     annotate: ignore,
     assume: ignore,
+    assumeValid: ignore,
   }
 }
 

@@ -75,6 +75,7 @@ export class ScanServer {
       findings: [],
     }
     const unknownReasons = new Set<string>()
+    const unchecked: string[] = []
     const observer: ChainObserver = {
       mutating: (request) =>
         withWatches(request, served, {
@@ -95,6 +96,7 @@ export class ScanServer {
         if (stage === 'mutating-policy') unknownReasons.add(describeAssumption(text))
         else this.#diagnostics.notice('assumed', text)
       },
+      notModelled: (text) => unchecked.push(text),
     }
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
     const result = await this.#chain.admit(sent, ports, this.#without(sent))
@@ -112,6 +114,8 @@ export class ScanServer {
       }
     }
     if (served.findings.length === 0) served.findings = findObjections(result)
+    if (result.verdict === 'admitted' && this.#chain.cluster.isComplete)
+      served.findings.push(...unchecked.map(notModelled))
     return served
   }
 
@@ -154,6 +158,11 @@ export class ScanServer {
       },
     }
   }
+}
+
+function notModelled(text: string): UnplacedFinding {
+  const message = `${describeAssumption(text)}; ask a cluster with "kubectl apply --dry-run=server"`
+  return createFinding(SERVER_LABEL, 'unknown', 'validation', message)
 }
 
 function findObjections({

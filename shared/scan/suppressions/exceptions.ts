@@ -108,6 +108,7 @@ function detach(context: ChainContext, guesses: string[]): ChainContext {
     warn() {},
     annotate() {},
     assume: (text) => guesses.push(text),
+    assumeValid: (text) => guesses.push(text),
   }
 }
 

@@ -111,5 +111,5 @@ function checkOf(resource: ServedResource): KindCheck | undefined {
   if (key === 'serviceaccounts' || gvr.group === 'admissionregistration.k8s.io') return undefined
   const what = `${resource.kind.gvk.kind}${subresource && `'s ${subresource}`}`
   const assumption = `the ${what} is valid: only its metadata and the types of its fields are checked`
-  return KIND_CHECKS[key] ?? ((_object, _old, context) => context.assume(assumption))
+  return KIND_CHECKS[key] ?? ((_object, _old, context) => context.assumeValid(assumption))
 }
