@@ -11,6 +11,7 @@ export interface OpenApiSchema {
   type?: string
   format?: string
   enum?: string[]
+  required?: string[]
   properties?: Record<string, OpenApiSchema>
   additionalProperties?: OpenApiSchema | true
   items?: OpenApiSchema

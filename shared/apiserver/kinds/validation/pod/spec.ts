@@ -58,6 +58,8 @@ export function checkPodSpec(spec: ObjectField, minor: number): void {
   spec.at('priorityClassName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('runtimeClassName').ifSet?.satisfies(dnsSubdomainErrors)
   spec.at('preemptionPolicy').ifSet?.require()?.oneOf('PreemptLowerPriority', 'Never')
+  if (spec.has('overhead'))
+    checkResources(spec.at('overhead').holding({ limits: spec.at('overhead').value }))
   if (spec.has('os')) checkOs(spec, getContainers(spec))
 }
 

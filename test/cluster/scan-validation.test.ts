@@ -1,0 +1,114 @@
+// Changes one field at a time in the objects of valid-objects/, and compares the scan with a dry run.
+// CHANGES_SEED=7 draws other changes, CHANGES_SHARE=1 tries all, and `-t 'Pod '` runs one kind.
+// CHANGES_LOG=FILE appends a line of JSON for each change, with both answers.
+import { appendFileSync } from 'node:fs'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { getName, stringAt } from '#shared/apiserver/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { Random } from '#test/generator/random.ts'
+import type { Api, Send } from './parts/api.ts'
+import { type ApiDocuments, readApiDocuments, schemaOfKind } from './parts/api-documents.ts'
+import { MUTATING_POLICY_FLAGS, startApiServer } from './parts/control-plane.ts'
+import { applyChange, describeChange, listChanges } from './parts/field-changes.ts'
+import { MISSING } from './parts/programs.ts'
+import { askScan, STORED_OBJECTS, VALID_OBJECTS } from './parts/valid-objects.ts'
+import { Workspace } from './parts/workspace.ts'
+
+const SEED = Number(process.env.CHANGES_SEED ?? 1)
+/** The part of all changes that is tried, which keeps the file near a minute. */
+const SHARE = Number(process.env.CHANGES_SHARE ?? 0.1)
+const LOG = process.env.CHANGES_LOG
+
+/** The most of an object's refused changes that the scan may call not modelled. */
+const MAX_HIDDEN_SHARE = 0.05
+/** Requests in flight, so that the server works while the scan does. */
+const AT_ONCE = 8
+/** These say that the server is busy, and nothing about the object. */
+const BUSY_CODES = [429, 503, 504]
+
+const ROWS = VALID_OBJECTS.map(({ file, object }) => ({
+  title: `${file}: ${object.kind} ${getName(object)}`,
+  object,
+}))
+
+describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
+  let workspace: Workspace
+  let api: Api
+  let send: Send
+  let documents: ApiDocuments[]
+
+  const documentsOf = (object: JsonObject) =>
+    documents.find(({ discovery }) => discovery.groupVersion === object.apiVersion)!
+
+  function pathOf(object: JsonObject): string {
+    const { groupVersion, resources } = documentsOf(object).discovery
+    const { name, namespaced } = resources.find(
+      (each) => each.kind === object.kind && !each.name.includes('/'),
+    )!
+    const scope = namespaced ? '/namespaces/default' : ''
+    return `/${groupVersion === 'v1' ? 'api' : 'apis'}/${groupVersion}${scope}/${name}`
+  }
+
+  async function askServer(object: JsonObject) {
+    const query = '?dryRun=All&fieldValidation=Strict'
+    const { code, text } = await send('POST', pathOf(object) + query, object)
+    if (BUSY_CODES.includes(code)) throw new Error(text)
+    return code < 300
+      ? { verdict: 'admitted', message: '' }
+      : { verdict: 'refused', message: stringAt(JSON.parse(text), 'message') }
+  }
+
+  beforeAll(async () => {
+    workspace = new Workspace()
+    const tls = await createDevCertificates({ hosts: ['127.0.0.1'] })
+    const flags = ['--allow-privileged', ...MUTATING_POLICY_FLAGS]
+    ;({ api, send } = await startApiServer(workspace, tls, flags))
+    const patiently = { timeout: 120_000, interval: 500 }
+    documents = await vi.waitFor(() => readApiDocuments(api), patiently)
+    for (const each of STORED_OBJECTS) await api('POST', pathOf(each), each)
+    // The server publishes the kinds of a new CRD a moment later.
+    await vi.waitFor(async () => {
+      if (ROWS.every(({ object }) => documentsOf(object))) return
+      documents = await readApiDocuments(api)
+      expect(ROWS.filter(({ object }) => !documentsOf(object))).toEqual([])
+    }, patiently)
+  })
+  afterAll(() => workspace.close())
+
+  test.each(ROWS.map(({ title, object }) => [title, object] as const))(
+    'agree on changes to %s',
+    async (title, valid) => {
+      // Admission plugins learn of the stored objects from a cache.
+      await expect.poll(() => askServer(valid)).toEqual({ verdict: 'admitted', message: '' })
+      expect(await askScan(valid)).toEqual({ verdict: 'admitted', message: '' })
+
+      const random = new Random(
+        [...title].reduce((sum, each) => sum + each.charCodeAt(0), SEED * 1e5),
+      )
+      const schema = schemaOfKind(documentsOf(valid), stringAt(valid, 'kind'))
+      const changes = listChanges(valid, schema).filter(() => random.chance(SHARE))
+      const wrong: string[] = []
+      const hidden: string[] = []
+      let refused = 0
+      const work = async () => {
+        for (let change = changes.pop(); change; change = changes.pop()) {
+          const [object, text] = [applyChange(valid, change), describeChange(change)]
+          const [server, scan] = await Promise.all([askServer(object), askScan(object)])
+          if (LOG) appendFileSync(LOG, `${JSON.stringify({ title, text, server, scan, object })}\n`)
+          if (server.verdict === 'refused') refused++
+          if (scan.verdict === server.verdict) continue
+          const reason = (server.message || scan.message).slice(0, 300)
+          if (scan.verdict !== 'not modelled')
+            wrong.push(`${text}: wrongly ${scan.verdict}: ${reason}`)
+          else if (server.verdict === 'refused') hidden.push(`${text}: ${reason}`)
+        }
+      }
+      await Promise.all(Array.from({ length: AT_ONCE }, work))
+      expect(wrong.sort()).toEqual([])
+      expect(hidden.length, hidden.join('\n')).toBeLessThanOrEqual(
+        Math.ceil(refused * MAX_HIDDEN_SHARE),
+      )
+    },
+  )
+})
