@@ -65,6 +65,8 @@ export interface ServedResource {
 
 /** Everything that an API server serves. Equal lookups return the identical value. */
 export interface Catalog {
+  /** The kinds of all resources, including those that this server does not serve. */
+  knownKinds: readonly ServedKind[]
   resource(gvr: GroupVersionResource, subresource?: string): ServedResource | undefined
   /** The resource, never a subresource, whose objects are of this kind. */
   resourceOf(apiVersion: string, kind: string): ServedResource | undefined

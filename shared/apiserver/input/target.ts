@@ -65,15 +65,16 @@ export function getInVersion(
   return catalog.convert(held, servedAs(held, catalog).kind, resource.kind)
 }
 
+export const IF_CUSTOM = 'if it is a custom resource, add its CustomResourceDefinition'
+export const IF_BUILT_IN = 'check the spelling, and whether this version is still served'
+
 /** Throws `Unsendable`. */
 export function servedAs(object: JsonObject, catalog: Catalog): ServedResource {
   const [apiVersion, kind] = [stringAt(object, 'apiVersion'), stringAt(object, 'kind')]
   const resource = catalog.resourceOf(apiVersion, kind)
   if (resource !== undefined) return resource
   // The group of a CRD always has a dot.
-  const advice = apiVersion.includes('.')
-    ? 'if it is a custom resource, add its CustomResourceDefinition'
-    : 'check the spelling, and whether this version is still served'
+  const advice = apiVersion.includes('.') ? IF_CUSTOM : IF_BUILT_IN
   throw new Unsendable(
     'kind',
     `no matches for kind ${JSON.stringify(kind)} in version ${JSON.stringify(apiVersion)}: ${advice}`,

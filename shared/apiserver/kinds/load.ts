@@ -34,6 +34,9 @@ export async function loadCatalog(options: {
   const byStorage = grouped(all, storageKey)
   const equivalents = new Map<ServedResource, ServedResource[]>()
   return {
+    knownKinds: [...builtInResources(Number.POSITIVE_INFINITY), ...custom]
+      .filter(({ subresource }) => subresource === '')
+      .map(({ kind }) => kind),
     resource: (gvr, subresource = '') => byPath.get(pathKey(gvr, subresource))?.[0],
     resourceOf: (apiVersion, kind) => byKind.get(`${apiVersion} ${kind}`)?.[0],
     equivalents(resource) {

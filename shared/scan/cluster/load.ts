@@ -6,14 +6,15 @@ import { loadUsable } from '../../apiserver/server/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { AdmissionChain } from '../../apiserver/types.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
-import type { JsonObject } from '../../json.ts'
 import { isValidatingKind } from '../../policy/types.ts'
 import { describePolicy } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
 import type { ImageJudge, PolicyChoice, ScanPorts } from '../ports.ts'
 import type { ScanPolicy } from '../report.ts'
+import { AssumedKinds } from './assumed-kinds.ts'
 import { applyPolicies, type PolicyInForce } from './bindings.ts'
+import { createDefinition, toPlural } from './custom-kinds.ts'
 import { type GivenObject, gatherCluster, getParamKinds } from './gather.ts'
 import {
   DEFINITION,
@@ -22,6 +23,7 @@ import {
   isAdmissionRule,
   isCustomGroup,
   isOfKinds,
+  isRule,
   POLICY,
   RBAC_KINDS,
   WEBHOOK_KINDS,
@@ -32,6 +34,7 @@ import { reportUnsupported } from './unsupported.ts'
 /** The cluster that the input of a scan describes. */
 export interface ScanCluster {
   chain: AdmissionChain
+  assumedKinds: AssumedKinds
   applied: readonly PolicyInForce[]
   images: ImageJudge | undefined
   exceptions: readonly InputObject[]
@@ -77,15 +80,14 @@ export async function loadCluster(
   const chosen = new Map(
     choosePolicies(knownPolicies, input, diagnostics).map((each) => [each.name, each]),
   )
+  const standIns = assumeDefinitions(given, diagnostics)
+  const isNamesake = createNamesakeTest([...given, ...standIns])
   const held = given.filter((each) =>
     isPolicy(each)
       ? chosen.has(getName(each.object))
-      : isHeld(each, input) && !isOrphan(each, given, input, diagnostics),
+      : isHeld(each, input) && !isNamesake(each) && !isOrphan(each, given, input, diagnostics),
   )
-  const objects = [
-    ...withoutNameConflicts(held, namespace, diagnostics),
-    ...assumeDefinitions(given, diagnostics),
-  ]
+  const objects = [...withoutNameConflicts(held, namespace, diagnostics), ...standIns]
   const { chain, entries, errors } = await loadUsable({ objects, minor, isComplete })
   diagnostics.take({ errors })
   for (const each of entries.filter(isAdmissionRule)) checkFields(each, diagnostics)
@@ -101,6 +103,7 @@ export async function loadCluster(
   const fromLibraries = knownPolicies.filter(({ place }) => libraryFiles.has(place?.file ?? ''))
   return {
     chain,
+    assumedKinds: new AssumedKinds(chain.cluster, given.filter(isRule)),
     applied,
     images,
     exceptions: documents.filter((each) => getKind(each) === 'PolicyException'),
@@ -180,6 +183,24 @@ function isHeld(each: GivenObject, { skipKinds }: ScanInput): boolean {
   return each.from !== 'files' || getName(each.object) !== ''
 }
 
+/**
+ * The scanned files are searched by kind alone, which also finds custom resources such as Talos'
+ * ServiceAccount. Without its CRD, such an object is no part of the cluster.
+ */
+function createNamesakeTest(all: readonly InputObject[]): (each: GivenObject) => boolean {
+  const defined = new Set(
+    all
+      .filter((each) => getKind(each) === DEFINITION)
+      .map(
+        ({ object: { spec } }) => `${stringAt(spec, 'names', 'kind')}.${stringAt(spec, 'group')}`,
+      ),
+  )
+  return (each) =>
+    each.from === 'files' &&
+    isCustomGroup(getGroup(each)) &&
+    !defined.has(`${getKind(each)}.${getGroup(each)}`)
+}
+
 /** kubectl refuses these, and a misspelled `matchConditions` would change every verdict. */
 function checkFields(input: ClusterEntry, diagnostics: ScanDiagnostics): void {
   const { object, locate, unknownFields = [] } = input
@@ -225,7 +246,7 @@ function assumeDefinitions(
   const definitions = given.filter((each) => getKind(each) === DEFINITION)
   const known = definitions.length
   for (const { apiVersion, kind } of getParamKinds(given.filter(isAdmissionRule))) {
-    const { group } = parseGroupVersion(apiVersion)
+    const { group, version } = parseGroupVersion(apiVersion)
     const defines = ({ object: { spec } }: InputObject) =>
       stringAt(spec, 'group') === group && stringAt(spec, 'names', 'kind') === kind
     if (!isCustomGroup(group) || definitions.some(defines)) continue
@@ -237,24 +258,12 @@ function assumeDefinitions(
       ({ object }) => stringAt(object, 'metadata', 'namespace') !== '',
     )
     const scope = isNamespaced ? 'Namespaced' : 'Cluster'
-    definitions.push({ object: getDefinition(apiVersion, kind, scope) })
+    const guessed = { group, kind, plural: toPlural(kind), scope, versions: [version] }
+    definitions.push({ object: createDefinition(guessed) })
     diagnostics.notice(
       'assumed',
       `the params of kind ${kind} have the scope ${scope} and are stored as written; give their CustomResourceDefinition to be sure`,
     )
   }
   return definitions.slice(known)
-}
-
-function getDefinition(apiVersion: string, kind: string, scope: string): JsonObject {
-  const { group, version } = parseGroupVersion(apiVersion)
-  const plural = `${kind.toLowerCase()}s`
-  const openAPIV3Schema = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
-  const versions = [{ name: version, served: true, storage: true, schema: { openAPIV3Schema } }]
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: DEFINITION,
-    metadata: { name: `${plural}.${group}` },
-    spec: { group, scope, names: { plural, kind }, versions },
-  }
 }

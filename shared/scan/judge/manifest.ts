@@ -9,11 +9,12 @@ import { toWrittenFields } from '../attribution/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import type { FailingField } from '../report.ts'
+import { combineVerdicts } from './assumed.ts'
 import { createFinding, createTrackingContext, SERVER_LABEL } from './context.ts'
 import { UNKNOWN_REMOVAL, withWatches } from './guesses.ts'
 import { PolicyJudge } from './policy.ts'
 import { PolicySelector } from './selection.ts'
-import type { ScanServer, ServedRequest } from './server.ts'
+import { type ScanServer, type ServedRequest, withCatalog } from './server.ts'
 import { ObjectVerdicts } from './verdicts.ts'
 
 type Hear = (judgement: PolicyJudgement, via?: string) => void
@@ -51,7 +52,19 @@ export class ManifestJudge {
     this.#names = new Set(cluster.policies.map(({ name }) => name))
   }
 
-  async judge(served: ServedRequest): Promise<JudgedManifest> {
+  /** `alternatives` are the same manifest under the other CRDs that it may have. */
+  async judge(
+    served: ServedRequest,
+    alternatives: readonly ServedRequest[],
+  ): Promise<JudgedManifest> {
+    const judged = await this.#judge(served)
+    if (served.assumed === undefined) return judged
+    const all = [judged.verdicts]
+    for (const each of alternatives) all.push((await this.#judge(each)).verdicts)
+    return { ...judged, verdicts: combineVerdicts(all) }
+  }
+
+  async #judge(served: ServedRequest): Promise<JudgedManifest> {
     const verdicts = new ObjectVerdicts(this.#settings.isForBaseline)
     const hear: Hear = (judgement, via) => verdicts.add(judgement, via)
     const asked = await this.#ask(served, (policy) => this.#names.has(policy), hear)
@@ -104,7 +117,10 @@ export class ManifestJudge {
     for (const finding of served.findings) hear(finding)
     if (seen === undefined) return undefined
     const { chain, images } = this.#cluster
-    const context = createTrackingContext(chain.cluster, this.#settings.now)
+    const context = createTrackingContext(
+      withCatalog(chain.cluster, served.assumed),
+      this.#settings.now,
+    )
     const watch: JudgedRequest['watch'] = (request, markUnknown) =>
       withWatches(request, served, { cluster: chain.cluster, markUnknown })
     const { judgements = [], pinned } =

@@ -1,13 +1,21 @@
+import { getTypeMeta } from '../../apiserver/api-version.ts'
 import { type Catalog, DecodeError, type ServedResource } from '../../apiserver/catalog.ts'
 import { getName, stringAt, withMetadata } from '../../apiserver/fields.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { createRequest } from '../../apiserver/input/request.ts'
-import { getNamespace, servedAs, Unsendable } from '../../apiserver/input/target.ts'
+import {
+  getNamespace,
+  IF_BUILT_IN,
+  IF_CUSTOM,
+  servedAs,
+  Unsendable,
+} from '../../apiserver/input/target.ts'
 import { userNamed } from '../../apiserver/input/user.ts'
 import { hasLastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
+import { getGroupVersionKind, mayBeCustom } from '../cluster/custom-kinds.ts'
 import { listObjects } from '../cluster/gather.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
@@ -35,16 +43,19 @@ export class ScanClient {
   }
 
   /** Undefined, and an error, if the manifest cannot be sent. */
-  requestOf({ object, input }: ScanManifest, isFromHelm: boolean): ScanRequest | undefined {
+  requestOf(
+    { object, input }: ScanManifest,
+    isFromHelm: boolean,
+    assumed?: Catalog,
+  ): ScanRequest | undefined {
     try {
-      return this.#request(object, isFromHelm)
+      return this.#request(object, isFromHelm, assumed)
     } catch (thrown) {
       const hasPath = thrown instanceof Unsendable || thrown instanceof DecodeError
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
       const isKind = hasPath && thrown.path === 'kind'
-      const advice = isKind ? `, or leave it out with --skip-kind ${stringAt(object, 'kind')}` : ''
       this.#diagnostics.addError(
-        thrown.message + advice,
+        isKind ? this.#explainKind(object, thrown.message) : thrown.message,
         input.locate?.(hasPath ? thrown.path : ''),
       )
       return undefined
@@ -59,9 +70,17 @@ export class ScanClient {
     )
   }
 
-  #request(written: JsonObject, isFromHelm: boolean): ScanRequest {
+  /** Only a custom kind can be skipped without a built-in one, and only together with its group. */
+  #explainKind(object: JsonObject, message: string): string {
+    const { group, kind } = getGroupVersionKind(object)
+    return mayBeCustom(object, this.#catalog)
+      ? `${message}, or leave it out with --skip-kind ${kind}.${group}`
+      : message.replace(IF_CUSTOM, IF_BUILT_IN)
+  }
+
+  #request(written: JsonObject, isFromHelm: boolean, assumed: Catalog | undefined): ScanRequest {
     const { operation, user } = this.#input
-    const resource = servedAs(written, this.#catalog)
+    const resource = servedAs(written, assumed ?? this.#catalog)
     // Unlike kubectl, Helm lets an object name another namespace than the command line does.
     const own = isFromHelm ? stringAt(written, 'metadata', 'namespace') : ''
     const namespace = resource.isNamespaced
@@ -78,7 +97,7 @@ export class ScanClient {
     const afresh = hasUnknownOwners
       ? createRequest({ object: written }, target, { ...settings, operation: 'CREATE' })
       : undefined
-    return { sent, afresh, written, isUserKnown: user !== undefined, isOldKnown }
+    return { sent, afresh, assumed, written, isUserKnown: user !== undefined, isOldKnown }
   }
 
   #addOld({ object: written, locate }: InputObject): void {
@@ -98,6 +117,8 @@ export class ScanClient {
     if (!old) return undefined
     this.#hasUsedOld = true
     if (old.apiVersion === written.apiVersion) return old
+    // Without a CRD there is no schema to convert by.
+    if (!this.#catalog.resource(resource.gvr)) return { ...old, ...getTypeMeta(resource.kind.gvk) }
     const { kind } = servedAs(old, this.#catalog)
     return this.#catalog.convert(kind.withDefaults(kind.decode(old).object), kind, resource.kind)
   }

@@ -44,17 +44,22 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
       if (!catalog.resourceOf(stringAt(manifest.object, 'apiVersion'), getKind(manifest.input)))
         continue
     }
-    const request = client.requestOf(manifest, isFromHelm)
+    const [assumed, ...others] = await cluster.assumedKinds.guessCatalogs(manifest.object)
+    const request = client.requestOf(manifest, isFromHelm, assumed)
     if (request === undefined) continue
     const served = await server.serve(request)
     server.keep(served)
-    waiting.push({ manifest, served })
+    const requests = others.flatMap((each) => client.requestOf(manifest, isFromHelm, each) ?? [])
+    const alternatives: ServedRequest[] = []
+    for (const each of requests) alternatives.push(await server.serve(each))
+    waiting.push({ manifest, served, alternatives })
     if (!cluster.images || waiting.length === OBJECTS_AT_ONCE)
       await judgeAll(waiting.splice(0), judge, suppressions, tally, diagnostics)
   }
   await judgeAll(waiting, judge, suppressions, tally, diagnostics)
   for (const each of input.unrendered ?? []) tally.add(toUnknownObject(each))
   client.finish()
+  cluster.assumedKinds.report(diagnostics)
   diagnostics.take(suppressions.finish())
   return buildReport(input, cluster, tally, diagnostics)
 }
@@ -62,6 +67,7 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
 interface Waiting {
   manifest: ScanManifest
   served: ServedRequest
+  alternatives: readonly ServedRequest[]
 }
 
 /** Checks run concurrently, because images may need a registry, but are counted in input order. */
@@ -73,7 +79,7 @@ async function judgeAll(
   diagnostics: ScanDiagnostics,
 ): Promise<void> {
   const judged = await Promise.all(
-    waiting.map(async (each) => [each, await judge.judge(each.served)] as const),
+    waiting.map(async (each) => [each, await judge.judge(each.served, each.alternatives)] as const),
   )
   for (const [{ manifest, served }, { verdicts, asked, deadEnd }] of judged) {
     if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))

@@ -75,6 +75,7 @@ export class PolicySelector {
     )
     return JSON.stringify([
       resource.gvr,
+      resource.kind.gvk.kind,
       operation,
       namespace,
       this.#names.has(name) && name,

@@ -1,4 +1,5 @@
 import { createScriptedClient } from '../../apiserver/answers/scripted.ts'
+import type { Catalog } from '../../apiserver/catalog.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
 import { getName, stringAt } from '../../apiserver/fields.ts'
 import { fixedRandom } from '../../apiserver/generated.ts'
@@ -28,6 +29,8 @@ export interface ScanRequest {
   sent: ChainRequest
   /** The manifest as a new object, if it is unknown which stored fields its UPDATE removes. */
   afresh?: ChainRequest | undefined
+  /** For a custom resource without a CRD: the cluster's catalog with a guessed one. */
+  assumed?: Catalog | undefined
   written: JsonObject
   isUserKnown: boolean
   /** False for an UPDATE in which the manifest stands in for the stored object. */
@@ -58,22 +61,9 @@ export class ScanServer {
     this.#diagnostics = diagnostics
   }
 
-  async serve({
-    sent,
-    afresh,
-    written,
-    isUserKnown,
-    isOldKnown,
-  }: ScanRequest): Promise<ServedRequest> {
-    const served: ServedRequest = {
-      sent,
-      afresh,
-      written,
-      isUserKnown,
-      isOldKnown,
-      seen: undefined,
-      findings: [],
-    }
+  async serve(request: ScanRequest): Promise<ServedRequest> {
+    const { sent, written, assumed } = request
+    const served: ServedRequest = { ...request, seen: undefined, findings: [] }
     const unknownReasons = new Set<string>()
     const unchecked: string[] = []
     const observer: ChainObserver = {
@@ -99,7 +89,7 @@ export class ScanServer {
       notModelled: (text) => unchecked.push(text),
     }
     const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
-    const result = await this.#chain.admit(sent, ports, this.#without(sent))
+    const result = await this.#chain.admit(sent, ports, withCatalog(this.#without(sent), assumed))
     this.#assumeNamespace(sent)
     const [unknownReason] = unknownReasons
     if (
@@ -163,6 +153,10 @@ export class ScanServer {
 function notModelled(text: string): UnplacedFinding {
   const message = `${describeAssumption(text)}; ask a cluster with "kubectl apply --dry-run=server"`
   return createFinding(SERVER_LABEL, 'unknown', 'validation', message)
+}
+
+export function withCatalog(cluster: ClusterState, catalog: Catalog | undefined): ClusterState {
+  return catalog ? { ...cluster, catalog } : cluster
 }
 
 function findObjections({

@@ -28,7 +28,7 @@ describe('a scan never passes in silence', () => {
   test.each([
     ['broken YAML', 'a: [\n', ''],
     ['a document that is no object', 'replicas: 1\n', 'not a Kubernetes object'],
-    ['an unknown kind', yamlOf(WIDGET), '--skip-kind Widget'],
+    ['a misspelt kind', yamlOf({ ...pod(), kind: 'Pdo' }), 'check the spelling'],
     ['a policy that does not compile', yamlOf(policy('p', 'objet.a')), 'undeclared reference'],
     [
       'a policy with a misspelled field',

@@ -1,0 +1,41 @@
+import type { FollowedFinding } from './verdicts.ts'
+import { ObjectVerdicts } from './verdicts.ts'
+
+const GIVE_DEFINITION = 'give its CustomResourceDefinition'
+
+/** An expression that reads a field without testing for it may count on the CRD's default. */
+const MISSING_FIELD = /\bno such key: /
+
+/**
+ * Combines the verdicts on a custom resource under each CRD that it may have. A finding that does
+ * not hold under all of them is unknown.
+ */
+export function combineVerdicts(all: readonly ObjectVerdicts[]): ObjectVerdicts {
+  const combined = new ObjectVerdicts(false)
+  const keyOf = ({ finding: { policy, binding, param, check } }: FollowedFinding) =>
+    JSON.stringify([policy, binding, param, check])
+  const reported = new Set<string>()
+  for (const { findings, others } of all) {
+    const fresh = findings.filter((each) => !reported.has(keyOf(each)))
+    for (const each of fresh) {
+      const { finding, via } = each
+      reported.add(keyOf(each))
+      const isCommon = all.every((other) =>
+        other.findings.some(
+          (one) => keyOf(one) === keyOf(each) && one.finding.verdict === finding.verdict,
+        ),
+      )
+      const lacks = !isCommon
+        ? 'scope or plural'
+        : MISSING_FIELD.test(finding.message) && 'defaults'
+      if (lacks && finding.verdict !== 'unknown') {
+        const message = `it depends on the ${lacks} of this kind (${GIVE_DEFINITION}): ${finding.message}`
+        const fields = finding.fields.map(({ path }) => ({ path }))
+        combined.add({ ...finding, verdict: 'unknown', message, fields }, via)
+      } else combined.add(finding, via)
+    }
+    for (const policy of others.passed) combined.add({ verdict: 'pass', policy })
+    for (const skip of others.skipped) combined.add({ verdict: 'skip', ...skip })
+  }
+  return combined
+}
