@@ -30,6 +30,8 @@ export interface PlacedField extends FailingField {
   /** The field, or its nearest parent that the file has. */
   place: ScanRegion
   isAbsent?: true | undefined
+  /** The field's value, if that is the image of a container or a volume. */
+  image?: string | undefined
 }
 
 /** Why a finding is suppressed. Suppressions have no effect in a cluster. */

@@ -1,10 +1,19 @@
 // Writes docs/images/: screenshots of the pages that the built command writes for examples/key, a
 // sample fleet and a sample log. Run it with `npm run pictures`.
 import { execFile } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { stringify } from 'yaml'
 import { eventWith } from '#test/fakes/sink.ts'
 import { launchChromium } from './chromium.ts'
 import { startSampleFleet } from './sample-fleet.ts'
@@ -14,7 +23,7 @@ const MAX_PICTURE_BYTES = 100_000
 
 const COMMANDS = {
   simulate: 'simulate -f admitted.yaml --registry images --offline --html simulate.html',
-  scan: 'scan admitted.yaml denied.yaml --registry images -o html=scan.html',
+  scan: 'scan shop --registry images --library builtin:baseline -o html=scan.html',
   report: 'report decisions.log --html report.html',
   audit: 'audit --config fleet.yaml --kubeconfig kubeconfig --html audit.html',
 }
@@ -43,12 +52,31 @@ function sampleLog(): string {
   return events.map((event) => `${JSON.stringify(event)}\n`).join('')
 }
 
+/** Workloads that share an unsigned image. Some of them also reach into their node. */
+function writeSampleManifests(folder: string): void {
+  const privileged = { securityContext: { privileged: true } }
+  const workloads = {
+    api: [{}, {}],
+    cart: [{}, {}],
+    agent: [{ hostNetwork: true }, privileged],
+    logs: [{ hostNetwork: true, volumes: [{ name: 'logs', hostPath: { path: '/var/log' } }] }, {}],
+  }
+  mkdirSync(folder)
+  for (const [name, [pod, container]] of Object.entries(workloads)) {
+    const containers = [{ name, image: 'registry.example.com/api:dev', ...container }]
+    const spec = { ...pod, containers }
+    const manifest = { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec }
+    writeFileSync(path.join(folder, `${name}.yaml`), stringify(manifest))
+  }
+}
+
 const cwd = mkdtempSync(path.join(tmpdir(), 'countersign-pictures-'))
 cpSync('examples/key', cwd, { recursive: true })
 const browser = await launchChromium()
 const stopFleet = await startSampleFleet(cwd)
 try {
   writeFileSync(path.join(cwd, 'decisions.log'), sampleLog())
+  writeSampleManifests(path.join(cwd, 'shop'))
   const page = await browser.newPage({ viewport: { width: 1100, height: 654 } })
   for (const [name, command] of Object.entries(COMMANDS)) {
     const args = [path.resolve('dist/cli/countersign.mjs'), ...command.split(' ')]
@@ -64,6 +92,7 @@ try {
         .locator('.row')
         .first()
         .evaluate((row) => row.setAttribute('open', ''))
+    if (name === 'scan') await page.locator('.cause > summary').first().click()
     const picture = `docs/images/${name}.png`
     await page.screenshot({ path: picture })
     const { size } = statSync(picture)

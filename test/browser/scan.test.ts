@@ -18,8 +18,9 @@ const rows = (page: Page) => page.locator('.row').count()
 
 test('the verdict, the errors and the findings need no script', async () => {
   const page = await open(everything, { javaScriptEnabled: false })
+  await page.locator('.cause > summary').first().click()
   expect(await page.locator('main').innerText()).toMatch(
-    /^Incomplete.*broken\.yaml.*shop\/web\.yaml:9:9: fail/s,
+    /^Incomplete.*must not be privileged.*shop\/web\.yaml:9:9.*broken\.yaml.*give --user/s,
   )
   expect(await page.getByRole('searchbox').isVisible()).toBe(false)
 })
@@ -47,6 +48,7 @@ test.each(SCREENS)(
   async (screen) => {
     const page = await open(tainted(everything, MARKUP), screen)
     for (const box of await page.getByRole('checkbox').all()) await box.check()
+    await page.locator('.cause > summary').first().click()
     expect(await legibilityOf(page)).toEqual({ scheme: screen.colorScheme, faint: [], cutOff: [] })
     expect(await page.locator('.row').first().innerText()).toContain(MARKUP)
     expect(await page.locator('marquee').count()).toBe(0)

@@ -107,7 +107,7 @@ function fromClass(dependency: Dependency, spec: JsonObject, cluster: ClusterSta
   return {
     parent: ['spec'],
     keys: isKnown ? [] : ifNamed,
-    unknownReason: `it depends on ${kind} ${name}; give it`,
+    unknownReason: `it depends on ${kind} ${name}; give that ${kind}`,
   }
 }
 
@@ -116,7 +116,7 @@ function fromAccount(spec: JsonObject, namespace: string, cluster: ClusterState)
   const isKnown =
     spec.imagePullSecrets ??
     cluster.get({ group: '', resource: 'serviceaccounts' }, namespace, name)
-  const unknownReason = `it depends on the pull secrets of ServiceAccount ${namespace}/${name}; give it`
+  const unknownReason = `it depends on the pull secrets of ServiceAccount ${namespace}/${name}; give that ServiceAccount`
   return { parent: ['spec'], keys: isKnown ? [] : ['imagePullSecrets'], unknownReason }
 }
 

@@ -8,6 +8,9 @@ import type { FollowedFinding } from './verdicts.ts'
 /** Anything shorter turns up in a message by chance. */
 const MIN_HIDDEN_CHARS = 6
 
+/** The shape of an image reference. A URL with credentials does not have it. */
+const IMAGE = /^\w[\w.:/-]*(@sha\d+:[\da-f]+)?$/
+
 /** Returns a manifest's name and location for the report. */
 export function identify(
   manifest: ScanManifest,
@@ -34,24 +37,30 @@ export function placeFindings(
   return all.map(({ finding, via }) => {
     const { verdict, policy, binding, param, check, checkPlace } = finding
     const message = mask ? mask(finding.message) : finding.message
-    const fields = finding.fields.map(({ path, fix }) => ({
-      path,
-      fix,
-      place: manifest.locate(path),
-      isAbsent: isAbsent(object, path) || undefined,
-    }))
+    const fields = finding.fields.map(({ path, fix }) => {
+      const value = getValue(object, path)
+      const isAbsent = value === undefined || undefined
+      return { path, fix, place: manifest.locate(path), isAbsent, image: asImage(path, value) }
+    })
     const place = fields[0]?.place ?? manifest.locate([])
     return { verdict, policy, binding, param, check, checkPlace, message, via, place, fields }
   })
 }
 
-/** True if the object, as it was written, does not have this field. */
-function isAbsent(object: JsonObject, path: FieldSteps): boolean {
+/** Undefined if the object, as it was written, does not have this field. */
+function getValue(object: JsonObject, path: FieldSteps): JsonValue | undefined {
   let value: JsonValue | undefined = object
   for (const step of path) {
     value = Array.isArray(value) ? value[Number(step)] : fieldAt(value, String(step))
   }
-  return value === undefined
+  return value
+}
+
+/** Only the `image` of a list item counts, because in a map such as `data` it may be anything. */
+function asImage(path: FieldSteps, value: JsonValue | undefined): string | undefined {
+  const at = path.length - (path.at(-1) === 'reference' ? 2 : 1)
+  const isImage = path[at] === 'image' && typeof path[at - 1] === 'number'
+  return isImage && typeof value === 'string' && IMAGE.test(value) ? value : undefined
 }
 
 /** Takes a Secret's values out of the messages about it: a `messageExpression` can quote them. */

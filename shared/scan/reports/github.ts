@@ -3,16 +3,16 @@ import { withoutCommands } from '../../ci-commands.ts'
 import { toChunks } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import type { ScanReport } from '../report.ts'
+import { listCauses } from './common/causes.ts'
 import {
   createPolicyTitles,
   formatDetails,
   formatInputError,
   formatSubject,
+  formatTitle,
 } from './common/format.ts'
-import { listFindings } from './common/groups.ts'
 import {
   formatFigures,
-  getStatus,
   isBlocking,
   listPlainNotices,
   listProblems,
@@ -37,11 +37,12 @@ export function renderGithub(report: ScanReport): Iterable<string> {
 function* renderLines(report: ScanReport): Generator<string> {
   const titleOf = createPolicyTitles(report)
   for (const problem of listProblems(report)) yield command('error', problem)
-  for (const status of ['fail', 'unknown', 'warn']) {
-    for (const { object, finding } of listFindings(report, (each) => getStatus(each) === status)) {
+  for (const { status, found } of listCauses(report)) {
+    if (status === 'waived') continue
+    for (const { object, finding } of found) {
       yield command(isBlocking(finding, report) ? 'error' : 'warning', {
-        title: `${status === 'unknown' ? 'Undecided: ' : ''}${titleOf(finding.policy)}`,
-        message: `${formatSubject(object)}: ${finding.message}`,
+        title: `${status === 'unknown' ? 'Undecided: ' : ''}${formatTitle(finding, titleOf)}`,
+        message: `${formatSubject(object, finding)}: ${finding.message}`,
         place: finding.place,
         details: formatDetails(finding),
       })
@@ -54,11 +55,13 @@ function* renderLines(report: ScanReport): Generator<string> {
 
 function command(level: 'error' | 'warning' | 'notice', annotation: Annotation): string {
   const { place, title = 'countersign scan', details = [] } = annotation
-  const start = place ? `file=${property(place.file)},line=${place.line},col=${place.column},` : ''
-  const end = place?.endColumn ? `endColumn=${place.endColumn},` : ''
+  const file = place ? `file=${property(place.file)},` : ''
+  const region = place?.isFileOnly ? undefined : place
+  const start = region ? `line=${region.line},col=${region.column},` : ''
+  const end = region?.endColumn ? `endColumn=${region.endColumn},` : ''
   // The log shows none of the properties, so the message repeats the place.
   const message = [formatInputError(annotation), ...details].map(data).join('%0A')
-  return `::${level} ${start}${end}title=${property(title)}::${message}`
+  return `::${level} ${file}${start}${end}title=${property(title)}::${message}`
 }
 
 function data(text: string): string {

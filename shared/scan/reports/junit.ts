@@ -9,6 +9,7 @@ import {
   formatDetails,
   formatInputError,
   formatPlace,
+  formatTitle,
 } from './common/format.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { getStatus, listPlainNotices, listProblems, summarize } from './common/summary.ts'
@@ -41,16 +42,16 @@ function scanSuite(report: ScanReport): JunitSuite {
 function fileSuites(report: ScanReport): JunitSuite[] {
   const titleOf = createPolicyTitles(report)
   function* casesOf(objects: readonly ScannedObject[]): Generator<JunitCase> {
-    for (const twins of groupsOf(objects, formatObject)) {
+    for (const twins of groupsOf(objects, formatName)) {
       for (const [index, object] of twins.entries()) {
         // Viewers keep only one of two cases with the same names, and it may be the one that passed.
-        const subject = formatObject(object) + (index > 0 ? ` #${index + 1}` : '')
+        const subject = formatName(object) + (index > 0 ? ` #${index + 1}` : '')
         const template = object.template ? [`template: ${object.template}`] : []
         for (const { policy, status, message, findings } of listVerdicts(object)) {
           const place = findings[0]?.place
           yield {
             classname: object.place.file,
-            name: `${subject}: ${titleOf(policy)}`,
+            name: `${subject}: ${findings[0] ? formatTitle(findings[0], titleOf) : titleOf(policy)}`,
             attributes: { file: place?.file, line: place?.line },
             ...getOutcome(
               status,
@@ -67,6 +68,11 @@ function fileSuites(report: ScanReport): JunitSuite[] {
     name: objects[0].place.file,
     cases: () => casesOf(objects),
   }))
+}
+
+function formatName(object: ScannedObject): string {
+  const from = object.renderedFrom
+  return formatObject(object) + (from ? ` (${from.type} ${from.name})` : '')
 }
 
 function getOutcome(

@@ -6,22 +6,15 @@ import { MAX_FOLDED_ITEMS } from '../../limits/scan.ts'
 import { toChunks } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import type { ScanReport } from '../report.ts'
-import {
-  createPolicyTitles,
-  formatDetails,
-  formatPlace,
-  formatSubject,
-  type PolicyTitles,
-} from './common/format.ts'
-import { listFindings, type ObjectFinding, takeFirstFew } from './common/groups.ts'
+import { type Cause, type CauseItem, formatExtent, listCauses } from './common/causes.ts'
+import { formatDetails, formatPlace, formatPlaces, formatSubject } from './common/format.ts'
+import { takeFirstFew } from './common/groups.ts'
 import {
   type FindingStatus,
   formatFigures,
-  getStatus,
   listPlainNotices,
   listProblems,
   type ScanOutcome,
-  type ScanSummary,
   summarize,
 } from './common/summary.ts'
 
@@ -31,11 +24,19 @@ export const MAX_MARKDOWN_CHARS = 60_000
 /** The longest message or name, in characters, so that one finding cannot fill a section. */
 const MAX_MARKDOWN_SPAN_CHARS = 400
 
+/** Images or places below one cause, so that one cause cannot crowd out the others. */
+const MAX_CAUSE_ITEMS = 20
+
+/** The most causes or errors in a section that starts open. More would bury the pull request. */
+const MAX_OPEN_ENTRIES = 20
+
 interface Section {
   title: string
+  /** How many causes or messages it has. */
+  entries: number
   count: number
-  /** List items, each for `count` findings or errors. Only those that may fit are made. */
-  items: Iterable<{ text: string; count: number }>
+  /** List items, each for `count` findings or errors. `short` is for when `text` does not fit. */
+  items: Iterable<{ text: string; short?: string; count: number }>
 }
 
 const SIGNS: Readonly<Record<ScanOutcome, string>> = {
@@ -54,97 +55,101 @@ export function renderMarkdown(report: ScanReport): Iterable<string> {
 
 function* getBlocks(report: ScanReport): Generator<string> {
   const summary = summarize(report)
-  const titleOf = createPolicyTitles(report)
   const head = [
     `## ${SIGNS[summary.outcome]} countersign scan`,
     `**${summary.sentence}**`,
     formatFigures(report, summary).join(' '),
-    ...renderCauses(summary, titleOf),
   ].join('\n\n')
   yield head
   let room = MAX_MARKDOWN_CHARS - head.length
-  const sections = getSections(report, titleOf).filter(({ count }) => count > 0)
+  const sections = getSections(report).filter(({ count }) => count > 0)
   for (const [index, section] of sections.entries()) {
     // The most severe sections get the most room, but leave some for each that follows.
     const reserved = ((sections.length - index - 1) * MAX_MARKDOWN_CHARS) / 10
-    const text = formatSection(section, room - reserved, index === 0)
+    const text = formatSection(section, room - reserved, index === 0 || section.title === 'Errors')
     room -= text.length + 1
     yield text
   }
 }
 
-function renderCauses({ causes }: ScanSummary, titleOf: PolicyTitles): string[] {
-  if (!causes.some(({ findings }) => findings > 1)) return []
-  // A pipe ends a cell even within a code span.
-  const rows = takeFirstFew(causes).map(
-    ({ policy, findings, fixable }) =>
-      `| ${code(titleOf(policy).replaceAll('|', '¦'))} | ${numberText(findings)} | ${numberText(fixable)} |`,
-  )
-  const rest = causes.length - rows.length
-  if (rest > 0) rows.push(`| and ${counted(rest, 'more policy', 'more policies')} | | |`)
+function getSections(report: ScanReport): Section[] {
+  const all = listCauses(report)
+  const causes = (title: string, status: FindingStatus): Section => {
+    const own = all.filter((cause) => cause.status === status)
+    const count = own.reduce((sum, { found }) => sum + found.length, 0)
+    return { title, entries: own.length, count, items: formatCauses(own) }
+  }
+  const diagnostics = (title: string, list: InputError[]): Section => {
+    const groups = groupsOf(list, ({ message }) => message)
+    return { title, entries: groups.length, count: list.length, items: formatDiagnostics(groups) }
+  }
   return [
-    ['| Most common causes | Findings | Fixable |', '| --- | --: | --: |', ...rows].join('\n'),
-  ]
-}
-
-function getSections(report: ScanReport, titleOf: PolicyTitles): Section[] {
-  const found = (status: FindingStatus) =>
-    listFindings(report, (each) => getStatus(each) === status)
-  const findings = (title: string, list: ObjectFinding[]) => ({
-    title,
-    count: list.length,
-    items: formatFindings(list, titleOf),
-  })
-  const diagnostics = (title: string, list: InputError[]) => ({
-    title,
-    count: list.length,
-    items: formatDiagnostics(list),
-  })
-  const undecided = found('unknown').map(({ finding: { policy, message, place } }) => ({
-    message: `${titleOf(policy)}: ${message}`,
-    place,
-  }))
-  return [
+    causes('Failures', 'fail'),
     diagnostics('Errors', listProblems(report)),
-    findings('Failures', found('fail')),
-    diagnostics('Undecided', undecided),
-    findings('Warnings', found('warn')),
-    findings('Waived', found('waived')),
+    causes('Undecided', 'unknown'),
+    causes('Warnings', 'warn'),
+    causes('Waived', 'waived'),
     diagnostics('Notices', listPlainNotices(report)),
   ]
 }
 
-function formatSection({ title, count, items }: Section, room: number, isFirst: boolean): string {
+function formatSection(section: Section, room: number, isLeading: boolean): string {
+  const { title, entries, count, items } = section
   let list = ''
   let rest = count
   for (const item of items) {
-    if (list.length + item.text.length > room - FRAME_CHARS) break
-    list += `${item.text}\n`
+    const left = room - FRAME_CHARS - list.length
+    const text = item.text.length <= left ? item.text : item.short
+    if (text === undefined || text.length > left) break
+    list += `${text}\n`
     rest -= item.count
   }
   const cut =
     rest > 0 ? `\n_${numberText(rest)} more did not fit. The other formats list them._\n` : ''
-  const isOpen = isFirst && count <= 4 * MAX_FOLDED_ITEMS
+  const isOpen = isLeading && entries <= MAX_OPEN_ENTRIES
   return `\n<details${isOpen ? ' open' : ''}><summary>${title} (${numberText(count)})</summary>\n\n${list}${cut}\n</details>`
 }
 
-function* formatFindings(found: readonly ObjectFinding[], titleOf: PolicyTitles): Section['items'] {
-  for (const { object, finding } of found) {
-    const head = `- **${code(formatPlace(finding.place))}** · ${code(formatSubject(object))} · ${code(titleOf(finding.policy))}`
-    yield {
-      text: [head, ...[finding.message, ...formatDetails(finding)].map(code)].join('<br>'),
-      count: 1,
-    }
+function* formatCauses(causes: readonly Cause[]): Section['items'] {
+  for (const cause of causes) {
+    const { severity, policies, message, items, found } = cause
+    const facts = [
+      severity && code(severity),
+      `**${code(policies.join(', '))}**`,
+      formatExtent(cause),
+    ]
+    const short = `- ${facts.filter(Boolean).join(' · ')}${message && `<br>${code(message)}`}`
+    const lines = items.slice(0, MAX_CAUSE_ITEMS).map((item) => `  - ${formatItem(item)}`)
+    if (items.length > lines.length)
+      lines.push(`  - and ${numberText(items.length - lines.length)} more`)
+    const list = lines.join('\n')
+    const isFolded = items.length > MAX_FOLDED_ITEMS && items[0]?.subject === undefined
+    const body = isFolded
+      ? `  <details><summary>Places</summary>\n\n${list}\n\n  </details>\n`
+      : list
+    yield { text: `${short}\n${body}`, short, count: found.length }
   }
 }
 
-function* formatDiagnostics(diagnostics: readonly InputError[]): Section['items'] {
-  for (const same of groupsOf(diagnostics, ({ message }) => message)) {
-    yield { text: `- ${code(same[0].message)}${formatPlaces(same)}`, count: same.length }
+function formatItem({ subject, note, found }: CauseItem): string {
+  const { object, finding } = found[0]
+  const [head, details] =
+    subject === undefined
+      ? [
+          `${code(formatPlace(finding.place))} · ${code(formatSubject(object, finding))}`,
+          formatDetails(finding),
+        ]
+      : [`**${code(subject)}** · ${counted(found.length, 'place')}`, formatPlaces(found)]
+  return [head, ...(note ? [note, ...details] : details).map(code)].join('<br>')
+}
+
+function* formatDiagnostics(groups: readonly NonEmpty<InputError>[]): Section['items'] {
+  for (const same of groups) {
+    yield { text: `- ${code(same[0].message)}${formatErrorPlaces(same)}`, count: same.length }
   }
 }
 
-function formatPlaces(same: NonEmpty<InputError>): string {
+function formatErrorPlaces(same: NonEmpty<InputError>): string {
   const places = [...new Set(same.flatMap(({ place }) => (place ? formatPlace(place) : [])))]
   if (places.length === 0) return ''
   const shown = takeFirstFew(places).map(code)

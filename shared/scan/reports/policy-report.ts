@@ -66,7 +66,7 @@ function objectDocument(
   id: string,
   results: readonly PolicyReportResult[],
 ): PolicyReport {
-  const { apiVersion, kind, name, namespace, place } = object
+  const { apiVersion, kind, name, namespace, place, renderedFrom } = object
   return {
     name: `countersign-scan-${id}`,
     // The namespace may be the very thing that is wrong with the object.
@@ -74,6 +74,9 @@ function objectDocument(
     annotations: {
       'countersign.dev/place': shown(formatPlace(place)),
       'countersign.dev/template': shown(object.template),
+      'countersign.dev/rendered-from': shown(
+        renderedFrom && `${renderedFrom.type} ${renderedFrom.name}`,
+      ),
     },
     source: SOURCE,
     scope: {

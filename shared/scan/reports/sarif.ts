@@ -20,8 +20,10 @@ import {
   formatSubject,
   formatSuppression,
   getWebUrl,
+  listRenderers,
 } from './common/format.ts'
 import { listFindings } from './common/groups.ts'
+import { mergeRepeats } from './common/repeats.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { isBlocking, listPlainNotices, listProblems, summarize } from './common/summary.ts'
 import { Fingerprints } from './common/verdicts.ts'
@@ -40,7 +42,7 @@ const SECURITY_SEVERITIES = new Map([
 /** Ends the id of a policy's second rule. No name in Kubernetes has a colon. */
 const NON_BLOCKING = ':non-blocking'
 
-/** SARIF 2.1.0: a rule for each policy, and a result for each finding. */
+/** SARIF 2.1.0: a rule for each policy, and a result for each finding that is not a repeat. */
 export function renderSarif(
   report: ScanReport,
   { version, now }: ReportSettings,
@@ -105,10 +107,11 @@ function getNotification(level: SarifLevel, { message, place }: InputError): Sar
 function* getResults(report: ScanReport, rules: readonly SarifRule[]): Generator<SarifResult> {
   const ids = new Set(rules.map(({ id }) => id))
   const fingerprints = new Fingerprints()
-  for (const { object, finding } of listFindings(report, () => true)) {
+  for (const { object, finding } of listFindings(mergeRepeats(report), () => true)) {
     const { verdict, policy, check, binding, param, via, message, place, waiver } = finding
-    const name = formatObject(object)
-    const lead = formatSubject(object) + (verdict === 'unknown' ? ' is undecided' : '')
+    const names = new Set((finding.objects ?? [object]).map(formatObject))
+    const renderedFrom = finding.objects && listRenderers(finding.objects)
+    const lead = formatSubject(object, finding) + (verdict === 'unknown' ? ' is undecided' : '')
     const isApart = !isBlocking(finding, report) && ids.has(policy + NON_BLOCKING)
     yield {
       ruleId: isApart ? policy + NON_BLOCKING : policy,
@@ -117,7 +120,10 @@ function* getResults(report: ScanReport, rules: readonly SarifRule[]): Generator
       locations: [
         {
           ...fileLocation(place),
-          logicalLocations: [{ fullyQualifiedName: name, kind: 'resource' }],
+          logicalLocations: [...names].map((name) => ({
+            fullyQualifiedName: name,
+            kind: 'resource',
+          })),
         },
       ],
       relatedLocations: relatedLocations(finding),
@@ -125,7 +131,7 @@ function* getResults(report: ScanReport, rules: readonly SarifRule[]): Generator
         'countersignFinding/v1': fingerprints.of(object, policy, check, binding, param, via),
       },
       suppressions: waiver ? [getSuppression(waiver)] : [],
-      properties: { verdict, check, binding, param, via },
+      properties: { verdict, check, binding, param, via, renderedFrom },
     }
   }
 }

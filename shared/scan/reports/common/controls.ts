@@ -1,5 +1,6 @@
 import { counted } from '../../../apiserver/display/numbers.ts'
 import { type ScanReport, type VerdictCounts, WORST_FIRST } from '../../report.ts'
+import { listUnrendered } from './unrendered.ts'
 
 /** The results of a policy that has a control id. */
 export interface ControlSummary {
@@ -18,7 +19,7 @@ export interface ControlSummary {
 export interface ControlsSummary {
   /** The worst first, and then the most severe. */
   controls: ControlSummary[]
-  /** From 0 to 100. Undefined if no control checked an object. */
+  /** From 0 to 100. Undefined if no control checked an object, or something was not rendered. */
   score: number | undefined
 }
 
@@ -47,10 +48,12 @@ export function summarizeControls(report: ScanReport): ControlsSummary {
         WORST_FIRST.indexOf(a.status) - WORST_FIRST.indexOf(b.status) ||
         getWeight(b) - getWeight(a),
     )
+  // What was not rendered could hold any number of failures.
+  if (listUnrendered(report).length > 0) return { controls, score: undefined }
   return { controls, score: computeScore(controls.filter(({ checked }) => checked > 0)) }
 }
 
-function getWeight({ severity = '' }: ControlSummary): number {
+export function getWeight({ severity = '' }: Pick<ControlSummary, 'severity'>): number {
   return WEIGHTS.get(severity.toLowerCase()) ?? MEDIUM_WEIGHT
 }
 

@@ -1,3 +1,4 @@
+import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { InputError, InputPlace } from '../../../apiserver/source.ts'
 import { formatField, formatObject } from '../../names.ts'
 import type {
@@ -9,6 +10,8 @@ import type {
   Suppression,
 } from '../../report.ts'
 import { type ObjectFinding, takeFirstFew } from './groups.ts'
+import type { MergedFinding } from './repeats.ts'
+import { isUnrendered } from './unrendered.ts'
 
 // Nothing here is escaped: each format does that in its own way.
 
@@ -21,9 +24,33 @@ export function formatInputError({ place, message }: InputError): string {
   return place ? `${formatPlace(place)}: ${message}` : message
 }
 
-/** `Deployment shop/web`, with its template if Helm rendered it: that is the file to edit. */
-export function formatSubject(object: ScannedObject): string {
-  return formatObject(object) + (object.template ? ` (${object.template})` : '')
+/**
+ * `Deployment shop/web`, with its template if Helm rendered it, since that is the file to edit, and
+ * with what rendered it or the same finding.
+ */
+export function formatSubject(object: ScannedObject, finding?: MergedFinding): string {
+  const { template, renderedFrom, place } = object
+  if (renderedFrom === undefined) return formatObject(object) + (template ? ` (${template})` : '')
+  const names = listRenderers(finding?.objects ?? [object])
+  const shown = takeFirstFew(names)
+  const rest = names.length > shown.length ? ` and ${names.length - shown.length} more` : ''
+  const source = template && place.file === renderedFrom.file ? `${template}, ` : ''
+  const type = renderedFrom.type + (names.length > 1 ? 's' : '')
+  return `${formatObject(object)} (${source}${type} ${shown.join(', ')}${rest})`
+}
+
+/** The names of the kustomizations or charts that rendered these objects. */
+export function listRenderers(objects: readonly ScannedObject[]): string[] {
+  return objects.flatMap(({ renderedFrom }) => renderedFrom?.name ?? [])
+}
+
+/** The first few of these places, each with its object, and a line that counts the rest. */
+export function formatPlaces(found: readonly ObjectFinding[]): string[] {
+  const lines = takeFirstFew(found).map(
+    ({ object, finding }) => `${formatPlace(finding.place)}: ${formatSubject(object, finding)}`,
+  )
+  const rest = found.length - lines.length
+  return rest > 0 ? [...new Set(lines), `and ${numberText(rest)} more`] : [...new Set(lines)]
 }
 
 /** Gives `no-privileged (C-0057)` for the name of a policy. */
@@ -34,6 +61,11 @@ export function createPolicyTitles({ policies }: ScanReport): PolicyTitles {
     policies.map(({ name, control }) => [name, control && `${name} (${control})`]),
   )
   return (policy) => titles.get(policy) || policy
+}
+
+/** The title of a finding's policy. No policy has seen what was not rendered. */
+export function formatTitle(finding: ScanFinding, titleOf: PolicyTitles): string {
+  return isUnrendered(finding) ? 'not rendered' : titleOf(finding.policy)
 }
 
 /** `validations[1], on its Pod, params shop/limits`. */
@@ -71,8 +103,8 @@ export function formatFindingLine(
   { object, finding }: ObjectFinding,
   titleOf: PolicyTitles,
 ): string {
-  const { place, verdict, message, policy } = finding
-  return `${formatPlace(place)}: ${verdict}: ${formatSubject(object)}: ${message} [${titleOf(policy)}]`
+  const { place, verdict, message } = finding
+  return `${formatPlace(place)}: ${verdict}: ${formatSubject(object, finding)}: ${message} [${formatTitle(finding, titleOf)}]`
 }
 
 /** A policy's link as a strictly valid URI, if it leads to a web page. */

@@ -1,10 +1,11 @@
 import type { NonEmpty } from '../../../grouped.ts'
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import type { ScanFinding, ScannedObject, ScanReport } from '../../report.ts'
+import type { MergedFinding } from './repeats.ts'
 
 export interface ObjectFinding {
   object: ScannedObject
-  finding: ScanFinding
+  finding: MergedFinding
 }
 
 /** Lists the unsuppressed findings, or those that `isWanted` picks, each with its object. */
@@ -31,6 +32,7 @@ export function groupByPlace(findings: readonly ScanFinding[]): NonEmpty<ScanFin
 }
 
 function comparePlaces(a: ScanFinding, b: ScanFinding): number {
+  if (a.place.file !== b.place.file) return a.place.file < b.place.file ? -1 : 1
   return a.place.line - b.place.line || a.place.column - b.place.column
 }
 

@@ -9,6 +9,8 @@ import {
   WORST_FIRST,
 } from '../../report.ts'
 import { type ControlsSummary, formatScore, summarizeControls } from './controls.ts'
+import { mergeRepeats } from './repeats.ts'
+import { formatUnrendered, listUnrendered } from './unrendered.ts'
 
 /** A reason for an exit code other than 0 that is not a listed finding. */
 interface ScanProblem extends InputError {
@@ -31,8 +33,6 @@ export interface ScanSummary extends ControlsSummary {
   sentence: string
   /** The findings of the listed objects. */
   findings: FindingTally
-  /** The policies with failures or warnings, the commonest first. */
-  causes: { policy: string; findings: number; fixable: number }[]
 }
 
 const TITLES: Readonly<Record<ScanOutcome, string>> = {
@@ -47,30 +47,28 @@ export function getStatus({ waiver, verdict }: ScanFinding): FindingStatus {
 }
 
 export function summarize(report: ScanReport): ScanSummary {
-  const { findings, causes } = getTally(report)
+  const findings = getTally(report)
   const outcome = getOutcome(report)
   const title = TITLES[outcome]
   const reason = getReason(report, outcome, findings)
   const sentence = `${title}: ${reason} (exit code ${report.exitCode}).`
-  return { outcome, title, reason, sentence, findings, causes, ...summarizeControls(report) }
+  return { outcome, title, reason, sentence, findings, ...summarizeControls(report) }
 }
 
-function getTally({ objects }: ScanReport): Pick<ScanSummary, 'findings' | 'causes'> {
+function getTally({ objects }: ScanReport): FindingTally {
   const findings = { fail: 0, warn: 0, unknown: 0, waived: 0, fixable: 0 }
-  const causes = new Map<string, ScanSummary['causes'][number]>()
   for (const object of objects) {
     for (const finding of object.findings) {
-      const { policy, fields, waiver, verdict } = finding
       findings[getStatus(finding)]++
-      if (waiver || verdict === 'unknown') continue
-      const cause = causes.get(policy) ?? { policy, findings: 0, fixable: 0 }
-      if (cause.findings++ === 0) causes.set(policy, cause)
-      if (fields.length === 0 || !fields.every(({ fix }) => fix)) continue
-      cause.fixable++
-      findings.fixable++
+      if (isFixable(finding)) findings.fixable++
     }
   }
-  return { findings, causes: [...causes.values()].sort((a, b) => b.findings - a.findings) }
+  return findings
+}
+
+/** True for a failure or a warning with a fix for each of its fields. */
+export function isFixable({ fields, waiver, verdict }: ScanFinding): boolean {
+  return !waiver && verdict !== 'unknown' && fields.length > 0 && fields.every(({ fix }) => fix)
 }
 
 function getOutcome({ exitCode, policies }: ScanReport): ScanOutcome {
@@ -106,9 +104,12 @@ function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTa
 }
 
 /** `3 objects in 2 files against 4 policies`. */
-function formatScope({ objects, unlisted, files, policies }: ScanReport): string {
+function formatScope(
+  { objects, unlisted, files, policies }: ScanReport,
+  unrendered: number,
+): string {
   const applied = policies.filter(({ name }) => name !== API_SERVER).length
-  const scanned = `${counted(objects.length + unlisted, 'object')} in ${counted(files.length, 'file')}`
+  const scanned = `${counted(objects.length + unlisted - unrendered, 'object')} in ${counted(files.length, 'file')}`
   return `${scanned} against ${counted(applied, 'policy', 'policies')}`
 }
 
@@ -120,16 +121,26 @@ export function formatCounts(counts: VerdictCounts): string {
 
 /** The sentences that go with the verdict. */
 export function formatFigures(report: ScanReport, summary: ScanSummary): string[] {
-  const { findings } = summary
+  const { findings, controls } = summary
   const { counts, unlisted } = report
+  const unrendered = listUnrendered(report)
+  const repeats = countFindings(report) - countFindings(mergeRepeats(report))
   return [
-    `Scanned ${formatScope(report)}.`,
+    `Scanned ${formatScope(report, unrendered.length)}.`,
+    unrendered.length > 0 &&
+      `Not rendered, and so not checked: ${formatUnrendered(unrendered)}.${controls.length > 0 ? ' There is no score without them.' : ''}`,
     `Verdicts, one per object and policy: ${formatCounts(counts)}.`,
+    repeats > 0 &&
+      `Shown with the same finding of another kustomization or chart: ${counted(repeats, 'finding')}.`,
     formatScore(summary),
     unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,
     findings.fixable > 0 &&
       `A fix is known for ${counted(findings.fixable, 'finding')}; --fix applies it where that is safe.`,
   ].filter((sentence) => sentence !== false)
+}
+
+function countFindings({ objects }: ScanReport): number {
+  return objects.reduce((sum, { findings }) => sum + findings.length, 0)
 }
 
 /** True for a finding that keeps this scan from passing. */

@@ -1,8 +1,15 @@
 import { printable } from '../../../reports/escape.ts'
-import type { ScanReport } from '../../report.ts'
+import type { ScannedObject, ScanRegion, ScanReport } from '../../report.ts'
 import { Excerpts, type SourceExcerpt } from '../common/excerpt.ts'
-import { createPolicyTitles, formatCheck, formatDetails, formatSubject } from '../common/format.ts'
+import {
+  createPolicyTitles,
+  formatCheck,
+  formatDetails,
+  formatSubject,
+  formatTitle,
+} from '../common/format.ts'
 import { groupByPlace } from '../common/groups.ts'
+import { type MergedFinding, mergeRepeats } from '../common/repeats.ts'
 import type { ReportSettings } from '../common/settings.ts'
 import { getStatus } from '../common/summary.ts'
 
@@ -28,17 +35,15 @@ type Row = { [Column in (typeof COLUMNS)[number]]?: string }
 export function* getRows(report: ScanReport, { files }: ReportSettings): Generator<Row> {
   const excerpts = new Excerpts(files)
   const titleOf = createPolicyTitles(report)
-  for (const scanned of report.objects) {
-    const file = printable(scanned.place.file)
-    const namespace = printable(scanned.namespace) || '(cluster-scoped)'
-    const object = printable(formatSubject(scanned))
-    const row = (status: string, policy: string, message: string, place = scanned.place): Row => ({
+  for (const scanned of mergeRepeats(report).objects) {
+    const shared = locate(scanned, scanned.place)
+    const row = (status: string, policy: string, message: string, where = shared): Row => ({
       status,
-      policy: printable(titleOf(policy)),
-      file,
-      namespace,
-      object,
-      at: `:${place.line}:${place.column}`,
+      policy: printable(policy),
+      file: where.file,
+      namespace: where.namespace,
+      object: where.object,
+      at: where.at,
       message: printable(message),
     })
     for (const findings of groupByPlace(scanned.findings)) {
@@ -47,12 +52,30 @@ export function* getRows(report: ScanReport, { files }: ReportSettings): Generat
         const details = formatDetails(finding)
           .map((line) => printable(line))
           .join('\n')
-        const cells = row(getStatus(finding), finding.policy, finding.message, finding.place)
+        const cells = row(
+          getStatus(finding),
+          formatTitle(finding, titleOf),
+          finding.message,
+          locate(scanned, finding.place, finding),
+        )
         yield Object.assign(cells, { details, check: printable(formatCheck(finding)) }, excerpt)
       }
     }
-    for (const policy of scanned.passed) yield row('pass', policy, '')
-    for (const { policy, reason } of scanned.skipped) yield row('skip', policy, reason)
+    for (const policy of scanned.passed) yield row('pass', titleOf(policy), '')
+    for (const { policy, reason } of scanned.skipped) yield row('skip', titleOf(policy), reason)
+  }
+}
+
+/** A finding that several overlays share is in the group of each one's namespace. */
+function locate(object: ScannedObject, place: ScanRegion, finding?: MergedFinding) {
+  const namespaces = (finding?.objects ?? [object]).map(
+    ({ namespace }) => printable(namespace) || '(cluster-scoped)',
+  )
+  return {
+    file: printable(place.file),
+    namespace: [...new Set(namespaces)].join('\n'),
+    object: printable(formatSubject(object, finding)),
+    at: place.isFileOnly ? '' : `:${place.line}:${place.column}`,
   }
 }
 

@@ -10,11 +10,12 @@ import {
 import { renderMasthead, renderTime } from '../../../reports/html/page.ts'
 import { html, type Markup, renderList } from '../../../reports/html/template.ts'
 import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
+import { listCauses } from '../common/causes.ts'
 import { type ControlSummary, formatControlResult } from '../common/controls.ts'
-import { createPolicyTitles, formatFindingLine, formatPlace, getWebUrl } from '../common/format.ts'
-import { listFindings } from '../common/groups.ts'
+import { formatPlace, getWebUrl } from '../common/format.ts'
 import type { ReportSettings } from '../common/settings.ts'
 import {
+  type FindingStatus,
   formatCounts,
   formatFigures,
   listPlainNotices,
@@ -23,6 +24,7 @@ import {
   type ScanSummary,
   summarize,
 } from '../common/summary.ts'
+import { renderCause } from './causes.ts'
 import { COLUMNS, getRows } from './data.ts'
 import { STYLE } from './style.ts'
 
@@ -79,29 +81,42 @@ export function renderHtml(report: ScanReport, settings: ReportSettings): Iterab
 
 /** The part of the page that needs no script, which some CI systems block. */
 function renderMain(report: ScanReport, summary: ScanSummary, drillDown: DrillDown): Markup {
-  const titleOf = createPolicyTitles(report)
   const policies = report.policies.filter(({ name }) => name !== API_SERVER)
   const { controls } = summary
-  const isFailed = controls.some(({ status }) => status === 'fail')
-  const found = listFindings(report)
-  const plain = renderList('lines', found, (each) => printable(formatFindingLine(each, titleOf)))
+  const all = listCauses(report)
+  const renderCauses = (title: string, status: FindingStatus, isOpen: boolean) => {
+    const causes = all.filter((cause) => cause.status === status)
+    const count = causes.reduce((sum, { found }) => sum + found.length, 0)
+    const list = renderList('causes', causes, (cause) => renderCause(cause, TONES[status]))
+    return renderCard(title, TONES[status], count, list, isOpen)
+  }
   return html`<main class="report">
     <section class="verdict ${OUTCOME_TONES[summary.outcome]}">
       <header><h2>${summary.title}</h2><p>${summary.reason} (exit code ${report.exitCode})</p></header>
       <p class="muted">${formatFigures(report, summary).join(' ')}</p>
     </section>
+    ${renderCauses('Failures', 'fail', true)}
     ${renderDiagnostics('Errors', 'failed', listProblems(report))}
+    ${renderCauses('Undecided', 'unknown', true)}
+    ${renderCauses('Warnings', 'warn', summary.findings.fail === 0)}
+    ${renderCauses('Waived', 'waived', false)}
     ${renderDiagnostics('Notices', 'skipped', listPlainNotices(report))}
-    ${renderCard('Controls', isFailed ? 'failed' : 'skipped', controls.length, renderList('lines controls', controls, renderControl))}
+    ${renderCard('Controls', 'skipped', controls.length, renderList('lines controls', controls, renderControl))}
     ${renderCard('Policies', 'skipped', policies.length, renderList('lines', policies, renderPolicy))}
-    ${renderDrillDown(drillDown, renderCard('Findings (excerpts and search need JavaScript)', 'failed', found.length, plain))}
+    ${renderDrillDown(drillDown, html`<p class="muted">Excerpts and search need JavaScript.</p>`)}
   </main>`
 }
 
-function renderCard(title: string, tone: string, count: number, list: Markup | undefined) {
+function renderCard(
+  title: string,
+  tone: string,
+  count: number,
+  list: Markup | undefined,
+  isOpen = tone === 'failed',
+) {
   return (
     list &&
-    html`<details class="card" ${tone === 'failed' && 'open'}>
+    html`<details class="card" ${isOpen && 'open'}>
     <summary><b>${title}</b><span class="badge ${tone}">${numberText(count)}</span></summary>${list}
   </details>`
   )

@@ -2,14 +2,20 @@ import { counted } from '../../../apiserver/display/numbers.ts'
 import { printable } from '../../../reports/escape.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
 import { type ControlSummary, formatControlResult, NO_OBJECT } from '../common/controls.ts'
-import { formatEntry, INDENT, LABELS, MARGIN } from './margin.ts'
+import { formatEntry, INDENT, paintLabel } from './margin.ts'
 
-/** Renders a row for each control. Those that need no attention are only counted, unless verbose. */
+/**
+ * Renders a row for each control. Unless verbose, those that need no attention are only counted,
+ * and those that fail or warn are left to the causes.
+ */
 export function* renderControls(
-  controls: readonly ControlSummary[],
+  all: readonly ControlSummary[],
   printer: Printer,
   isVerbose: boolean,
 ): Generator<string> {
+  const controls = isVerbose
+    ? all
+    : all.filter(({ status }) => status !== 'fail' && status !== 'warn')
   if (controls.length === 0) return
   const passing = isVerbose ? [] : controls.filter(({ status }) => status === 'pass')
   const idle = isVerbose ? [] : controls.filter(({ reason }) => reason === NO_OBJECT)
@@ -21,11 +27,10 @@ export function* renderControls(
   })
   yield `${printer.paint('bold', '== Controls')}\n`
   for (const [row, control] of shown.entries()) {
-    const label = printer.paint(LABELS[control.status], control.status.padStart(MARGIN))
     const title = columns.flatMap((cells) => cells[row] || []).join('  ')
     const result = printable(formatControlResult(control))
     const line = control.reason ? `${title.trimEnd()}\n${INDENT}${result}` : `${title}  ${result}`
-    yield `${printer.paint('bold', label)} ${line}`
+    yield `${paintLabel(printer, control.status)} ${line}`
   }
   if (passing.length > 0) yield formatEntry(printer, 'pass', counted(passing.length, 'control'))
   if (idle.length > 0)

@@ -28,8 +28,7 @@ export function* renderFileSections({ objects }: ScanReport, tools: Tools): Gene
     yield `${printer.quote('bold', `== ${inFile[0].place.file}`)}\n`
     for (const object of inFile) {
       for (const findings of groupByPlace(object.findings)) {
-        const block = renderBlock(object, findings, tools)
-        if (block !== undefined) yield block
+        yield* renderBlocks(object, findings, tools)
       }
       if (printer.isVerbose) yield* renderOtherVerdicts(object, tools)
     }
@@ -41,24 +40,28 @@ function isShown({ waiver, verdict }: ScanFinding, printer: Printer): boolean {
   return waiver ? printer.isVerbose : verdict !== 'unknown'
 }
 
-function renderHeading(printer: Printer, place: ScanRegion, object: ScannedObject): string {
-  return `${paintPlace(printer, place)}: ${printer.quote('bold', formatSubject(object))}`
+function renderHeading(printer: Printer, place: ScanRegion, subject: string): string {
+  return `${paintPlace(printer, place)}: ${printer.quote('bold', subject)}`
 }
 
-function renderBlock(
+/** Findings at one place share a block, unless different kustomizations or charts have them. */
+function renderBlocks(
   object: ScannedObject,
   findings: NonEmpty<ScanFinding>,
   tools: Tools,
-): string | undefined {
+): string[] {
   const { printer, excerpts, writer } = tools
   const shown = findings.filter((finding) => isShown(finding, printer))
-  const worst = shown.find((finding) => getStatus(finding) === 'fail') ?? shown[0]
-  if (worst === undefined) return undefined
+  if (shown.length === 0) return []
   const excerpt = excerpts.of(object, findings)
-  let text = `${renderHeading(printer, worst.place, object)}\n`
-  if (excerpt) text += `${renderSnippet(printer, excerpt, getStatus(worst))}\n`
-  for (const finding of shown) text += writer.text(finding)
-  return text
+  const blocks = groupsOf(shown, (finding) => object.renderedFrom && formatSubject(object, finding))
+  return blocks.map((block) => {
+    const worst = block.find((finding) => getStatus(finding) === 'fail') ?? block[0]
+    let text = `${renderHeading(printer, worst.place, formatSubject(object, worst))}\n`
+    if (excerpt) text += `${renderSnippet(printer, excerpt, getStatus(worst))}\n`
+    for (const finding of block) text += writer.text(finding)
+    return text
+  })
 }
 
 function* renderOtherVerdicts(
@@ -68,7 +71,7 @@ function* renderOtherVerdicts(
   const { place, passed, skipped, findings } = object
   const isEmpty = passed.length + skipped.length === 0
   if (isEmpty && findings.length > 0) return
-  yield renderHeading(printer, place, object)
+  yield renderHeading(printer, place, formatSubject(object))
   if (isEmpty) yield formatEntry(printer, 'skip', 'no policy applies')
   for (const policy of passed) yield formatEntry(printer, 'pass', titleOf(policy))
   for (const { policy, reason } of skipped)

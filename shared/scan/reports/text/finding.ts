@@ -82,7 +82,8 @@ export class FindingWriter {
         INDENT,
         fix ? this.#printer.quote('green', formatAdvice(field)) : printable(formatAdvice(field)),
       )
-    if (place.line === excerpted.line && place.column === excerpted.column) return line
+    const isNear = place.line === excerpted.line && place.column === excerpted.column
+    if (isNear && place.file === excerpted.file) return line
     return `${line} at ${paintPlace(this.#printer, place)}`
   }
 

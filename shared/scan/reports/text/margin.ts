@@ -3,6 +3,7 @@ import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import { printable } from '../../../reports/escape.ts'
 import { wrapAtSpaces } from '../../../reports/terminal/layout.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
+import { formatPlace } from '../common/format.ts'
 
 /** The labels that can appear in the margin, with their styles. */
 export const LABELS = {
@@ -23,14 +24,17 @@ export type Label = keyof typeof LABELS
 export const MARGIN = 7
 export const INDENT = ' '.repeat(MARGIN + 1)
 
-export function paintPlace(printer: Printer, { file, line, column }: InputPlace): string {
-  return printer.paint('cyan', `${printable(file)}:${line}:${column}`)
+export function paintPlace(printer: Printer, place: InputPlace): string {
+  return printer.paint('cyan', printable(formatPlace(place)))
+}
+
+export function paintLabel(printer: Printer, label: Label): string {
+  return printer.paint('bold', printer.paint(LABELS[label], label.padStart(MARGIN)))
 }
 
 /** Formats a message with a label in the margin. */
 export function formatEntry(printer: Printer, label: Label, message: string): string {
-  const margin = printer.paint('bold', printer.paint(LABELS[label], label.padStart(MARGIN)))
-  return `${margin} ${wrapMessage(printer, message)}`
+  return `${paintLabel(printer, label)} ${wrapMessage(printer, message)}`
 }
 
 export function wrapMessage({ columns }: Printer, message: string): string {

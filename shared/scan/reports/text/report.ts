@@ -5,36 +5,18 @@ import { toChunks } from '../../../reports/chunks.ts'
 import { printable } from '../../../reports/escape.ts'
 import { Printer } from '../../../reports/terminal/printer.ts'
 import { isFailing, type ScanNotice, type ScanReport } from '../../report.ts'
+import { type Cause, listCauses } from '../common/causes.ts'
 import { Excerpts } from '../common/excerpt.ts'
-import {
-  createPolicyTitles,
-  formatFindingLine,
-  formatInputError,
-  formatPlace,
-  formatSubject,
-  type PolicyTitles,
-} from '../common/format.ts'
+import { createPolicyTitles, formatFindingLine, formatInputError } from '../common/format.ts'
 import { listFindings } from '../common/groups.ts'
+import { mergeRepeats } from '../common/repeats.ts'
 import type { ReportSettings } from '../common/settings.ts'
-import {
-  formatFigures,
-  getStatus,
-  listProblems,
-  type ScanOutcome,
-  summarize,
-} from '../common/summary.ts'
+import { formatFigures, listProblems, type ScanOutcome, summarize } from '../common/summary.ts'
+import { renderCauses, renderUndecided } from './causes.ts'
 import { renderControls } from './controls.ts'
 import { renderFileSections } from './files.ts'
 import { FindingWriter } from './finding.ts'
-import {
-  formatEntry,
-  formatList,
-  INDENT,
-  LABELS,
-  type Label,
-  MARGIN,
-  paintPlace,
-} from './margin.ts'
+import { formatEntry, formatList, INDENT, LABELS, type Label, paintPlace } from './margin.ts'
 
 const NOTICE_NOUNS: Readonly<Record<Exclude<ScanNotice['type'], 'unsupported-policy'>, string>> = {
   'unused-policy': 'policies that matched nothing',
@@ -66,36 +48,30 @@ function* renderFull(report: ScanReport, settings: ReportSettings): Generator<st
   })
   const titleOf = createPolicyTitles(report)
   const writer = new FindingWriter(printer, titleOf)
-  yield* renderFileSections(report, {
+  yield* renderFileSections(printer.isVerbose ? report : mergeRepeats(report), {
     printer,
     titleOf,
     writer,
     excerpts: new Excerpts(settings.files),
   })
   yield* renderNotices(report, printer)
-  yield* renderUnknown(report, printer, titleOf)
+  const causes = listCauses(report)
+  yield* renderUndecided(causes, printer)
   yield* renderErrors(report, printer)
-  yield* renderSummary(report, printer, titleOf, settings.detail === 'verbose')
+  yield* renderSummary(report, causes, printer)
 }
 
 function* renderSummary(
   report: ScanReport,
+  causes: readonly Cause[],
   printer: Printer,
-  titleOf: PolicyTitles,
-  isVerbose: boolean,
 ): Generator<string> {
   const summary = summarize(report)
-  yield* renderControls(summary.controls, printer, isVerbose)
-  const isControl = (name: string) => summary.controls.some(({ policy }) => policy === name)
-  if (summary.causes.some(({ policy, findings }) => findings > 1 && !isControl(policy))) {
-    yield `${printer.paint('bold', '== Most common causes')}\n`
-    yield* formatList(printer, summary.causes, ({ policy, findings, fixable }) => {
-      const fixes =
-        fixable > 0 ? `, ${printer.paint('green', `${numberText(fixable)} fixable`)}` : ''
-      return `${numberText(findings).padStart(MARGIN)} ${printable(titleOf(policy))}${fixes}`
-    })
-    yield ''
-  }
+  yield* renderControls(summary.controls, printer, printer.isVerbose)
+  const failed = causes.filter(({ status }) => status === 'fail' || status === 'warn')
+  // A single finding is its own summary, unless its control would then be missing.
+  const isSingle = summary.findings.fail + summary.findings.warn === 1
+  if (!isSingle || summary.controls.length > 0) yield* renderCauses(failed, printer)
   yield* formatFigures(report, summary)
   yield printer.paint(
     'bold',
@@ -105,35 +81,10 @@ function* renderSummary(
 
 function* renderQuiet(report: ScanReport): Generator<string> {
   const titleOf = createPolicyTitles(report)
-  for (const found of listFindings(report)) yield printable(formatFindingLine(found, titleOf))
+  for (const found of listFindings(mergeRepeats(report)))
+    yield printable(formatFindingLine(found, titleOf))
   for (const { place, status, message } of listProblems(report)) {
     yield printable(formatInputError({ place, message: `${status}: ${message}` }))
-  }
-}
-
-/** Renders each missing input once, with the policies and objects that need it. */
-function* renderUnknown(
-  report: ScanReport,
-  printer: Printer,
-  titleOf: PolicyTitles,
-): Generator<string> {
-  const unknown = listFindings(report, (finding) => getStatus(finding) === 'unknown')
-  if (unknown.length > 0) yield `${printer.paint('bold', '== Undecided')}\n`
-  for (const same of groupsOf(unknown, ({ finding }) => finding.message)) {
-    yield formatEntry(printer, 'unknown', same[0].finding.message)
-    const policies = [...new Set(same.map(({ finding }) => finding.policy))]
-    yield* formatList(
-      printer,
-      policies,
-      (name) => INDENT + printer.quote('dim', `policy: ${titleOf(name)}`),
-    )
-    yield* formatList(
-      printer,
-      groupsOf(same, ({ finding }) => formatPlace(finding.place)),
-      ([{ object, finding }]) =>
-        `${INDENT}${paintPlace(printer, finding.place)}: ${printable(formatSubject(object))}`,
-    )
-    yield ''
   }
 }
 
@@ -158,7 +109,7 @@ function* renderNotices(report: ScanReport, printer: Printer): Generator<string>
       : formatList(
           printer,
           groups,
-          (same) => renderDiagnostic(printer, type === 'assumed' ? type : 'note', same),
+          (same) => renderNotice(printer, type === 'assumed' ? type : 'note', same),
           `more ${NOTICE_NOUNS[type]}`,
         )
   }
@@ -167,6 +118,13 @@ function* renderNotices(report: ScanReport, printer: Printer): Generator<string>
 
 function groupByMessage(errors: readonly InputError[]): NonEmpty<InputError>[] {
   return groupsOf(errors, ({ message }) => message)
+}
+
+/** Gives a notice with many places one entry, because it changes no verdict. */
+function renderNotice(printer: Printer, label: Label, same: NonEmpty<InputError>): string {
+  if (printer.isVerbose || same.length === 1) return renderDiagnostic(printer, label, same)
+  const rest = `(and ${numberText(same.length - 1)} more, see --verbose)`
+  return formatEntry(printer, label, `${formatInputError(same[0])} ${rest}`)
 }
 
 function renderDiagnostic(printer: Printer, label: Label, same: NonEmpty<InputError>): string {

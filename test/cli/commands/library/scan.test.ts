@@ -149,7 +149,7 @@ describe('the summary by control', () => {
   })
 
   test.each([
-    ['text', /fail PSB-01 critical countersign-privileged 1 of 2 pass.*pass \d+ controls/],
+    ['text', /pass \d+ controls.*fail \[critical\] countersign-privileged \(PSB-01\): 1 place/],
     ['html', /<b>Controls<.*?PSB-01.*?critical.*?1 of 2 pass/],
   ])('%s shows it', async (format, row) => {
     const flags = `--library builtin:baseline --library builtin:good-practices -o ${format}`

@@ -155,11 +155,17 @@ test.each([
   ['plain', everything],
   ['long', tainted(everything, '\0'.repeat(300))],
 ])('Markdown with %s names is bounded, and says what it cut', async (_, scan) => {
-  const text = await rendered('markdown', multiplied(scan, 400))
+  const { files, report } = multiplied(scan, 1000)
+  // Each finding gets a check, and so a cause, of its own.
+  const objects = report.objects.map((object) => ({
+    ...object,
+    findings: object.findings.map((each) => ({ ...each, check: object.name })),
+  }))
+  const text = await rendered('markdown', { files, report: { ...report, objects } })
   expect(text.length).toBeLessThanOrEqual(MAX_MARKDOWN_CHARS)
   for (const [title, total] of [
-    ['Failures', 400],
-    ['Warnings', 1200],
+    ['Failures', 1000],
+    ['Warnings', 3000],
   ] as const) {
     const section = text.split('<summary>').find((part) => part.startsWith(title))!
     const cut = Number(/_([\d,]+) more did not fit/.exec(section)![1]!.replace(',', ''))

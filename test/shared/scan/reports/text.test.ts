@@ -114,12 +114,6 @@ test.each([
   expect(text.match(/idle-\d/g)).toHaveLength(count)
 })
 
-test('the most common cause comes first', async () => {
-  expect(await rendered('text', everything)).toContain(
-    '      3 no-latest\n      1 no-privilege (C-0057), 1 fixable\n',
-  )
-})
-
 describe('settings', () => {
   test('quiet has a line for each finding and error, and none for a pass', async () => {
     const lines = (await rendered('text', everything, { detail: 'quiet' })).trimEnd().split('\n')

@@ -1,0 +1,170 @@
+import { counted, numberText } from '../../../apiserver/display/numbers.ts'
+import { grouped, groupsOf, type NonEmpty } from '../../../grouped.ts'
+import {
+  API_SERVER,
+  type ScanFinding,
+  type ScanPolicy,
+  type ScanReport,
+  WORST_FIRST,
+} from '../../report.ts'
+import { getWeight } from './controls.ts'
+import { createPolicyTitles, formatPlace, formatTitle } from './format.ts'
+import { listFindings, type ObjectFinding } from './groups.ts'
+import { mergeRepeats } from './repeats.ts'
+import { type FindingStatus, getStatus, isFixable } from './summary.ts'
+import { isUnrendered } from './unrendered.ts'
+
+/** The findings of one check of a policy, or the undecided checks that need the same input. */
+export interface Cause {
+  status: FindingStatus
+  /** Their titles. Only undecided checks can have several. */
+  policies: string[]
+  /** That of its most severe policy. */
+  severity: string | undefined
+  /** What all of its messages say. Empty if they have nothing in common. */
+  message: string
+  found: NonEmpty<ObjectFinding>
+  fixable: number
+  items: CauseItem[]
+}
+
+/** One line below a cause: an image or a missing input with its places, or else a single place. */
+export interface CauseItem {
+  subject: string | undefined
+  /** What its message adds to that of the cause. */
+  note: string
+  found: NonEmpty<ObjectFinding>
+}
+
+/** Where a message may be split into the part that it shares with others and its own part. */
+const LAST_SENTENCE = /^.*(?:\.(?= )|\S(?= \(|; ))/s
+const LAST_CLAUSE = /^.*\S(?=: )/s
+const LAST_WORD = /^.* /s
+
+/** Lists the causes by verdict, then by severity, then by their number of places. */
+export function listCauses(report: ScanReport): Cause[] {
+  const titleOf = createPolicyTitles(report)
+  const policies = new Map(report.policies.map((policy) => [policy.name, policy]))
+  const all = listFindings(mergeRepeats(report), () => true)
+  const ranked = groupsOf(all, ({ finding }) => getKey(finding)).map((found) => {
+    const firsts = groupsOf(found, ({ finding }) => finding.policy).map(([{ finding }]) => finding)
+    const [worst] = firsts
+      .map(({ policy }) => policies.get(policy))
+      .sort((a, b) => rank(b) - rank(a))
+    const cause: Cause = {
+      status: getStatus(found[0].finding),
+      policies: firsts.map((finding) => formatTitle(finding, titleOf)),
+      severity: worst?.severity,
+      found,
+      fixable: found.filter(({ finding }) => isFixable(finding)).length,
+      ...splitMessages(firsts.length > 1 ? listDistinct(found) : found),
+    }
+    return { cause, rank: rank(worst) }
+  })
+  return ranked
+    .sort(
+      (a, b) =>
+        WORST_FIRST.indexOf(a.cause.status) - WORST_FIRST.indexOf(b.cause.status) ||
+        b.rank - a.rank ||
+        b.cause.found.length - a.cause.found.length,
+    )
+    .map(({ cause }) => cause)
+}
+
+/** The API server comes first, because no change of a policy gets an object past it. */
+function rank(policy: ScanPolicy | undefined): number {
+  return policy?.name === API_SERVER ? Number.MAX_SAFE_INTEGER : getWeight(policy ?? {})
+}
+
+function getKey(finding: ScanFinding): string {
+  const { policy, check, message, fields } = finding
+  const status = getStatus(finding)
+  if (status === 'unknown' && !isUnrendered(finding))
+    return `${status}\n${getAdvice(message) || message}`
+  const key = `${status}\n${policy}\n${check}`
+  if (policy !== API_SERVER || isUnrendered(finding)) return key
+  // One stage of the API server has many checks, which only their fields or messages tell apart.
+  const field = fields[0]?.path.filter((step) => typeof step === 'string').join('.')
+  return `${key}\n${field ?? message}`
+}
+
+/** The end of an undecided check's message, which says what to provide: `; give its Namespace`. */
+function getAdvice(message: string): string {
+  const start = message.lastIndexOf('; ')
+  return start < 0 ? '' : message.slice(start)
+}
+
+/** Several policies may need the same input at the same place, which is then listed once. */
+function listDistinct(found: NonEmpty<ObjectFinding>): NonEmpty<ObjectFinding> {
+  const distinct = groupsOf(found, ({ object }) => object).flatMap((own) =>
+    groupsOf(own, ({ finding }) => `${formatPlace(finding.place)}\n${finding.message}`).map(
+      ([first]) => first,
+    ),
+  )
+  return [found[0], ...distinct.slice(1)]
+}
+
+function splitMessages(found: NonEmpty<ObjectFinding>): Pick<Cause, 'message' | 'items'> {
+  const first = found[0].finding
+  const messages = new Set(found.map(({ finding }) => finding.message))
+  if (messages.size === 1) return { message: first.message, items: listItems(found, () => '') }
+  const prefix = findCommonPrefix(first.message, messages)
+  if (getStatus(first) !== 'unknown' || isUnrendered(first)) {
+    const [start = ''] = LAST_SENTENCE.exec(prefix) ?? LAST_CLAUSE.exec(prefix) ?? []
+    // One message may be the whole start of the others.
+    const isWhole = [...messages].every((each) => /^[:;]?( |$)/.test(each.slice(prefix.length)))
+    const message = messages.has(prefix) && isWhole ? prefix : start
+    const getNote = (own: string) => own.slice(message.length).replace(/^[:;]? /, '')
+    return { message, items: listItems(found, getNote) }
+  }
+  const advice = getAdvice(first.message)
+  const reason = prefix.slice(0, first.message.length - advice.length)
+  const lead = LAST_WORD.exec(reason)?.[0] ?? ''
+  const inputs = grouped(found, ({ finding }) => finding.message.slice(lead.length, -advice.length))
+  return { message: `${lead}…${advice}`, items: toSubjects(inputs, () => '') }
+}
+
+function findCommonPrefix(first: string, texts: Iterable<string>): string {
+  let { length } = first
+  for (const text of texts) {
+    let same = 0
+    while (same < length && text.charCodeAt(same) === first.charCodeAt(same)) same++
+    length = same
+  }
+  return first.slice(0, length)
+}
+
+/** A finding about several images is listed under each. */
+function listItems(
+  found: readonly ObjectFinding[],
+  getNote: (message: string) => string,
+): CauseItem[] {
+  const images = new Map<string, NonEmpty<ObjectFinding>>()
+  const places: CauseItem[] = []
+  for (const each of found) {
+    const { fields, message, waiver } = each.finding
+    // Each suppression has a reason of its own to show.
+    if (waiver || fields.length === 0 || !fields.every(({ image }) => image))
+      places.push({ subject: undefined, note: getNote(message), found: [each] })
+    else
+      for (const image of new Set(fields.flatMap(({ image }) => image ?? []))) {
+        if (!images.get(image)?.push(each)) images.set(image, [each])
+      }
+  }
+  return [...toSubjects(images, getNote), ...places]
+}
+
+function toSubjects(
+  groups: ReadonlyMap<string, NonEmpty<ObjectFinding>>,
+  getNote: (message: string) => string,
+): CauseItem[] {
+  return [...groups]
+    .map(([subject, found]) => ({ subject, note: getNote(found[0].finding.message), found }))
+    .sort((a, b) => b.found.length - a.found.length)
+}
+
+/** `14 places, 3 fixable`. */
+export function formatExtent({ status, found, fixable }: Cause): string {
+  if (status === 'unknown') return counted(found.length, 'check')
+  return counted(found.length, 'place') + (fixable > 0 ? `, ${numberText(fixable)} fixable` : '')
+}
