@@ -126,10 +126,14 @@ class Reader {
     }
   }
 
-  #alias(alias: Alias, depth: number): SourceNode {
+  #countAlias(alias: Alias): void {
     if (++this.#aliases > MAX_YAML_ALIASES) {
       throw new LimitError(alias, `more than ${MAX_YAML_ALIASES} aliases expanded in one document`)
     }
+  }
+
+  #alias(alias: Alias, depth: number): SourceNode {
+    this.#countAlias(alias)
     const target = alias.resolve(this.#document)
     if (target === undefined) {
       const message =
@@ -157,7 +161,8 @@ class Reader {
   }
 
   #name(node: Node, written: Set<string>): string {
-    const key = keyText(node)
+    if (isAlias(node)) this.#countAlias(node)
+    const key = keyText(node, this.#document)
     if (key === undefined) {
       this.#note(new NotJson(node, 'a key must be a string, a number or a boolean'))
     } else if (written.has(key)) {
@@ -187,8 +192,9 @@ function isMergeKey(key: unknown): key is Scalar {
   return key.tag === '!' || key.tag === 'tag:yaml.org,2002:merge'
 }
 
-/** Formats a key. Go accepts numbers and booleans, but not null or collections. */
-export function keyText(node: unknown): string | undefined {
+/** Formats a key. Go accepts numbers, booleans and aliases of them, but not null or collections. */
+export function keyText(key: unknown, document: Document | undefined): string | undefined {
+  const node = isAlias(key) && document ? key.resolve(document) : key
   if (!isScalar(node)) return undefined
   try {
     const value = resolve(node)

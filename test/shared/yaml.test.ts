@@ -123,6 +123,7 @@ describe('maps', () => {
       'a: &a {x: 1}\nb: &b {x: 2, z: 2}\nv: {<<: [*a, *b]}',
       { a: { x: 1 }, b: { x: 2, z: 2 }, v: { x: 1, z: 2 } },
     ],
+    ['an alias may be a key', 'a: &n web\nb:\n  *n : 1', { a: 'web', b: { web: 1 } }],
     ['a merge overwrites the keys before it', '{a: 1, <<: {a: 2}}', { a: 2 }],
     ['the last of two merge keys wins', '{<<: {a: 2}, <<: {a: 3}}', { a: 3 }],
     ['a merge key may have its tag', '!!merge <<: {a: 1}', { a: 1 }],
@@ -141,6 +142,12 @@ describe('maps', () => {
     ['a key that occurs twice', 'a: 1\nb: 2\na: 3', '3:1: key "a" occurs twice'],
     ['a number that is the same key as a text', '1: a\n"1": b', '2:1: key "1" occurs twice'],
     ['null as a key', '~: 1', '1:1: a key must be a string, a number or a boolean'],
+    [
+      'an alias of a list as a key',
+      'a: &n [b]\n*n : 1',
+      '2:1: a key must be a string, a number or a boolean',
+    ],
+    ['an alias that repeats a key', 'a: &n a\n*n : 1', '2:1: key "a" occurs twice'],
     ['a list as a key', '[a]: 1', '1:1: a key must be a string, a number or a boolean'],
     [
       'a merge of something else',

@@ -68,6 +68,7 @@ export class EditedSource {
   /** The anchors that an alias refers to. */
   readonly aliased = new Set<string>()
   readonly #lines = new LineCounter()
+  readonly #document: Document | undefined
   readonly #pairs = new Map<YAMLMap, Map<string | undefined, Pair>>()
   #comments: Map<number, string> | undefined
 
@@ -76,6 +77,7 @@ export class EditedSource {
     const document: Document | undefined = parseNodes(parsable(text), this.#lines)[0]
     const root = document?.errors.length === 0 ? document.contents : null
     this.root = root
+    this.#document = document
     this.newline = /\r\n?|\n/.exec(text)?.[0] ?? '\n'
     this.isJson = isMap(root) && root.flow === true && text[getStart(root.items[0])] === '"'
     this.unit = this.#unitIn(root) || '  '
@@ -84,7 +86,8 @@ export class EditedSource {
 
   pair(map: YAMLMap, key: string | number): Pair | undefined {
     const pairs =
-      this.#pairs.get(map) ?? new Map(map.items.map((pair) => [keyText(pair.key), pair]))
+      this.#pairs.get(map) ??
+      new Map(map.items.map((pair) => [keyText(pair.key, this.#document), pair]))
     this.#pairs.set(map, pairs)
     return pairs.get(String(key))
   }
