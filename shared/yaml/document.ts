@@ -64,11 +64,21 @@ function parseYamlPart(text: string): ParsedPart {
   return { text, value: read.root.value, getRoot: () => read.root, comments: read.comments }
 }
 
+/** An escape. Only half a surrogate pair is captured. */
+const JSON_ESCAPE = /\\(?:ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|(ud[89a-f][\da-f]{2})|.)/gi
+
+/** Go reads half a surrogate pair as U+FFFD. Both escapes are equally long, so offsets hold. */
+function withoutLoneSurrogates(text: string): string {
+  if (!/\\ud/i.test(text)) return text
+  return text.replace(JSON_ESCAPE, (whole, half) => (half ? '\\ufffd' : whole))
+}
+
 function parseJsonPart(text: string): ParsedPart {
+  const mended = withoutLoneSurrogates(text)
   try {
-    const value = parseJson(text, { maxValues: MAX_DOCUMENT_VALUES })
+    const value = parseJson(mended, { maxValues: MAX_DOCUMENT_VALUES })
     let root: SourceNode | undefined
-    return { text, value, getRoot: () => (root ??= parseJsonNodes(text, value)), comments: [] }
+    return { text, value, getRoot: () => (root ??= parseJsonNodes(mended, value)), comments: [] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const [, at = 0, cause = ''] =

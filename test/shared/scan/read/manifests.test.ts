@@ -228,3 +228,11 @@ test.each([
     undefined,
   ])
 })
+
+test('half a surrogate pair in JSON is the replacement character, as in Go', () => {
+  const data = String.raw`{"a\udc00": "\uD83D", "pair": "\ud83d\ude00", "text": "\\udc00"}`
+  const text = `{"apiVersion": "v1", "kind": "ConfigMap", "data": ${data}}`
+  expect([...readManifests({ name: 'a.json', text })]).toMatchObject([
+    { object: { data: { 'a\ufffd': '\ufffd', pair: '😀', text: '\\udc00' } } },
+  ])
+})
