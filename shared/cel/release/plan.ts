@@ -137,11 +137,12 @@ const nonNegativeRange = overload('lists.range', [int], (count) =>
  * Adapts a library to a Kubernetes minor version, replacing or removing the functions that differ.
  */
 function adaptLibrary(minor: number, library: Library): Library {
-  const { int64_to_duration: _, ...kept } = library
+  const { int64_to_duration: _, ...common } = library
+  // golang.org/x/text 0.23, which came with 1.33, dropped the spaces around the times sign.
+  const kept = minor < 33 ? common : { ...common, ...formatsWith('×') }
   if (minor < 37) return kept
   return {
     ...kept,
-    ...formatsWith('×'),
     lists_range: nonNegativeRange,
     ...(minor >= 38 && boundedQuantities),
   }

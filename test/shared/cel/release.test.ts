@@ -162,12 +162,16 @@ describe('by Kubernetes version', () => {
     expect(await outcomes(expression, '1.36', '1.37', '1.38')).toEqual(expected)
   })
 
-  test.each(['1.37', '1.38'])(
+  test.each(['1.33', '1.34', '1.37', '1.38'])(
     'a power of ten has no spaces in %s, and fills its width',
     async (version) => {
       expect(await outcomes("'%.15e'.format([1.5])", version)).toEqual(['  1.500000×10⁰⁰ at 1'])
     },
   )
+
+  test('a power of ten has narrow spaces before 1.33', async () => {
+    expect(await outcomes("'%e'.format([1.5])", '1.32')).toEqual(['1.500000\u202f×\u202f10⁰⁰ at 1'])
+  })
 
   test('the first of a list comes with 1.33', async () => {
     expect(await outcomes('[1].first().value()', '1.32', '1.33')).toEqual(['refused', '1 at 2'])
