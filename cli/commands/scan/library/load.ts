@@ -11,7 +11,8 @@ import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
 import type { ScanImageOptions } from '../options.ts'
-import { isToolFile } from '../sources/known.ts'
+import { isStrayFile, isToolFile } from '../sources/known.ts'
+import { PassedOver } from '../sources/omissions.ts'
 import {
   isLibraryFile,
   type LibraryContents,
@@ -21,7 +22,7 @@ import {
   toLibraryFile,
 } from './source.ts'
 
-type Options = Pick<ScanImageOptions, 'registry' | 'images'>
+type Options = Pick<ScanImageOptions, 'registry' | 'images'> & { verbose?: boolean | undefined }
 
 /** Loads the files of every `--library`. Throws `CONFIG_INVALID` if one cannot be loaded. */
 export async function loadLibraries(
@@ -44,12 +45,17 @@ export async function loadLibraries(
         throw badInput(`--library ${reference}: ${reason}`)
       },
     )
-    const files = found.filter(({ name, text }) => !isToolFile(path.basename(name), text))
+    const isOther = found.length === 1 ? isToolFile : isStrayFile
+    const others = new Set(found.filter(({ name, text }) => isOther(path.basename(name), text)))
+    const files = found.filter((each) => !others.has(each))
     if (files.every(({ text }) => text.trim() === ''))
       throw badInput(`--library ${reference}: it contains no YAML or JSON`)
     libraries.push(files)
     if (source.kind === 'artifact' || source.digest !== undefined)
       notices.push({ type: 'info', message: `library ${reference} matches its digest` })
+    const omissions = new PassedOver()
+    for (const { name } of others) omissions.pass('not manifests', name)
+    notices.push(...omissions.notices(options.verbose === true))
     if (unread.length > 0) {
       const message = `library ${reference}: skipped ${unread.join(', ')} (not .yaml, .yml or .json, nor a tar archive with any)`
       notices.push({ type: 'info', message })

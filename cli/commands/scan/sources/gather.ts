@@ -9,7 +9,7 @@ import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
-import { findChart, hasManifests, isToolFile, KUSTOMIZATION } from './known.ts'
+import { findChart, hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from './known.ts'
 import { PassedOver } from './omissions.ts'
 import { type DiskPath, isWithin, resolveRealPath, statIfThere, toDiskPath } from './paths.ts'
 import { findSourceFiles, getPrecision, parseRoot, type SourceRoot } from './walk.ts'
@@ -200,11 +200,12 @@ export class SourceGatherer {
 
   /** An output file that contains manifests stays an input, so it is not overwritten. */
   #isOther({ name, real }: DiskPath, text: string, root: SourceRoot): boolean {
-    // A hidden folder that the command line names is a folder like any other.
-    const telling = root.type === 'file' ? name : path.posix.basename(name)
+    // A file that the command line names is meant as a manifest, unless a known tool owns it.
+    const isOther =
+      root.type === 'file' ? isToolFile(name, text) : isStrayFile(path.posix.basename(name), text)
     if (this.#outputs.has(real) && !hasManifests(text))
       this.omissions.pass('used by the scan', name)
-    else if (!isToolFile(telling, text)) return false
+    else if (!isOther) return false
     else if (KUSTOMIZATION.test(name))
       this.omissions.pass('not built: pipe in the output of kustomize build', name)
     else this.omissions.pass('not manifests', name)

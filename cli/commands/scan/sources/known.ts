@@ -1,15 +1,20 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
+import { parseGroupVersion } from '#shared/apiserver/api-version.ts'
+import { editDistance } from '#shared/edit-distance.ts'
+import { isCustomGroup } from '#shared/scan/cluster/kinds.ts'
+import { type Outline, outlineDocuments } from './outline.ts'
 
 const named = (...stems: string[]) => new RegExp(`(^|/)(${stems.join('|')})\\.(ya?ml|json)$`)
 
 export const KUSTOMIZATION = named('kustomization')
 
-/** Files that usually hold the settings of a tool. */
+/** Settings whose keys are free, so that a `kind` or a `spec` among them means nothing. */
+const FREE_FORM = named('([^/]*[-_.])?values([-_.][^/]*)?|kustomization')
+
+/** A hook or a shell's `*.yaml` names these along with the manifests. */
 const TOOL_FILE = named(
-  'requirements|([^/]*[-_.])?values([-_.][^/]*)?|helmfile|artifacthub-(repo|pkg)',
-  'kustomization|kustomizeconfig|skaffold|kind([-_.][^/]*)?|catalog-info',
-  'countersign|(countersign|kyverno|chainsaw)-test',
+  'requirements|helmfile|artifacthub-(repo|pkg)|kustomizeconfig|countersign|(countersign|kyverno)-test',
   'package|package-lock|npm-shrinkwrap|pnpm-(lock|workspace)|[jt]sconfig[^/]*|biome|deno|composer',
   '(docker-)?compose([-.][^/]*)?|serverless|cdk(\\.context)?|wrangler|Pulumi[^/]*|Taskfile',
   'action|(azure|bitbucket)-pipelines|buildspec|cloudbuild|codecov|renovate|mkdocs',
@@ -19,40 +24,82 @@ const TOOL_FILE = named(
 /** A hidden file, or any file in a hidden folder. */
 const HIDDEN = /(^|\/)\.[^./]/
 
-/** Tools whose settings look like Kubernetes objects. */
-const TOOL_GROUP =
-  /^(kustomize\.config\.k8s\.io|skaffold|kind\.x-k8s\.io|backstage\.io|(cli|chainsaw)\.kyverno\.io)\//
+/** The apiVersions of tools whose settings look like Kubernetes objects. */
+const TOOL_VERSION = new RegExp(
+  `^(${[
+    String.raw`([\w.]+\.config|kubeadm|kops|audit)\.k8s\.io/.*`,
+    String.raw`(kind\.x-k8s|k3d|eksctl|backstage|(cli|chainsaw)\.kyverno)\.io/.*`,
+    String.raw`(kpt|kuttl|ctlptl)\.dev/.*|skaffold/.*|builtin`,
+  ].join('|')})$`,
+)
 
 const REPORT_GROUP = /\b(wgpolicyk8s|openreports)\.io\//
 
-/** The name alone does not decide: Flux keeps real objects in kustomization.yaml. */
+/** How most manifests begin. It spares them a closer look. */
+const PLAIN_MANIFEST = /^apiVersion: (apps\/|batch\/)?v1\r?\nkind: \w+\r?\nmetadata:/m
+
+/** Two edits cover a swap of neighbouring letters. */
+const MAX_KEY_EDITS = 2
+
+/**
+ * True for the settings of a known tool. The name alone does not decide: Flux keeps real objects in
+ * kustomization.yaml.
+ */
 export function isToolFile(name: string, text: string): boolean {
   if (path.posix.basename(name) === 'Chart.yaml') return true
-  const isLikely = TOOL_FILE.test(name) || (HIDDEN.test(name) && !path.isAbsolute(name))
-  return isLikely && apiVersionsIn(text).every((each) => TOOL_GROUP.test(each))
+  if (PLAIN_MANIFEST.test(text)) return false
+  const outlines = [...outlineDocuments(text)]
+  const typed = outlines.filter((each) => each.has('apiVersion'))
+  if (!typed.every(isToolDocument)) return false
+  const isHidden = HIDDEN.test(name) && !path.isAbsolute(name)
+  if (FREE_FORM.test(name) || TOOL_FILE.test(name) || isHidden) return true
+  return typed.length > 0 && !outlines.some(resemblesManifest)
+}
+
+/** True for a file that was found in a folder, and has nothing of a manifest, even a damaged one. */
+export function isStrayFile(name: string, text: string): boolean {
+  if (PLAIN_MANIFEST.test(text)) return isToolFile(name, text)
+  const outlines = [...outlineDocuments(text)]
+  return (outlines.length > 0 && !outlines.some(resemblesManifest)) || isToolFile(name, text)
 }
 
 /** False for anything that an earlier scan may have written. */
 export function hasManifests(text: string): boolean {
-  return apiVersionsIn(text).some((each) => !REPORT_GROUP.test(each))
+  return [...outlineDocuments(text)].some(
+    (each) => each.has('apiVersion') && !REPORT_GROUP.test(each.get('apiVersion') ?? ''),
+  )
 }
 
-/** Finds the top-level apiVersions without parsing YAML, so that damaged files are included. */
-function apiVersionsIn(text: string): string[] {
-  if (!text.includes('apiVersion')) return []
-  try {
-    const values = [JSON.parse(text)].flat()
-    return values.flatMap(({ apiVersion }) => (apiVersion ? [String(apiVersion)] : []))
-  } catch {
-    return text.split(/^---(?: +[!&]\S*)*/m).flatMap(apiVersionOfDocument)
-  }
+function resemblesManifest(outline: Outline): boolean {
+  if (outline.has('apiVersion')) return !isToolDocument(outline)
+  return (
+    hasKeyLike(outline, 'apiversion') ||
+    hasBody(outline) ||
+    /^[A-Z]/.test(outline.get('kind') ?? '')
+  )
 }
 
-function apiVersionOfDocument(document: string): string[] {
-  const [, indent = '', first] = /^( *)([^\s#])/m.exec(document) ?? []
-  const start = first === '{' ? '' : `^ {${indent.length}}`
-  const line = new RegExp(`${start}["']?apiVersion["']? *:[\\s"']*([\\w./-]*)`, 'm')
-  return line.exec(document)?.slice(1) ?? []
+function isToolDocument(outline: Outline): boolean {
+  const [apiVersion = '', kind = ''] = [outline.get('apiVersion'), outline.get('kind')]
+  if (TOOL_VERSION.test(apiVersion)) return true
+  if (hasBody(outline)) return false
+  // What follows has no metadata, so no cluster would take it. A kubeconfig comes first.
+  if (apiVersion === 'v1') return kind === 'Config'
+  // Talos and Grafana have versions without a group.
+  if (/^(\d+|v\d+(alpha|beta)\d+)$/.test(apiVersion)) return true
+  return /Config(uration)?$/.test(kind) && isCustomGroup(parseGroupVersion(apiVersion).group)
+}
+
+function hasBody(outline: Outline): boolean {
+  return outline.has('spec') || hasKeyLike(outline, 'metadata')
+}
+
+function hasKeyLike(outline: Outline, word: string): boolean {
+  return [...outline.keys()].some(
+    (key) =>
+      Math.abs(key.length - word.length) <= MAX_KEY_EDITS &&
+      editDistance(key.toLowerCase(), word) <= MAX_KEY_EDITS,
+  )
 }
 
 /** The folder of the Helm chart that renders this file, if it is a template. */

@@ -163,6 +163,70 @@ describe('files that are no manifests', () => {
     expect(await folderWith({ [name]: text }).report('')).toMatchObject({ files: [name] })
   })
 
+  const STRAY: [string, string][] = [
+    ['a dashboard', '{"panels": [{"kind": "Graph", "spec": {}}]}'],
+    ['a table of tests', '[{"name": "a", "object": {"apiVersion": "v1"}}, 1, null]'],
+    ['a playbook', '- hosts: all\n  tasks:\n    - kind: Pod'],
+    ['settings with a tag', 'key: !env KEY'],
+    ['a pipeline', 'kind: pipeline\nsteps: []'],
+  ]
+  test.each(STRAY)(
+    '%s is skipped in a folder or a library, but not if it is named',
+    async (_, text) => {
+      const library = POLICY.replace('name: immutable', 'name: other')
+      const { report } = folderWith({
+        [B]: good(),
+        'app/x.yaml': text,
+        'lib/p.yaml': library,
+        'lib/x.yaml': text,
+      })
+      expect(await report('app --library lib')).toMatchObject({
+        code: 0,
+        reported: expect.arrayContaining([
+          'skipped lib/x.yaml (not manifests)',
+          'skipped app/x.yaml (not manifests)',
+        ]),
+      })
+      expect(await report('app app/x.yaml')).toMatchObject({ code: 2 })
+    },
+  )
+
+  test.each([
+    'apiVersion: skaffold/v3\nkind: Config\nmetadata: {name: a}',
+    'kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4',
+    'apiVersion: kubeadm.k8s.io/v1beta4\nkind: InitConfiguration\n---\napiVersion: kubelet.config.k8s.io/v1beta1',
+    'machine: {}\n---\napiVersion: v1alpha1\nkind: HostnameConfig',
+    'apiVersion: builtin\nkind: LabelTransformer\nmetadata: {name: a}',
+    'apiVersion: v1\nkind: Config\nclusters: []',
+    'apiVersion: 1\ndatasources: []',
+    'apiVersion: tool.example.com/v1\nkind: Config\nverbose: true',
+  ])('%j never reaches a cluster, whatever its file is called', async (text) => {
+    expect(await folderWith({ [A]: good(), 'x.yaml': text }).report(`${A} x.yaml`)).toMatchObject({
+      code: 0,
+      files: [A],
+    })
+  })
+
+  test.each([
+    'apiVersion: v1',
+    'apiVersoin: v1\nknid: Pod',
+    'kind: Pod',
+    'metadata:\n  name: a',
+    'metdata:\n  name: a',
+    'spec: [',
+    '  colour: red\nkind: Pod',
+    '- apiVersion: v1\n  kind: Pod',
+    '{"apiVersion": "v1", "kind": "Pod", ',
+    'apiVersion: v1beta1\nkind: Pod\nmetadata: {name: a}',
+    'apiVersion: skaffold/v3\n---\nkind: Pod',
+    `${good('b')}\n---\ncolour: red`,
+  ])('%j may be a damaged manifest, and is an error in a folder too', async (text) => {
+    expect(await folderWith({ [A]: good(), 'x.yaml': text }).report('')).toMatchObject({
+      code: 2,
+      files: [A, 'x.yaml'],
+    })
+  })
+
   test.each(['package.json', '.'])('with nothing else, "%s" ends with 2', async (line) => {
     expect(await folderWith(TOOLS).scan(line)).toMatchObject({ code: 2 })
   })
