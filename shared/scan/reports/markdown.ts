@@ -6,7 +6,7 @@ import { MAX_FOLDED_ITEMS } from '../../limits/scan.ts'
 import { toChunks } from '../../reports/chunks.ts'
 import { printable } from '../../reports/escape.ts'
 import type { ScanReport } from '../report.ts'
-import { type Cause, type CauseItem, formatExtent, listCauses } from './common/causes.ts'
+import { type Cause, type CauseItem, formatExtent, getNote, listCauses } from './common/causes.ts'
 import { formatDetails, formatPlace, formatPlaces, formatSubject } from './common/format.ts'
 import { takeFirstFew } from './common/groups.ts'
 import {
@@ -119,7 +119,9 @@ function* formatCauses(causes: readonly Cause[]): Section['items'] {
       formatExtent(cause),
     ]
     const short = `- ${facts.filter(Boolean).join(' · ')}${message && `<br>${code(message)}`}`
-    const lines = items.slice(0, MAX_CAUSE_ITEMS).map((item) => `  - ${formatItem(item)}`)
+    const lines = items
+      .slice(0, MAX_CAUSE_ITEMS)
+      .map((item) => `  - ${formatItem(item, getNote(cause, item))}`)
     if (items.length > lines.length)
       lines.push(`  - and ${numberText(items.length - lines.length)} more`)
     const list = lines.join('\n')
@@ -131,7 +133,7 @@ function* formatCauses(causes: readonly Cause[]): Section['items'] {
   }
 }
 
-function formatItem({ subject, note, found }: CauseItem): string {
+function formatItem({ subject, found }: CauseItem, note: string): string {
   const { object, finding } = found[0]
   const [head, details] =
     subject === undefined

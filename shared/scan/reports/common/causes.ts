@@ -31,8 +31,6 @@ export interface Cause {
 /** One line below a cause: an image or a missing input with its places, or else a single place. */
 export interface CauseItem {
   subject: string | undefined
-  /** What its message adds to that of the cause. */
-  note: string
   found: NonEmpty<ObjectFinding>
 }
 
@@ -46,7 +44,12 @@ export function listCauses(report: ScanReport): Cause[] {
   const titleOf = createPolicyTitles(report)
   const policies = new Map(report.policies.map((policy) => [policy.name, policy]))
   const all = listFindings(mergeRepeats(report), () => true)
-  const ranked = groupsOf(all, ({ finding }) => getKey(finding)).map((found) => {
+  // Grouping by policy first spares most findings a joined key.
+  const isOpen = ({ finding }: ObjectFinding) => getStatus(finding) === 'unknown'
+  const groups = groupsOf(all, (each) => isOpen(each) || each.finding.policy)
+    .flatMap((same) => groupsOf(same, ({ finding }) => getStatus(finding)))
+    .flatMap((same) => groupsOf(same, ({ finding }) => getKey(finding)))
+  const ranked = groups.map((found) => {
     const firsts = groupsOf(found, ({ finding }) => finding.policy).map(([{ finding }]) => finding)
     const [worst] = firsts
       .map(({ policy }) => policies.get(policy))
@@ -76,16 +79,15 @@ function rank(policy: ScanPolicy | undefined): number {
   return policy?.name === API_SERVER ? Number.MAX_SAFE_INTEGER : getWeight(policy ?? {})
 }
 
+/** Tells apart the causes of one policy, or those of all undecided checks. */
 function getKey(finding: ScanFinding): string {
   const { policy, check, message, fields } = finding
-  const status = getStatus(finding)
-  if (status === 'unknown' && !isUnrendered(finding))
-    return `${status}\n${getAdvice(message) || message}`
-  const key = `${status}\n${policy}\n${check}`
-  if (policy !== API_SERVER || isUnrendered(finding)) return key
+  if (isUnrendered(finding)) return check
+  if (getStatus(finding) === 'unknown') return getAdvice(message) || message
+  if (policy !== API_SERVER) return check
   // One stage of the API server has many checks, which only their fields or messages tell apart.
   const field = fields[0]?.path.filter((step) => typeof step === 'string').join('.')
-  return `${key}\n${field ?? message}`
+  return `${check}\n${field ?? message}`
 }
 
 /** The end of an undecided check's message, which says what to provide: `; give its Namespace`. */
@@ -107,60 +109,60 @@ function listDistinct(found: NonEmpty<ObjectFinding>): NonEmpty<ObjectFinding> {
 function splitMessages(found: NonEmpty<ObjectFinding>): Pick<Cause, 'message' | 'items'> {
   const first = found[0].finding
   const messages = new Set(found.map(({ finding }) => finding.message))
-  if (messages.size === 1) return { message: first.message, items: listItems(found, () => '') }
+  if (messages.size === 1) return { message: first.message, items: listItems(found) }
   const prefix = findCommonPrefix(first.message, messages)
   if (getStatus(first) !== 'unknown' || isUnrendered(first)) {
     const [start = ''] = LAST_SENTENCE.exec(prefix) ?? LAST_CLAUSE.exec(prefix) ?? []
     // One message may be the whole start of the others.
     const isWhole = [...messages].every((each) => /^[:;]?( |$)/.test(each.slice(prefix.length)))
     const message = messages.has(prefix) && isWhole ? prefix : start
-    const getNote = (own: string) => own.slice(message.length).replace(/^[:;]? /, '')
-    return { message, items: listItems(found, getNote) }
+    return { message, items: listItems(found) }
   }
   const advice = getAdvice(first.message)
   const reason = prefix.slice(0, first.message.length - advice.length)
   const lead = LAST_WORD.exec(reason)?.[0] ?? ''
   const inputs = grouped(found, ({ finding }) => finding.message.slice(lead.length, -advice.length))
-  return { message: `${lead}…${advice}`, items: toSubjects(inputs, () => '') }
+  return { message: `${lead}…${advice}`, items: toSubjects(inputs) }
 }
 
 function findCommonPrefix(first: string, texts: Iterable<string>): string {
-  let { length } = first
+  let prefix = first
   for (const text of texts) {
+    if (text.startsWith(prefix)) continue
     let same = 0
-    while (same < length && text.charCodeAt(same) === first.charCodeAt(same)) same++
-    length = same
+    while (text[same] === prefix[same]) same++
+    prefix = prefix.slice(0, same)
   }
-  return first.slice(0, length)
+  return prefix
 }
 
 /** A finding about several images is listed under each. */
-function listItems(
-  found: readonly ObjectFinding[],
-  getNote: (message: string) => string,
-): CauseItem[] {
+function listItems(found: readonly ObjectFinding[]): CauseItem[] {
   const images = new Map<string, NonEmpty<ObjectFinding>>()
   const places: CauseItem[] = []
   for (const each of found) {
-    const { fields, message, waiver } = each.finding
+    const { fields, waiver } = each.finding
     // Each suppression has a reason of its own to show.
     if (waiver || fields.length === 0 || !fields.every(({ image }) => image))
-      places.push({ subject: undefined, note: getNote(message), found: [each] })
+      places.push({ subject: undefined, found: [each] })
     else
       for (const image of new Set(fields.flatMap(({ image }) => image ?? []))) {
         if (!images.get(image)?.push(each)) images.set(image, [each])
       }
   }
-  return [...toSubjects(images, getNote), ...places]
+  return [...toSubjects(images), ...places]
 }
 
-function toSubjects(
-  groups: ReadonlyMap<string, NonEmpty<ObjectFinding>>,
-  getNote: (message: string) => string,
-): CauseItem[] {
+function toSubjects(groups: ReadonlyMap<string, NonEmpty<ObjectFinding>>): CauseItem[] {
   return [...groups]
-    .map(([subject, found]) => ({ subject, note: getNote(found[0].finding.message), found }))
+    .map(([subject, found]) => ({ subject, found }))
     .sort((a, b) => b.found.length - a.found.length)
+}
+
+/** What an item's message adds to that of its cause. A missing input has it as its subject. */
+export function getNote({ message }: Cause, { found }: CauseItem): string {
+  const own = found[0].finding.message
+  return own.startsWith(message) ? own.slice(message.length).replace(/^[:;]? /, '') : ''
 }
 
 /** `14 places, 3 fixable`. */

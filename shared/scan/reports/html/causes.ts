@@ -2,7 +2,7 @@ import { counted, numberText } from '../../../apiserver/display/numbers.ts'
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
 import { printable } from '../../../reports/escape.ts'
 import { html, type Markup } from '../../../reports/html/template.ts'
-import { type Cause, type CauseItem, formatExtent } from '../common/causes.ts'
+import { type Cause, type CauseItem, formatExtent, getNote } from '../common/causes.ts'
 import { formatDetails, formatPlace, formatPlaces, formatSubject } from '../common/format.ts'
 import { takeFirstFew } from '../common/groups.ts'
 
@@ -21,7 +21,7 @@ export function renderCause(cause: Cause, tone: string): Markup {
     <b>${printable(titles.join(', '))}${others}</b> <span class="muted">${formatExtent(cause)}</span></span>
     ${message && html`<span>${printable(message)}</span>`}
     ${renderSubjects(subjects)}</summary>
-    <ul>${items.slice(0, MAX_CAUSE_ITEMS).map(renderItem)}
+    <ul>${items.slice(0, MAX_CAUSE_ITEMS).map((item) => renderItem(item, getNote(cause, item)))}
     ${rest > 0 && html`<li class="muted">and ${numberText(rest)} more</li>`}</ul>
   </details>`
 }
@@ -37,7 +37,7 @@ function renderSubjects(items: readonly CauseItem[]): Markup | false {
   return items.length > 0 && html`<span class="subjects">${chips}${more}</span>`
 }
 
-function renderItem({ subject, note, found }: CauseItem): Markup {
+function renderItem({ subject, found }: CauseItem, note: string): Markup {
   const { object, finding } = found[0]
   const isPlace = subject === undefined
   const where = isPlace ? formatPlace(finding.place) : counted(found.length, 'place')

@@ -1,7 +1,7 @@
 import { counted, numberText } from '../../../apiserver/display/numbers.ts'
 import { printable } from '../../../reports/escape.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
-import { type Cause, type CauseItem, formatExtent } from '../common/causes.ts'
+import { type Cause, type CauseItem, formatExtent, getNote } from '../common/causes.ts'
 import { formatSubject } from '../common/format.ts'
 import type { ObjectFinding } from '../common/groups.ts'
 import { formatUnrendered, isUnrendered } from '../common/unrendered.ts'
@@ -17,7 +17,8 @@ const MAX_SUMMARY_PLACES = 2
 export function* renderUndecided(causes: readonly Cause[], printer: Printer): Generator<string> {
   const undecided = causes.filter(({ status }) => status === 'unknown')
   if (undecided.length > 0) yield `${printer.paint('bold', '== Undecided')}\n`
-  for (const { message, policies, items, found } of undecided) {
+  for (const cause of undecided) {
+    const { message, policies, items, found } = cause
     if (isUnrendered(found[0].finding)) {
       const names = formatUnrendered(found.map(({ object }) => object))
       yield formatEntry(printer, 'unknown', `not rendered: ${names}`)
@@ -25,7 +26,7 @@ export function* renderUndecided(causes: readonly Cause[], printer: Printer): Ge
       yield* formatList(
         printer,
         items,
-        (item) => formatItem(item, printer) + formatNote(item, printer),
+        (item) => formatItem(item, printer) + formatNote(getNote(cause, item), printer),
       )
     } else {
       yield formatEntry(printer, 'unknown', message)
@@ -51,7 +52,7 @@ export function* renderCauses(causes: readonly Cause[], printer: Printer): Gener
     yield `${paintLabel(printer, status)} ${title}: ${formatExtent(cause)}`
     if (message) yield INDENT + wrapMessage(printer, message)
     const format = (item: CauseItem) =>
-      formatItem(item, printer) + (message ? '' : formatNote(item, printer))
+      formatItem(item, printer) + (message ? '' : formatNote(getNote(cause, item), printer))
     if (items[0]?.subject !== undefined) yield* formatList(printer, items, format)
     else {
       const [places, more] = printer.fold(items, MAX_SUMMARY_PLACES)
@@ -63,7 +64,7 @@ export function* renderCauses(causes: readonly Cause[], printer: Printer): Gener
   if (rest) yield `${INDENT}${rest}\n`
 }
 
-function formatNote({ note }: CauseItem, printer: Printer): string {
+function formatNote(note: string, printer: Printer): string {
   return note && `\n${INDENT}${wrapMessage(printer, note)}`
 }
 
