@@ -32,6 +32,10 @@ const ROWS = VALID_OBJECTS.map(({ file, object }) => ({
   object,
 }))
 
+function unlessReset(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ECONNRESET') throw error
+}
+
 describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
   let workspace: Workspace
   let api: Api
@@ -51,8 +55,11 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
   }
 
   async function askServer(object: JsonObject) {
-    const query = '?dryRun=All&fieldValidation=Strict'
-    const { code, text } = await send('POST', pathOf(object) + query, object)
+    const post = () => send('POST', `${pathOf(object)}?dryRun=All&fieldValidation=Strict`, object)
+    // A few objects make the handler panic, and the server then drops the connection every time.
+    const answer = await post().catch(post).catch(unlessReset)
+    if (answer === undefined) return { verdict: 'refused', message: 'the connection was dropped' }
+    const { code, text } = answer
     if (BUSY_CODES.includes(code)) throw new Error(text)
     return code < 300
       ? { verdict: 'admitted', message: '' }

@@ -3,7 +3,7 @@ import { fieldAt, getName, objectAt, stringAt, withMetadata } from '../../fields
 import { type Preparation, withValue } from './edit.ts'
 
 const JOB_UID_LABEL = 'batch.kubernetes.io/controller-uid'
-const TEMPLATE_GENERATION = 'deprecated.daemonset.template.generation'
+export const TEMPLATE_GENERATION = 'deprecated.daemonset.template.generation'
 
 /** The labels that tie Pods to their Job. */
 export function jobLabels(name: string, uid: string): Record<string, string> {
@@ -33,6 +33,9 @@ export const createJob: Preparation = (job) => {
 
 /** Counts the changes of the template in an annotation. */
 export const prepareDaemonSet: Preparation = (object, { oldObject }) => {
+  // What is no number is left for validation to refuse.
+  const written = fieldAt(object, 'metadata', 'annotations', TEMPLATE_GENERATION) ?? 0
+  if (!/^[+-]?\d+$/.test(`${written}`)) return object
   const templateOf = (each: JsonObject) => objectAt(each, 'spec', 'template')
   const count =
     Number(stringAt(oldObject ?? object, 'metadata', 'annotations', TEMPLATE_GENERATION)) || 0

@@ -21,6 +21,7 @@ import { checkRole, checkRoleBinding } from './rbac.ts'
 import { checkService } from './service.ts'
 import { findWarnings } from './warnings.ts'
 import {
+  checkControllerRevision,
   checkDaemonSet,
   checkDeployment,
   checkDisruptionBudget,
@@ -66,6 +67,7 @@ export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   services: checkService,
   'clusterrolebindings.rbac.authorization.k8s.io': checkRoleBinding,
   'clusterroles.rbac.authorization.k8s.io': checkRole,
+  'controllerrevisions.apps': checkControllerRevision,
   'cronjobs.batch': checkCronJob,
   'customresourcedefinitions.apiextensions.k8s.io': checkDefinition,
   'daemonsets.apps': checkDaemonSet,

@@ -8,10 +8,7 @@ import { checkSelector } from './selector.ts'
 
 const SHARED_MODES = ['ReadOnlyMany', 'ReadWriteMany', 'ReadWriteOnce']
 
-export function checkClaimSpec(spec: ObjectField): void {
-  const modes = spec.at('accessModes')
-  modes.require('at least 1 access mode is required')
-  checkSelector(spec.at('selector'))
+export function checkAccessModes(modes: ObjectField): void {
   for (const mode of modes.texts) modes.holding(mode).oneOf(...SHARED_MODES, 'ReadWriteOncePod')
   if (
     modes.texts.includes('ReadWriteOncePod') &&
@@ -19,6 +16,13 @@ export function checkClaimSpec(spec: ObjectField): void {
   ) {
     modes.forbidden('may not use ReadWriteOncePod with other access modes')
   }
+}
+
+export function checkClaimSpec(spec: ObjectField): void {
+  const modes = spec.at('accessModes')
+  modes.require('at least 1 access mode is required')
+  checkSelector(spec.at('selector'))
+  checkAccessModes(modes)
   const storage = spec
     .at('resources')
     .at('requests')
@@ -28,6 +32,20 @@ export function checkClaimSpec(spec: ObjectField): void {
     storage.require()?.invalid('must be greater than zero')
   spec.at('storageClassName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('volumeMode').ifSet?.oneOf('Block', 'Filesystem')
+  const [source, reference] = [spec.at('dataSource'), spec.at('dataSourceRef')]
+  for (const each of [source, reference]) if (each.isSet) checkDataSource(each)
+  const isSame = (name: string) => source.at(name).equals(reference.at(name))
+  if (source.isSet && reference.isSet && !['apiGroup', 'kind', 'name'].every(isSame))
+    spec.invalid('must match dataSourceRef', {})
+  spec.at('volumeAttributesClassName').ifFilled?.satisfies(dnsSubdomainErrors)
+}
+
+function checkDataSource(source: ObjectField): void {
+  const [group, kind] = [source.at('apiGroup'), source.at('kind').text]
+  source.requireAll('name', 'kind')
+  if (group.isFilled) group.satisfies(dnsSubdomainErrors)
+  else if (kind !== 'PersistentVolumeClaim')
+    source.invalid("must be 'PersistentVolumeClaim' when referencing the default apiGroup", kind)
 }
 
 export const checkClaim: KindCheck = (claim, old) => {

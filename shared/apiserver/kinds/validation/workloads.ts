@@ -1,6 +1,8 @@
+import { isJsonObject } from '../../../json.ts'
 import { getName, objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { describeDifferences } from '../strategy/differences.ts'
 import { copyFields } from '../strategy/edit.ts'
+import { TEMPLATE_GENERATION } from '../strategy/workloads.ts'
 import { checkClaimSpec } from './claim.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { dnsLabelErrors } from './names.ts'
@@ -46,6 +48,8 @@ export const checkReplicationController: KindCheck = (object, _, { cluster }) =>
 export const checkDaemonSet: KindCheck = (object, old, { cluster }) => {
   const spec = object.at('spec')
   const selector = spec.at('selector')
+  const generation = object.at('metadata').at('annotations').key(TEMPLATE_GENERATION)
+  if (!/^\d+$/.test(generation.text)) generation.ifSet?.invalid('must be an integer')
   checkSelectorKept(spec, old)
   if (spec.passes(() => checkSelector(selector))) checkSelects(spec)
   if (!selector.isFilled) selector.ifSet?.invalid('empty selector is invalid for daemonset')
@@ -54,6 +58,14 @@ export const checkDaemonSet: KindCheck = (object, old, { cluster }) => {
   spec.at('minReadySeconds').nonNegative()
   checkDaemonSetStrategy(spec.at('updateStrategy'))
   spec.at('revisionHistoryLimit').nonNegative()
+}
+
+export const checkControllerRevision: KindCheck = (revision, old) => {
+  const data = revision.at('data')
+  revision.at('revision').nonNegative()
+  if (old.isSet) data.immutable(old.at('data'))
+  else if (!isJsonObject(data.value))
+    data.missing(data.isSet ? 'data must be a valid JSON object' : 'data is mandatory')
 }
 
 const MUTABLE_IN_SET = [

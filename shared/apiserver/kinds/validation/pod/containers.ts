@@ -23,12 +23,15 @@ interface Surroundings {
 }
 
 const RESTART_RULES_SINCE = 35
+const MAX_RESTART_RULES = 20
+const MAX_EXIT_CODES = 255
 const RESTART_POLICIES = ['Always', 'Never', 'OnFailure']
 const NOT_EPHEMERAL = [
   'ports',
   'resources',
   'resizePolicy',
   'restartPolicy',
+  'restartPolicyRules',
   ...PROBES,
   'lifecycle',
 ]
@@ -61,12 +64,14 @@ function checkRegular(container: ObjectField, names: Set<string>, pod: Surroundi
   const restart = container.at('restartPolicy').ifSet
   if (pod.minor >= RESTART_RULES_SINCE) restart?.oneOf(...RESTART_POLICIES)
   else restart?.forbidden('may not be set for non-init containers')
+  if (container.has('restartPolicyRules')) checkRestartRules(container, pod.minor)
 }
 
 function checkInit(container: ObjectField, names: Set<string>, pod: Surroundings): void {
   checkCommon(container, pod)
   const restart = container.at('restartPolicy')
   restart.ifSet?.oneOf(...(pod.minor >= RESTART_RULES_SINCE ? RESTART_POLICIES : ['Always']))
+  if (restart.isSet) checkRestartRules(container, pod.minor)
   container.at('name').ifFilled?.uniqueIn(names)
   // Init containers run one by one, so each is checked as a list of its own.
   checkHostPorts([container.movedTo(`${pod.spec.path}.initContainers[0]`)])
@@ -78,6 +83,22 @@ function checkInit(container: ObjectField, names: Set<string>, pod: Surroundings
     container
       .at(name)
       .ifSet?.forbidden('may not be set for init containers without restartPolicy=Always')
+  }
+}
+
+function checkRestartRules(container: ObjectField, minor: number): void {
+  const rules = container.at('restartPolicyRules')
+  if (!container.has('restartPolicy'))
+    container.at('restartPolicy').missing('must specify restartPolicy when restart rules are used')
+  if (rules.size > MAX_RESTART_RULES) rules.tooLong(MAX_RESTART_RULES)
+  for (const rule of rules.items) {
+    // Later versions add an action, behind a feature gate of its own.
+    const later = minor > RESTART_RULES_SINCE ? ['RestartAllContainers'] : []
+    rule.at('action').oneOf('Restart', ...later)
+    const codes = rule.at('exitCodes')
+    if (codes.isSet) codes.at('operator').oneOf('In', 'NotIn')
+    else codes.missing('must be specified')
+    if (codes.at('values').size > MAX_EXIT_CODES) codes.at('values').tooLong(MAX_EXIT_CODES)
   }
 }
 
@@ -97,7 +118,7 @@ function checkCommon(container: ObjectField, { spec, volumes, minor }: Surroundi
   container.requireAll('image')
   container.at('terminationMessagePolicy').oneOf('File', 'FallbackToLogsOnError')
   checkPorts(container.at('ports'))
-  checkEnvironment(container, minor)
+  checkEnvironment(container, volumes, minor)
   checkMounts(container, volumes)
   container.at('imagePullPolicy').oneOf('Always', 'IfNotPresent', 'Never')
   const resources = container.at('resources')

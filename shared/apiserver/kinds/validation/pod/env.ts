@@ -1,14 +1,16 @@
 import { asPrefix } from '../../../../cel/library/named-formats.ts'
 import { parseAmount } from '../../strategy/pod-spec.ts'
 import type { ObjectField, TextRule } from '../field.ts'
-import { dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
+import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
 import {
+  backstepErrors,
   checkMembers,
   configKeyErrors,
   type MemberChecks,
   messagesIf,
   patternRule,
 } from '../values.ts'
+import type { Volumes } from './mounts.ts'
 
 const RELAXED_NAMES_SINCE = 32
 
@@ -60,16 +62,20 @@ const VALUE_SOURCES: MemberChecks = {
   resourceFieldRef: checkResourceRef,
   configMapKeyRef: checkKeyRef,
   secretKeyRef: checkKeyRef,
-  fileKeyRef: (ref) => ref.requireAll('key', 'volumeName', 'path'),
+  fileKeyRef: (ref) => {
+    ref.at('key').require()?.satisfies(relaxedName)
+    ref.at('volumeName').require()?.satisfies(dnsLabelErrors)
+    ref.at('path').require()?.satisfies(backstepErrors)
+  },
 }
 const MAP_SOURCES: MemberChecks = { configMapRef: checkMapRef, secretRef: checkMapRef }
 const SEVERAL = 'may not have more than one field specified at a time'
 
-export function checkEnvironment(container: ObjectField, minor: number): void {
+export function checkEnvironment(container: ObjectField, volumes: Volumes, minor: number): void {
   const nameRule = minor >= RELAXED_NAMES_SINCE ? relaxedName : strictName
   for (const variable of container.at('env').items) {
     variable.at('name').require()?.satisfies(nameRule)
-    if (variable.has('valueFrom')) checkValueFrom(variable)
+    if (variable.has('valueFrom')) checkValueFrom(variable, volumes)
   }
   const sources = container.at('envFrom')
   for (const source of sources.items) {
@@ -80,7 +86,7 @@ export function checkEnvironment(container: ObjectField, minor: number): void {
   }
 }
 
-function checkValueFrom(variable: ObjectField): void {
+function checkValueFrom(variable: ObjectField, volumes: Volumes): void {
   const from = variable.at('valueFrom')
   const count = checkMembers(from, VALUE_SOURCES)
   if (count === 0)
@@ -90,6 +96,11 @@ function checkValueFrom(variable: ObjectField): void {
     )
   else if (variable.has('value')) from.invalid('may not be specified when `value` is not empty', '')
   else if (count > 1) from.invalid(SEVERAL, '')
+  if (!from.has('fileKeyRef')) return
+  const name = from.at('fileKeyRef').at('volumeName')
+  const volume = volumes.get(name.text)
+  if (volume === undefined) name.notFound()
+  else if (!volume.has('emptyDir')) name.invalid('referenced volume must be of type emptyDir')
 }
 
 function checkKeyRef(ref: ObjectField): void {

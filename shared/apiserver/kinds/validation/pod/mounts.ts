@@ -1,7 +1,7 @@
 import type { ObjectField } from '../field.ts'
 import { backstepErrors, relativePathErrors } from '../values.ts'
 
-type Volumes = ReadonlyMap<string, ObjectField>
+export type Volumes = ReadonlyMap<string, ObjectField>
 
 export function checkMounts(container: ObjectField, volumes: Volumes): void {
   const mounts = container.at('volumeMounts')

@@ -13,6 +13,7 @@ import {
 import { checkImagePadding } from './containers.ts'
 import { checkPodSpec } from './spec.ts'
 import { checkSpecUpdate } from './update.ts'
+import { checkPodVolumes } from './volumes.ts'
 
 export const checkPod: KindCheck = (pod, old, { cluster }) => {
   const spec = pod.at('spec')
@@ -37,6 +38,7 @@ function checkWhole(pod: ObjectField, minor: number): void {
   const spec = pod.at('spec')
   checkPodAnnotations(pod.at('metadata').at('annotations'), spec)
   checkPodSpec(spec, minor)
+  checkPodVolumes(spec.at('volumes'), pod.at('metadata').at('name').text)
   if (!spec.has('serviceAccountName')) {
     for (const source of spec
       .at('volumes')

@@ -1,17 +1,19 @@
 import type { ObjectField } from '../field.ts'
-import { dnsLabelErrors, labelValueErrors, qualifiedNameErrors } from '../names.ts'
+import {
+  dnsLabelErrors,
+  dnsSubdomainErrors,
+  labelValueErrors,
+  qualifiedNameErrors,
+} from '../names.ts'
 import { checkOperator, checkSelector } from '../selector.ts'
 
 export const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution'
 const PREFERRED = 'preferredDuringSchedulingIgnoredDuringExecution'
+const IN_SELECTOR = 'exists in both matchLabelKeys and labelSelector'
 
 export function checkAffinity(affinity: ObjectField): void {
   const node = affinity.at('nodeAffinity')
-  const terms = node
-    .at(REQUIRED)
-    .ifSet?.at('nodeSelectorTerms')
-    .require('must have at least one node selector term')
-  for (const term of terms?.items ?? []) checkNodeTerm(term, true)
+  if (node.has(REQUIRED)) checkNodeSelector(node.at(REQUIRED))
   for (const weighted of node.at(PREFERRED).items) {
     checkWeight(weighted.at('weight'))
     checkNodeTerm(weighted.at('preference'), false)
@@ -23,6 +25,13 @@ export function checkAffinity(affinity: ObjectField): void {
       checkPodTerm(weighted.at('podAffinityTerm'))
     }
   }
+}
+
+export function checkNodeSelector(selector: ObjectField): void {
+  const terms = selector
+    .at('nodeSelectorTerms')
+    .require('must have at least one node selector term')
+  for (const term of terms?.items ?? []) checkNodeTerm(term, true)
 }
 
 function checkWeight(weight: ObjectField): void {
@@ -38,6 +47,19 @@ function checkNodeTerm(term: ObjectField, isRequired: boolean): void {
     requirement.at('key').satisfies(qualifiedNameErrors)
     if (isRequired) for (const value of values.items) value.satisfies(labelValueErrors)
   }
+  term.at('matchFields').items.forEach(checkNodeField)
+}
+
+function checkNodeField(requirement: ObjectField): void {
+  const [key, operator] = [requirement.at('key'), requirement.at('operator')]
+  const values = requirement.at('values')
+  if (!['In', 'NotIn'].includes(operator.text)) operator.invalid('not a valid selector operator')
+  else if (values.size !== 1)
+    values.missing(
+      "must be only one value when `operator` is 'In' or 'NotIn' for node field selector",
+    )
+  if (key.text !== 'metadata.name') key.invalid('not a valid field selector key')
+  else for (const name of values.items) name.satisfies(dnsSubdomainErrors)
 }
 
 function checkPodTerm(term: ObjectField): void {
@@ -55,6 +77,20 @@ function checkLabelKeys(term: ObjectField): void {
     if (term.has('labelSelector')) for (const key of keys.items) key.satisfies(qualifiedNameErrors)
     else keys.ifFilled?.forbidden('must not be specified when labelSelector is not set')
   }
+  if (!term.has('matchLabelKeys')) return
+  const keys = term.at('matchLabelKeys')
+  // A Pod's selector has by now gained a requirement for each key, so only a second one is an error.
+  const selector = term.at('labelSelector')
+  const positions = new Map(keys.texts.map((key, index) => [key, index]))
+  const seen = new Set(selector.at('matchLabels').keys)
+  for (const key of selector.at('matchExpressions').items.map((each) => each.at('key'))) {
+    if (positions.has(key.text) && seen.has(key.text))
+      key.movedTo(`${term.path}[${positions.get(key.text)}]`).invalid(IN_SELECTOR)
+    seen.add(key.text)
+  }
+  const opposed = new Set(term.at('mismatchLabelKeys').texts)
+  for (const key of keys.items)
+    if (opposed.has(key.text)) key.invalid('exists in both matchLabelKeys and mismatchLabelKeys')
 }
 
 export function checkSpread(constraints: ObjectField): void {

@@ -7,6 +7,10 @@ import { MAX_INT32, messagesIf, relativePathErrors } from '../values.ts'
 
 const PROFILE_TYPES = ['Localhost', 'RuntimeDefault', 'Unconfined']
 const SYSCTL = '^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$'
+const IPC_SYSCTL = /^(kernel[./](sem$|msg|shm)|fs[./]mqueue[./])/
+const MAX_PROFILE_NAME_BYTES = 4095
+/** `MountOption` needs the feature gate SELinuxMount, which is known to be off up to this version. */
+const LAST_WITHOUT_MOUNT_OPTION = 34
 
 export function checkContainerSecurity(security: ObjectField, spec: ObjectField): void {
   for (const name of ['runAsUser', 'runAsGroup']) security.at(name).between(0, MAX_INT32)
@@ -48,7 +52,7 @@ function shown({ value }: ObjectField): JsonValue {
   })
 }
 
-export function checkPodSecurity(spec: ObjectField): void {
+export function checkPodSecurity(spec: ObjectField, minor: number): void {
   const security = spec.at('securityContext')
   for (const name of ['fsGroup', 'runAsUser', 'runAsGroup']) security.at(name).between(0, MAX_INT32)
   for (const group of security.at('supplementalGroups').items) group.between(0, MAX_INT32)
@@ -63,6 +67,9 @@ export function checkPodSecurity(spec: ObjectField): void {
   if (security.has('windowsOptions')) checkWindowsOptions(security.at('windowsOptions'))
   checkAppArmor(security.at('appArmorProfile'))
   security.at('supplementalGroupsPolicy').ifSet?.oneOf('Merge', 'Strict')
+  security
+    .at('seLinuxChangePolicy')
+    .ifSet?.oneOf(...(minor > LAST_WITHOUT_MOUNT_OPTION ? ['MountOption'] : []), 'Recursive')
 }
 
 function checkSysctls(sysctls: ObjectField, spec: ObjectField): void {
@@ -72,6 +79,8 @@ function checkSysctls(sysctls: ObjectField, spec: ObjectField): void {
     else name.require()?.invalid(`must have at most 253 characters and match regex ${SYSCTL}`)
     if (spec.has('hostNetwork') && /^net[./]/.test(name.text))
       name.invalid("may not be specified when 'hostNetwork' is true")
+    if (spec.has('hostIPC') && IPC_SYSCTL.test(name.text))
+      name.invalid("may not be specified when 'hostIPC' is true")
   }
 }
 
@@ -95,6 +104,7 @@ function checkAppArmor(profile: ObjectField): void {
   if (type.text === 'Localhost') {
     name.require('must be set when AppArmor type is Localhost')
     if (name.text !== name.text.trim()) name.invalid('must not be padded with whitespace')
+    if (utf8Length(name.text) > MAX_PROFILE_NAME_BYTES) name.tooLong(MAX_PROFILE_NAME_BYTES)
   } else if (PROFILE_TYPES.includes(type.text))
     name.ifSet?.invalid('can only be set when AppArmor type is Localhost')
 }

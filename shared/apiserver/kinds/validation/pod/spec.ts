@@ -1,14 +1,20 @@
-import type { ObjectField } from '../field.ts'
+import type { ObjectField, TextRule } from '../field.ts'
 import { checkAnnotations } from '../metadata.ts'
 import { dnsLabelErrors, dnsSubdomainErrors, qualifiedNameErrors } from '../names.ts'
 import { checkLabels } from '../selector.ts'
-import { ipErrors, MAX_INT32 } from '../values.ts'
+import { ipErrors, MAX_INT32, messagesIf, patternRule } from '../values.ts'
 import { checkPodAnnotations, checkProfileAnnotations } from './annotations.ts'
 import { checkContainers, getContainers } from './containers.ts'
+import { checkPodResources } from './pod-resources.ts'
 import { checkPodClaims, checkResources } from './resources.ts'
 import { checkAffinity, checkSpread, checkToleration } from './scheduling.ts'
 import { checkHostProcess, checkOs, checkPodSecurity } from './security.ts'
 import { checkVolumes } from './volumes.ts'
+
+const RELAXED_SEARCHES_SINCE = 33
+/** From this version on, a Pod in a user namespace has no block devices. */
+const NO_DEVICES_SINCE = 34
+const MAX_HOSTNAME_BYTES = 64
 
 /**
  * Caches valid specs by minor version. A ReplicaSet shares the spec object of its Deployment, and a
@@ -36,18 +42,19 @@ export function checkPodSpec(spec: ObjectField, minor: number): void {
   const volumes = checkVolumes(spec.at('volumes'))
   checkPodClaims(spec.at('resourceClaims'))
   checkContainers({ spec, volumes, minor })
-  checkResources(spec.at('resources'))
+  if (spec.has('resources')) checkPodResources(spec)
   if (spec.has('hostNetwork')) checkHostNetwork(spec)
   spec.at('restartPolicy').oneOf('Always', 'OnFailure', 'Never')
   spec.at('dnsPolicy').oneOf('ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None')
   checkLabels(spec.at('nodeSelector'))
-  checkPodSecurity(spec)
+  checkPodSecurity(spec, minor)
   if (spec.has('affinity')) checkAffinity(spec.at('affinity'))
-  checkDns(spec.at('dnsConfig'), spec.at('dnsPolicy').text)
+  checkDns(spec.at('dnsConfig'), spec.at('dnsPolicy').text, minor)
   checkGates(spec)
   checkSpread(spec.at('topologySpreadConstraints'))
   checkHostProcess(spec, getContainers(spec))
-  if (spec.at('hostUsers').value === false) checkUserNamespace(spec)
+  if (spec.at('hostUsers').value === false) checkUserNamespace(spec, minor)
+  if (spec.has('hostnameOverride')) checkHostnameOverride(spec)
   spec.at('serviceAccountName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('nodeName').ifFilled?.satisfies(dnsSubdomainErrors)
   spec.at('activeDeadlineSeconds').ifSet?.between(1, MAX_INT32)
@@ -72,7 +79,7 @@ function checkHostNetwork(spec: ObjectField): void {
   }
 }
 
-function checkUserNamespace(spec: ObjectField): void {
+function checkUserNamespace(spec: ObjectField, minor: number): void {
   for (const shared of [
     spec.at('hostNetwork'),
     spec.at('hostPID', 'HostPID'),
@@ -80,9 +87,20 @@ function checkUserNamespace(spec: ObjectField): void {
   ]) {
     shared.ifFilled?.forbidden('when `hostUsers` is false')
   }
+  if (minor < NO_DEVICES_SINCE) return
+  for (const container of getContainers(spec))
+    container.at('volumeDevices').ifFilled?.forbidden('when `hostUsers` is false')
 }
 
-function checkDns(config: ObjectField, policy: string): void {
+function checkHostnameOverride(spec: ObjectField): void {
+  const name = spec.at('hostnameOverride')
+  for (const other of ['setHostnameAsFQDN', 'hostNetwork'])
+    if (spec.at(other).isFilled) name.forbidden(`may not be specified when ${other} is true`)
+  if (name.text.length > MAX_HOSTNAME_BYTES) name.tooLong(MAX_HOSTNAME_BYTES)
+  name.satisfies(dnsSubdomainErrors)
+}
+
+function checkDns(config: ObjectField, policy: string, minor: number): void {
   const servers = config.at('nameservers')
   if (policy === 'None') {
     if (config.isSet)
@@ -91,10 +109,33 @@ function checkDns(config: ObjectField, policy: string): void {
   }
   if (servers.size > 3) servers.invalid('must not have more than 3 nameservers')
   for (const server of servers.items) server.satisfies(ipErrors)
-  if (config.at('searches').size > 32)
-    config.at('searches').invalid('must not have more than 32 search paths')
+  if (config.has('searches')) checkSearches(config.at('searches'), minor)
   for (const option of config.at('options').items)
     if (!option.has('name')) option.missing('must not be empty')
+}
+
+const SEARCH_LABEL = '_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?'
+const searchCharacters = patternRule(
+  `${SEARCH_LABEL}(\\.${SEARCH_LABEL})*`,
+  "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', and must start and end with an alphanumeric character",
+  'example.com',
+)
+const searchErrors: TextRule = (domain) => [
+  ...messagesIf([domain.length > 253, 'must be no more than 253 characters']),
+  ...searchCharacters(domain),
+]
+
+function checkSearches(searches: ObjectField, minor: number): void {
+  if (searches.size > 32) searches.invalid('must not have more than 32 search paths')
+  if (searches.texts.join(' ').length > 2048)
+    searches.invalid(
+      'must not have more than 2048 characters (including spaces) in the search list',
+    )
+  const isRelaxed = minor >= RELAXED_SEARCHES_SINCE
+  for (const search of searches.items) {
+    if (isRelaxed && search.text === '.') continue
+    search.satisfies(isRelaxed ? searchErrors : dnsSubdomainErrors, search.text.replace(/\.$/, ''))
+  }
 }
 
 function checkGates(spec: ObjectField): void {

@@ -1,87 +1,61 @@
 import { checkClaimSpec } from '../claim.ts'
 import type { ObjectField } from '../field.ts'
 import { checkAnnotations } from '../metadata.ts'
-import { dnsLabelErrors } from '../names.ts'
+import { dnsLabelErrors, dnsSubdomainErrors } from '../names.ts'
 import { checkLabels } from '../selector.ts'
-import {
-  backstepErrors,
-  checkMembers,
-  checkUnion,
-  type MemberChecks,
-  relativePathErrors,
-} from '../values.ts'
+import { checkMembers, checkUnion, type MemberChecks, relativePathErrors } from '../values.ts'
+import { checkDriverName, checkIscsiInterface, DRIVERS, needs } from './drivers.ts'
 import { checkFieldRef, checkResourceRef, VOLUME_FIELDS } from './env.ts'
 
-const HOST_PATH_TYPES = [
-  '',
-  'BlockDevice',
-  'CharDevice',
-  'Directory',
-  'DirectoryOrCreate',
-  'File',
-  'FileOrCreate',
-  'Socket',
-]
 const MIN_TOKEN_SECONDS = 600
 
 /** Nearly every Pod gets the same projection of its token. */
 const validProjections = new WeakSet<object>()
 
-const needs =
-  (...names: string[]) =>
-  (source: ObjectField) =>
-    source.requireAll(...names)
-
-/** Of the in-tree storage drivers, only what they require is checked. */
-const SOURCES: MemberChecks = {
+const CHECKS: MemberChecks = {
   emptyDir: (source) => {
     const limit = source.at('sizeLimit')
     if (limit.text.startsWith('-'))
       limit.forbidden('SizeLimit field must be a valid resource quantity')
   },
-  hostPath: (source) => {
-    source.at('path').require()?.satisfies(backstepErrors)
-    if (source.at('path').isFilled) source.at('type').oneOf(...HOST_PATH_TYPES)
+  ...DRIVERS,
+  gitRepo: (source) => {
+    source.requireAll('repository')
+    source.at('directory').satisfies(relativePathErrors)
   },
-  gitRepo: needs('repository'),
-  gcePersistentDisk: needs(),
-  awsElasticBlockStore: needs('volumeID'),
   secret: (source) => checkKeyFiles(source, 'secretName'),
-  nfs: (source) => {
-    source.requireAll('server', 'path')
-    if (!source.at('path').text.startsWith('/'))
-      source.at('path').invalid('must be an absolute path')
-  },
-  iscsi: needs('targetPortal', 'iqn'),
-  glusterfs: needs('endpoints', 'path'),
-  flocker: needs(),
   persistentVolumeClaim: needs('claimName'),
-  rbd: needs('monitors', 'image'),
-  cinder: needs('volumeID'),
-  cephfs: needs('monitors'),
-  quobyte: needs('volume'),
   downwardAPI: checkDownwardFiles,
-  fc: needs(),
-  flexVolume: needs('driver'),
   configMap: (source) => checkKeyFiles(source, 'name'),
-  azureFile: needs('secretName', 'shareName'),
-  vsphereVolume: needs('volumePath'),
-  photonPersistentDisk: needs('pdID'),
-  portworxVolume: needs('volumeID'),
-  azureDisk: needs('diskName', 'diskURI'),
-  storageos: needs('volumeName'),
   projected: (source) => source.unlessIn(validProjections, () => checkProjected(source)),
-  scaleIO: needs('gateway', 'system', 'volumeName'),
-  csi: needs('driver'),
+  csi: (source) => {
+    checkDriverName(source.at('driver'))
+    const secret = source.at('nodePublishSecretRef').ifSet?.at('name').require()
+    secret?.movedTo(`${source.path}.name`).satisfies(dnsSubdomainErrors)
+  },
   ephemeral: (source) => {
     const template = source.at('volumeClaimTemplate').require()
     if (template === undefined) return
-    checkAnnotations(template.at('metadata').at('annotations'))
-    checkLabels(template.at('metadata').at('labels'))
+    for (const name of template.at('metadata').keys) {
+      const field = template.at('metadata').at(name)
+      if (name === 'annotations') checkAnnotations(field)
+      else if (name === 'labels') checkLabels(field)
+      else field.ifSet?.forbidden('cannot be set')
+    }
     checkClaimSpec(template.at('spec'))
   },
-  image: needs(),
+  image: (source) => source.at('pullPolicy').require()?.oneOf('Always', 'IfNotPresent', 'Never'),
 }
+
+/** Of several sources in one volume, the API server checks the first of these and forbids the others. */
+const ORDER = `emptyDir hostPath gitRepo gcePersistentDisk awsElasticBlockStore secret nfs iscsi
+  glusterfs flocker persistentVolumeClaim rbd cinder cephfs quobyte downwardAPI fc flexVolume
+  configMap azureFile vsphereVolume photonPersistentDisk portworxVolume azureDisk storageos
+  projected scaleIO csi ephemeral image`.split(/\s+/)
+
+export const SOURCES: MemberChecks = Object.fromEntries(
+  Object.entries(CHECKS).sort(([a], [b]) => ORDER.indexOf(a) - ORDER.indexOf(b)),
+)
 
 /** Returns the valid volumes by name: a mount of any other is reported as not found. */
 export function checkVolumes(volumes: ObjectField): Map<string, ObjectField> {
@@ -90,12 +64,27 @@ export function checkVolumes(volumes: ObjectField): Map<string, ObjectField> {
     const name = volume.at('name')
     const isValid = volume.passes(() => {
       checkUnion(volume, SOURCES, 'volume')
+      if (volume.has('iscsi')) checkIscsiInterface(volume.at('iscsi'), name.text, name)
       name.require()?.satisfies(dnsLabelErrors)
       if (valid.has(name.text)) name.duplicate()
     })
     if (isValid) valid.set(name.text, volume)
   }
   return valid
+}
+
+/** What a Pod is held to and a template is not, since the Pod's name or a webhook may settle it. */
+export function checkPodVolumes(volumes: ObjectField, podName: string): void {
+  const { items } = volumes
+  const ephemeral = items.filter((volume) => volume.has('ephemeral'))
+  const created = new Set(ephemeral.map((volume) => `${podName}-${volume.at('name').text}`))
+  for (const volume of items) {
+    if (volume.has('image')) volume.at('image').requireAll('reference')
+    if (created.size === 0) continue
+    const claim = volume.at('persistentVolumeClaim').at('claimName')
+    if (created.has(claim.text))
+      claim.invalid('must not reference a PVC that gets created for an ephemeral volume')
+  }
 }
 
 function checkMode(mode: ObjectField): void {

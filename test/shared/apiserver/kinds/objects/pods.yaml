@@ -244,3 +244,49 @@ huge pages have a size:
   of: pod
   with: { spec.containers.0.resources.limits: { cpu: 1, hugepages-big: 2Mi } }
   refused: not positive integer multiple
+a CSI driver has a DNS name:
+  of: pod
+  with: { spec.volumes: [{ name: a, csi: { driver: not a name } }] }
+  refused: "spec.volumes[0].csi.driver: Invalid value"
+an iSCSI target has a qualified name:
+  of: pod
+  with: { spec.volumes: [{ name: a, iscsi: { targetPortal: a, iqn: iqn.disk, lun: 256 } }] }
+  refused: 'Invalid value: "iqn.disk": must be valid format, spec.volumes[0].iscsi.lun'
+the options of a flex volume stay out of Kubernetes' domains:
+  of: pod
+  with: { spec.volumes: [{ name: a, flexVolume: { driver: a, options: { a.K8s.io/b: c } } }] }
+  refused: namespaces are reserved
+the claim of an ephemeral volume gets its name from the Pod:
+  of: pod
+  with:
+    spec.volumes:
+      - name: a
+        ephemeral:
+          volumeClaimTemplate:
+            metadata: { name: own }
+            spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
+  refused: "volumeClaimTemplate.metadata.name: Forbidden: cannot be set"
+an image volume is dropped with its mounts while its feature gate is off:
+  of: pod
+  with:
+    spec.automountServiceAccountToken: false
+    spec.volumes: [{ name: a, image: { reference: model } }]
+    spec.containers.0.volumeMounts: [{ name: a, mountPath: /a }]
+  has: { spec.volumes: null, spec.containers.0.volumeMounts: null }
+a Pod requests at least what its containers do:
+  of: pod
+  with:
+    spec.resources: { requests: { cpu: 100m } }
+    spec.containers.0.resources: { requests: { cpu: 200m } }
+  refused: aggregate container requests of 200m
+the host's IPC namespace has no sysctls of the Pod:
+  of: pod
+  with: { spec.hostIPC: true, spec.securityContext: { sysctls: [{ name: kernel.msgmax, value: "1" }] } }
+  refused: may not be specified when 'hostIPC' is true
+a search domain may have underscores, or be the root:
+  of: pod
+  with: { spec.dnsConfig: { searches: [_sip.example.com., .] } }
+a search domain has no spaces:
+  of: pod
+  with: { spec.dnsConfig: { searches: [a b] } }
+  refused: "spec.dnsConfig.searches[0]: Invalid value"
