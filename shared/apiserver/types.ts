@@ -53,6 +53,8 @@ export interface ChainObserver {
   mutating(request: RequestAttributes): RequestAttributes
   /** The object is valid, and this is the request that validating admission gets. */
   validating(request: RequestAttributes): void
+  /** True for an error of validation that the request is to go on with. */
+  excuses?(path: string, message: string): boolean
   /** A field that the API server refuses. */
   invalid(path: string, message: string): void
   assumed(text: string, stage: TraceStage): void

@@ -11,6 +11,8 @@ import { describePolicy } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
 import type { ImageJudge, PolicyChoice, ScanPorts } from '../ports.ts'
+import { type FluxSubstitution, findSubstitution } from '../read/flux.ts'
+import { fillPlaceholders } from '../read/placeholders.ts'
 import type { ScanPolicy } from '../report.ts'
 import { AssumedKinds } from './assumed-kinds.ts'
 import { applyPolicies, type PolicyInForce } from './bindings.ts'
@@ -35,6 +37,7 @@ import { reportUnsupported } from './unsupported.ts'
 export interface ScanCluster {
   chain: AdmissionChain
   assumedKinds: AssumedKinds
+  flux: FluxSubstitution | undefined
   applied: readonly PolicyInForce[]
   images: ImageJudge | undefined
   exceptions: readonly InputObject[]
@@ -64,7 +67,8 @@ export async function loadCluster(
   diagnostics: ScanDiagnostics,
 ): Promise<ScanCluster> {
   const { minor, isComplete, namespace } = input
-  const given = gatherCluster(input, diagnostics)
+  const flux = findSubstitution(input.files)
+  const given = withoutPlaceholders(gatherCluster(input, diagnostics), flux, input)
   checkKinds(given, input, diagnostics)
   const documents = given.filter(
     (each) => isImagePolicy(each) && !isSkippedKind(each, input, diagnostics),
@@ -103,6 +107,7 @@ export async function loadCluster(
   const fromLibraries = knownPolicies.filter(({ place }) => libraryFiles.has(place?.file ?? ''))
   return {
     chain,
+    flux,
     assumedKinds: new AssumedKinds(chain.cluster, given.filter(isRule)),
     applied,
     images,
@@ -113,6 +118,23 @@ export async function loadCluster(
     sourceFiles: new Set(held.filter(isSource).map(({ locate }) => locate?.('').file)),
     libraryPolicies: new Set(fromLibraries.map(({ name }) => name)),
   }
+}
+
+/**
+ * Makes encrypted objects decodable. A scanned object whose name, labels or spec are not known yet
+ * counts as not given, so that what depends on it is unknown.
+ */
+function withoutPlaceholders(
+  given: readonly GivenObject[],
+  flux: FluxSubstitution | undefined,
+  { isComplete }: ScanInput,
+): GivenObject[] {
+  return given.flatMap((each) => {
+    if (isRule(each) || getKind(each) === DEFINITION) return [each]
+    const { object, placeholders } = fillPlaceholders(each.object, { flux })
+    const isOpen = each.from === 'files' && placeholders.some(({ isValidated }) => isValidated)
+    return isOpen && !isComplete ? [] : [{ ...each, object }]
+  })
 }
 
 /** Reports what was given as a policy but cannot be run. The scan reports the scanned files. */

@@ -4,6 +4,7 @@ import { bareNamespace } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
 import type { JsonObject } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import type { Placeholders } from './placeholders.ts'
 import { type GuessedFields, watchReads, withWatchedFields } from './watch.ts'
 
 export const UNKNOWN_USER = 'it depends on who sends the request; give --user and --group'
@@ -143,10 +144,17 @@ export function withWatches(
     written,
     isUserKnown,
     isOldKnown,
-  }: { written: JsonObject; isUserKnown: boolean; isOldKnown: boolean },
+    placeholders,
+  }: {
+    written: JsonObject
+    isUserKnown: boolean
+    isOldKnown: boolean
+    placeholders?: Placeholders | undefined
+  },
   { cluster, markUnknown }: { cluster: ClusterState; markUnknown: (reason: string) => void },
 ): RequestAttributes {
   const { user, object, oldObject, options } = request
+  const open = placeholders?.listGuesses() ?? []
   const whole = <Value extends object>(value: Value, text: string) =>
     watchReads(
       value,
@@ -158,7 +166,11 @@ export function withWatches(
     user: isUserKnown ? user : whole(user, UNKNOWN_USER),
     object:
       object &&
-      withWatchedFields(object, findGuessedFields(request, written, cluster), markUnknown),
+      withWatchedFields(
+        object,
+        [...findGuessedFields(request, written, cluster), ...open],
+        markUnknown,
+      ),
     options:
       options &&
       watchReads(
@@ -166,6 +178,10 @@ export function withWatches(
         (key) => key.startsWith('field'),
         () => markUnknown(UNKNOWN_CLIENT),
       ),
-    oldObject: isOldKnown ? oldObject : oldObject && whole(oldObject, UNKNOWN_OLD_OBJECT),
+    oldObject:
+      oldObject &&
+      (isOldKnown
+        ? withWatchedFields(oldObject, open, markUnknown)
+        : whole(oldObject, UNKNOWN_OLD_OBJECT)),
   }
 }

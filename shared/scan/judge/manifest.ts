@@ -12,6 +12,7 @@ import type { FailingField } from '../report.ts'
 import { combineVerdicts } from './assumed.ts'
 import { createFinding, createTrackingContext, SERVER_LABEL } from './context.ts'
 import { UNKNOWN_REMOVAL, withWatches } from './guesses.ts'
+import { watchParams } from './placeholders.ts'
 import { PolicyJudge } from './policy.ts'
 import { PolicySelector } from './selection.ts'
 import { type ScanServer, type ServedRequest, withCatalog } from './server.ts'
@@ -76,7 +77,7 @@ export class ManifestJudge {
     const asks = (policy: string) =>
       this.#names.has(policy) && (this.#settings.isForBaseline || !verdicts.refusing.has(policy))
     // Follow a refused workload too: its finding may be suppressed, and must not hide its Pod's.
-    const deadEnd = await this.#follow(asked.request.object, served.written, asks, hear)
+    const deadEnd = await this.#follow(asked.request.object, served, asks, hear)
     if (served.afresh) await this.#askAfresh(served, served.afresh, verdicts)
     return { verdicts, asked, deadEnd }
   }
@@ -105,7 +106,7 @@ export class ManifestJudge {
       verdicts.add({ ...judgement, verdict: 'unknown', message, fields }, via)
     }
     await this.#ask({ ...served, findings: [], seen: { ...served.seen, object } }, asks, hear)
-    await this.#follow(object, served.written, asks, hear)
+    await this.#follow(object, served, asks, hear)
   }
 
   async #ask(
@@ -113,10 +114,10 @@ export class ManifestJudge {
     asks: JudgedRequest['asks'],
     hear: Hear,
   ): Promise<JudgedRequest | undefined> {
-    const { seen, written, isUserKnown, isOldKnown } = served
+    const { seen, written, isUserKnown, isOldKnown, placeholders } = served
     for (const finding of served.findings) hear(finding)
     if (seen === undefined) return undefined
-    const { chain, images } = this.#cluster
+    const { chain, images, flux } = this.#cluster
     const context = createTrackingContext(
       withCatalog(chain.cluster, served.assumed),
       this.#settings.now,
@@ -129,25 +130,34 @@ export class ManifestJudge {
       {}
     const request = pinned ? { ...seen, object: pinned } : seen
     const guarded = withWatches(request, served, context)
-    const { invocations, settled } = this.#selector.select(guarded, served.isOldKnown, context)
+    const { invocations, settled } = this.#selector.select(guarded, served, context)
     const due = invocations.filter(({ policy }) => asks(policy.name))
     const matched = settled.filter(({ policy }) => asks(policy))
     const judge = new PolicyJudge(guarded, written, context)
     try {
-      for (const invocation of due) for (const each of judge.judge(invocation)) hear(each)
+      for (const invocation of due) {
+        const params =
+          invocation.params && watchParams(invocation.params, flux, context.markUnknown)
+        const watched = params === invocation.params ? invocation : { ...invocation, params }
+        for (const each of judge.judge(watched)) hear(each)
+      }
     } catch (thrown) {
       if (!(thrown instanceof StatusError)) throw thrown
       hear(createFinding(SERVER_LABEL, 'unknown', 'policies', thrown.message))
     }
     for (const each of matched) hear(each)
-    for (const each of judgements)
-      hear(withFields(each, (fields) => toWrittenFields(fields, seen.object ?? {}, written)))
+    for (const each of judgements) {
+      const placed = withFields(each, (fields) =>
+        toWrittenFields(fields, seen.object ?? {}, written),
+      )
+      hear(placeholders?.revisePolicy(placed) ?? placed)
+    }
     return { request, context, isUserKnown, asks, watch }
   }
 
   async #follow(
     owner: JsonObject | null,
-    written: JsonObject,
+    { written, placeholders }: ServedRequest,
     asks: JudgedRequest['asks'],
     hear: Hear,
   ): Promise<DeadEnd | undefined> {
@@ -173,12 +183,13 @@ export class ManifestJudge {
       const served = await this.#server.serve({
         sent,
         written: object,
+        placeholders: placeholders?.inTemplate(splitFieldPath(template, owner)),
         isUserKnown: true,
         isOldKnown: true,
       })
       const asked = await this.#ask(served, asks, passOn)
       const inner = asked
-        ? await this.#follow(asked.request.object, object, asks, passOn)
+        ? await this.#follow(asked.request.object, served, asks, passOn)
         : {
             path: [],
             message: `no policy was evaluated for this workload's ${kind}: it is refused before the policies run`,

@@ -20,6 +20,9 @@ import { listObjects } from '../cluster/gather.ts'
 import type { ScanCluster } from '../cluster/load.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
+import type { FluxSubstitution } from '../read/flux.ts'
+import { fillPlaceholders } from '../read/placeholders.ts'
+import { Placeholders } from './placeholders.ts'
 import type { ScanRequest } from './server.ts'
 
 /** Turns manifests into the requests that kubectl would send. */
@@ -27,12 +30,14 @@ export class ScanClient {
   readonly #input: ScanInput
   readonly #catalog: Catalog
   readonly #diagnostics: ScanDiagnostics
+  readonly #flux: FluxSubstitution | undefined
   readonly #old = new Map<string, JsonObject>()
   readonly #anybody = userNamed()
   #hasUsedOld = false
 
-  constructor(input: ScanInput, { chain, live }: ScanCluster, diagnostics: ScanDiagnostics) {
+  constructor(input: ScanInput, { chain, live, flux }: ScanCluster, diagnostics: ScanDiagnostics) {
     this.#input = input
+    this.#flux = flux
     this.#catalog = chain.cluster.catalog
     this.#diagnostics = diagnostics
     for (const each of listObjects(input.old ?? [], diagnostics)) this.#addOld(each)
@@ -78,15 +83,20 @@ export class ScanClient {
       : message.replace(IF_CUSTOM, IF_BUILT_IN)
   }
 
-  #request(written: JsonObject, isFromHelm: boolean, assumed: Catalog | undefined): ScanRequest {
+  #request(manifest: JsonObject, isFromHelm: boolean, assumed: Catalog | undefined): ScanRequest {
     const { operation, user } = this.#input
-    const resource = servedAs(written, assumed ?? this.#catalog)
+    const resource = servedAs(manifest, assumed ?? this.#catalog)
+    const { kind } = resource
+    const fill = (object: JsonObject) => fillPlaceholders(object, { flux: this.#flux, kind })
+    const { object: written, placeholders: found } = fill(manifest)
+    const placeholders = found.length > 0 ? new Placeholders(found) : undefined
     // Unlike kubectl, Helm lets an object name another namespace than the command line does.
     const own = isFromHelm ? stringAt(written, 'metadata', 'namespace') : ''
     const namespace = resource.isNamespaced
       ? own || getNamespace(written, this.#input.namespace)
       : ''
-    const old = this.#oldOf(written, resource)
+    const previous = this.#oldOf(written, resource)
+    const old = previous && fill(previous).object
     const isOldKnown = old !== undefined || operation !== 'UPDATE'
     const stored = isOldKnown ? old : this.#inScope(written)
     const target = { resource, parent: resource, namespace, name: getName(written), stored }
@@ -97,7 +107,15 @@ export class ScanClient {
     const afresh = hasUnknownOwners
       ? createRequest({ object: written }, target, { ...settings, operation: 'CREATE' })
       : undefined
-    return { sent, afresh, assumed, written, isUserKnown: user !== undefined, isOldKnown }
+    return {
+      sent,
+      afresh,
+      assumed,
+      written,
+      placeholders,
+      isUserKnown: user !== undefined,
+      isOldKnown,
+    }
   }
 
   #addOld({ object: written, locate }: InputObject): void {

@@ -12,6 +12,7 @@ import type { PolicyInForce } from '../cluster/bindings.ts'
 import type { PolicyJudgement } from '../ports.ts'
 import type { TrackingContext } from './context.ts'
 import { createFinding } from './context.ts'
+import type { ScanRequest } from './server.ts'
 
 /** How many policy selections are cached. A repository needs a few per namespace. */
 const MAX_REMEMBERED_SELECTIONS = 1024
@@ -49,11 +50,12 @@ export class PolicySelector {
 
   select(
     request: RequestAttributes,
-    isOldKnown: boolean,
+    { isOldKnown, placeholders }: Pick<ScanRequest, 'isOldKnown' | 'placeholders'>,
     context: TrackingContext,
   ): SelectedPolicies {
     const key = `${isOldKnown} ${this.#keyOf(request)}`
-    const known = this.#known.get(key)
+    // A label with a placeholder makes a selector unknown for this request alone.
+    const known = placeholders ? undefined : this.#known.get(key)
     if (known !== undefined) return known
     const isNamespace = request.resource.gvr.resource === NAMESPACES.resource
     const isGiven = isNamespace || givenNamespace(context.cluster, request.namespace) !== undefined
@@ -65,7 +67,7 @@ export class PolicySelector {
     }
     if (this.#known.size === MAX_REMEMBERED_SELECTIONS) this.#known.clear()
     // A namespaceSelector reads a Namespace's own labels, which the key does not hold.
-    if (!isNamespace) this.#known.set(key, selected)
+    if (!isNamespace && !placeholders) this.#known.set(key, selected)
     return selected
   }
 

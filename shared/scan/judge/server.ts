@@ -21,8 +21,10 @@ import type {
 import type { JsonObject } from '../../json.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { UnplacedFinding } from '../ports.ts'
+import type { Placeholder } from '../read/placeholders.ts'
 import { createFinding, describeAssumption, SERVER_LABEL } from './context.ts'
 import { withWatches } from './guesses.ts'
+import type { Placeholders } from './placeholders.ts'
 
 /** A request, and how much of it the input has given. */
 export interface ScanRequest {
@@ -31,7 +33,9 @@ export interface ScanRequest {
   afresh?: ChainRequest | undefined
   /** For a custom resource without a CRD: the cluster's catalog with a guessed one. */
   assumed?: Catalog | undefined
+  /** The manifest, with stand-ins for its placeholders. */
   written: JsonObject
+  placeholders?: Placeholders | undefined
   isUserKnown: boolean
   /** False for an UPDATE in which the manifest stands in for the stored object. */
   isOldKnown: boolean
@@ -62,10 +66,11 @@ export class ScanServer {
   }
 
   async serve(request: ScanRequest): Promise<ServedRequest> {
-    const { sent, written, assumed } = request
+    const { sent, written, assumed, placeholders } = request
     const served: ServedRequest = { ...request, seen: undefined, findings: [] }
     const unknownReasons = new Set<string>()
     const unchecked: string[] = []
+    const excused: Placeholder[] = []
     const observer: ChainObserver = {
       mutating: (request) =>
         withWatches(request, served, {
@@ -74,6 +79,11 @@ export class ScanServer {
         }),
       validating(request) {
         served.seen = request
+      },
+      excuses(path, message) {
+        const cause = placeholders?.findCause(path, message, written)
+        if (cause) excused.push(cause)
+        return cause !== undefined
       },
       invalid(path, message) {
         const fields = path === '' ? [] : [{ path: splitFieldPath(path, written) }]
@@ -104,6 +114,7 @@ export class ScanServer {
       }
     }
     if (served.findings.length === 0) served.findings = findObjections(result)
+    if (placeholders) served.findings = placeholders.reviseServer(served.findings, excused)
     if (result.verdict === 'admitted' && this.#chain.cluster.isComplete)
       served.findings.push(...unchecked.map(notModelled))
     return served

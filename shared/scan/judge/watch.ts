@@ -1,6 +1,6 @@
 import { objectAt } from '../../apiserver/fields.ts'
 import { groupsOf } from '../../grouped.ts'
-import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import type { FieldSteps } from '../report.ts'
 
 /**
@@ -11,13 +11,16 @@ export function watchReads<Value extends object>(
   value: Value,
   isGuessed: (key: string) => boolean,
   onRead: (key?: string) => void,
+  areKeysKnown = false,
 ): Value {
   const note = (key: string | symbol) => {
     if (typeof key === 'string' && isGuessed(key)) onRead(key)
     return key
   }
+  const get = (target: Value, key: string | symbol) => Reflect.get(target, note(key))
+  if (areKeysKnown) return new Proxy(value, { get })
   return new Proxy(value, {
-    get: (target, key) => Reflect.get(target, note(key)),
+    get,
     has: (target, key) => Reflect.has(target, note(key)),
     getOwnPropertyDescriptor: (target, key) => Reflect.getOwnPropertyDescriptor(target, note(key)),
     ownKeys(target) {
@@ -33,6 +36,8 @@ export interface GuessedFields {
   keys: readonly string[]
   /** The reason that a check gets when it reads one of them. */
   unknownReason: string
+  /** True if only their values are guessed, so that the keys of the parent may be listed. */
+  areKeysKnown?: boolean
 }
 
 /** Returns a copy of an object that reports reads of guessed fields. */
@@ -43,12 +48,15 @@ export function withWatchedFields(
 ): JsonObject {
   let copy = object
   // Each proxy slows every read through it, so guesses with the same parent share one.
-  for (const siblings of groupsOf(guesses, ({ parent }) => parent.join())) {
+  const groups = groupsOf(guesses, ({ parent }) => parent.join('\n'))
+  // The deepest come first, because copying a parent that is watched would read it.
+  for (const siblings of groups.sort(([a], [b]) => b.parent.length - a.parent.length)) {
     const guessOf = (key: string | undefined) =>
       siblings.findLast(({ keys }) => key === undefined || keys.includes(key))
+    const areKeysKnown = siblings.every((each) => each.areKeysKnown)
     const tell = (key?: string) => onRead((guessOf(key) ?? siblings[0]).unknownReason)
     const watch = (holder: JsonObject) =>
-      watchReads(holder, (key) => guessOf(key) !== undefined, tell)
+      watchReads(holder, (key) => guessOf(key) !== undefined, tell, areKeysKnown)
     copy = objectAt(replacedAt(copy, siblings[0].parent, watch))
   }
   return copy
@@ -63,5 +71,6 @@ function replacedAt(
     return value.map((item, index) => (index === step ? replacedAt(item, rest, replace) : item))
   if (!isJsonObject(value)) return value
   if (step === undefined) return replace(value)
-  return { ...value, [step]: replacedAt(value[step] ?? null, rest, replace) }
+  const child = getOwn(value, String(step))
+  return child === undefined ? value : { ...value, [step]: replacedAt(child, rest, replace) }
 }
