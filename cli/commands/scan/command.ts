@@ -12,6 +12,7 @@ export function scanCommand(cli: Cli): Command {
     .argument('[paths...]', 'files, folders or globs, - for standard input (default: .)')
     .addOption(repeatable('--exclude <pattern>', 'leave out files, in the syntax of .gitignore'))
     .addOption(repeatable('--skip-kind <kind>', 'do not check this Kind or Kind.group'))
+    .option('--render', 'build kustomizations and charts with your kustomize, kubectl or helm')
     .option('--fix', 'edit the files where a fix is certain')
     .option('--dry-run', 'with --fix: print a diff instead')
     .addOption(
@@ -101,7 +102,7 @@ Exit codes: 0 passed, 1 findings, 2 bad input, or nothing failed but something i
 
 Examples:
   $ countersign scan deploy/ --library builtin:restricted --library builtin:good-practices
-  $ countersign scan deploy/ --policies policies/
+  $ countersign scan . --render --policies policies/
   $ helm template shop ./chart | countersign scan - -p policies/ -n shop
   $ countersign scan 'apps/**/prod/*.yaml' -p policies/ -o sarif=scan.sarif -o html=scan.html
   $ countersign scan --fix --dry-run

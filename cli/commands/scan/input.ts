@@ -1,12 +1,15 @@
 import path from 'node:path'
+import { refuseInterrupted } from '#cli/common/errors.ts'
 import { MANIFEST_NAME, readInput } from '#cli/common/input.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
+import { listSources } from '#shared/scan/rendered.ts'
 import { parseMinor } from '#shared/webhook/version.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
 import { getLibraryPaths } from './library/source.ts'
 import type { OpenedImages } from './options.ts'
+import { renderSources } from './render/sources.ts'
 import { IGNORE_FILE } from './sources/exclusions.ts'
 import { SourceGatherer } from './sources/gather.ts'
 import { isStream, resolveRealPath, statIfThere, toDiskPath } from './sources/paths.ts'
@@ -34,19 +37,24 @@ export async function readScanInput(
   for (const each of reserved)
     watch?.tree(each, (name) => MANIFEST_NAME.test(name) && !written.includes(name))
   const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, watch })
-  const found = await gatherer.gather({ files: paths, policies, old })
-  const libraries = await getLibraries(job)
-  const read = [...Object.values(found), project.policies, libraries.files].flat()
+  const found = await io.killable(() => gatherer.gather({ files: paths, policies, old }))
+  const libraries = await io.killable(() => getLibraries(job))
+  // Rendering is not killable, because it has temporary folders to remove.
+  const { files, unrendered } = await renderSources(job, gatherer, found.files, watch)
+  refuseInterrupted(io.signal)
+  const sources = [gatherer.kustomizations, listSources(files)].flat()
+  const read = [...Object.values(found), sources, project.policies, libraries.files].flat()
   await refuseOverwrites(job, [...paths, ...used, ...read.map(({ name }) => name)])
   const { omissions } = gatherer
   return {
     ...settings,
-    files: found.files,
+    files,
+    unrendered,
     policies: [...project.policies, ...found.policies],
     mixedFiles: project.isMixed ? project.policies.map(({ name }) => name) : [],
     old: flags.old && found.old,
     libraries: libraries.files,
-    baseline: await getBaseline(job),
+    baseline: await io.killable(() => getBaseline(job)),
     isForBaseline: flags.writeBaseline !== undefined,
     minor: settings.minor ?? parseMinor(project.kubernetes),
     errors: omissions.errors(),

@@ -32,7 +32,7 @@ async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
   const { io, flags } = job
   const project = await openImages(io, flags)
   try {
-    const input = await io.killable(() => readScanInput(job, project, watch))
+    const input = await readScanInput(job, project, watch)
     await limitInlining(input.files)
     const outcome = await getOutcome(job, input, (each) => judge(job, each, project.images))
     refuseInterrupted(io.signal)

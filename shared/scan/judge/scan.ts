@@ -112,7 +112,7 @@ function* getManifests(input: ScanInput, diagnostics: ScanDiagnostics) {
 }
 
 function getSuppressions(
-  { baseline, files, skipKinds }: ScanInput,
+  { baseline, files, namespace, skipKinds }: ScanInput,
   cluster: ScanCluster,
   now: number,
 ): Promise<Suppressions> {
@@ -124,6 +124,7 @@ function getSuppressions(
     isApplied: (policy) => applied.has(policy),
     isJudged: (object) => !isOfKinds({ object }, skipKinds),
     files: listSourceNames(files),
+    namespace,
     now,
     minor: cluster.chain.cluster.minor,
   })

@@ -89,7 +89,12 @@ function linesByFile(report: ScanReport): Map<string, Map<string, string[]>> {
     const [file, key] = [toFileKey(scanned.place.file), toObjectKey(scanned)]
     const objects = files.get(file) ?? new Map<string, string[]>()
     const lines = objects.get(key) ?? []
-    for (const finding of findings) lines.push(JSON.stringify(toEntry(finding)))
+    // What several overlays render alike is listed once.
+    const shared = new Set(scanned.renderedFrom && lines)
+    for (const finding of findings) {
+      const line = JSON.stringify(toEntry(finding))
+      if (!shared.has(line)) lines.push(line)
+    }
     files.set(file, objects.set(key, lines))
   }
   return files

@@ -1,3 +1,5 @@
+import { getName, stringAt } from '../../apiserver/fields.ts'
+import type { JsonObject } from '../../json.ts'
 import type { ScanFile } from '../input.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScanNotice, Suppression } from '../report.ts'
@@ -28,11 +30,16 @@ export function createBaselineSuppressions(
   const known = new Map(withinScope(entries, scope))
   const unjudged = new Set<SuppressionTarget>()
   return {
-    open(_manifest, object, asked) {
-      const findings = known.get(`${toObjectKey(object)} in ${toFileKey(object.place.file)}`)
+    open({ renderedFrom, original }, object, asked) {
+      const findings = [object, ...listWrittenNames(object, original, scope)]
+        .map((each) => known.get(`${toObjectKey(each)} in ${toFileKey(object.place.file)}`))
+        .find(Boolean)
       if (findings === undefined) return undefined
+      // Several overlays can render one source, and an entry counts in each of them.
+      const own = renderedFrom && new KnownFindings(findings.entries)
       return (finding) => {
-        if (!findings.take(finding)) return undefined
+        const isListed = findings.take(finding)
+        if (!(own ? own.take(finding) : isListed)) return undefined
         if (asked === undefined) unjudged.add(object)
         return SUPPRESSION
       }
@@ -48,6 +55,17 @@ export function createBaselineSuppressions(
       return { errors, notices: [...[...unjudged].map(createUnjudgedNotice), ...stale] }
     },
   }
+}
+
+/** A baseline that was written without rendering has the name that the source gives an object. */
+function listWrittenNames(
+  object: SuppressionTarget,
+  original: JsonObject | undefined,
+  scope: SuppressionScope,
+): SuppressionTarget[] {
+  if (original === undefined) return []
+  const written = stringAt(original, 'metadata', 'namespace') || (scope.namespace ?? 'default')
+  return [{ ...object, name: getName(original), namespace: object.namespace && written }]
 }
 
 /** Entries outside the scope of this scan must not be reported as stale. */
@@ -80,7 +98,10 @@ class KnownFindings {
   readonly #left = new Map<string, Map<string, number>>()
   readonly #undecided = new Set<string>()
 
+  readonly entries: readonly BaselineEntry[]
+
   constructor(entries: readonly BaselineEntry[]) {
+    this.entries = entries
     for (const entry of entries) {
       const counts = this.#left.get(entry.policy) ?? new Map<string, number>()
       for (const key of getKeys(entry)) counts.set(key, (counts.get(key) ?? 0) + 1)

@@ -88,6 +88,8 @@ export interface SuppressionScope {
   policies: readonly ScanPolicy[]
   isApplied(policy: string): boolean
   files: readonly string[]
+  /** For objects that name none. */
+  namespace?: string | undefined
   /** False for a kind that the scan leaves out. */
   isJudged?(type: Pick<ScannedObject, 'apiVersion' | 'kind'>): boolean
   /** Epoch milliseconds. */

@@ -10,8 +10,14 @@ import { MIB } from '#shared/limits/units.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
 import { findChart, hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from './known.ts'
+import {
+  findKustomizationsAbove,
+  isKustomization,
+  isLinkedKustomization,
+} from './kustomizations.ts'
 import { PassedOver } from './omissions.ts'
 import { type DiskPath, isWithin, resolveRealPath, statIfThere, toDiskPath } from './paths.ts'
+import { findRepository } from './repository.ts'
 import { findSourceFiles, getPrecision, parseRoot, type SourceRoot } from './walk.ts'
 
 /** Reads files within one total size limit. An unreadable file gives an error and undefined. */
@@ -81,6 +87,8 @@ type Role = (typeof ROLES)[number]
 export interface SourceFile extends ScanFile {
   /** If false, its name is a path. */
   isPiped?: true
+  /** The path with links resolved, if it is a file on disk. */
+  real?: string
 }
 
 interface Settings {
@@ -94,6 +102,12 @@ interface Settings {
 /** Reads the files that the command line names. */
 export class SourceGatherer {
   readonly omissions = new PassedOver()
+  /** The kustomization files among the scanned paths. */
+  readonly kustomizations: DiskPath[] = []
+  /** The real paths of the repositories that hold the scanned paths. */
+  readonly repositories: string[] = []
+  /** The real folder of each scanned path. */
+  readonly #folders = new Set<string>()
   readonly #reader: SourceReader
   readonly #exclusions: Exclusions
   readonly #reserved: string[]
@@ -125,6 +139,31 @@ export class SourceGatherer {
     return { files: of('files'), policies: of('policies'), old: of('old') }
   }
 
+  /** A kustomization in a folder above a path may use a file there as a patch, or change it. */
+  findKustomizationsAbove(): DiskPath[] {
+    return findKustomizationsAbove(this.#folders, this.repositories).filter(
+      ({ absolute, real }) => !this.#claims.has(real) && !this.#exclusions.has(absolute, false),
+    )
+  }
+
+  /** True for a file that was found, also if it is not scanned, and for one that is excluded. */
+  isSeen(real: string): boolean {
+    return (
+      this.#claims.has(real) ||
+      this.#reserved.some((each) => isWithin(real, each)) ||
+      this.#exclusions.has(real, false)
+    )
+  }
+
+  #addFolder({ type, absolute }: SourceRoot): void {
+    const folder = type === 'file' ? path.dirname(absolute) : absolute
+    const real = resolveRealPath(folder)
+    if (this.#folders.has(real)) return
+    this.#folders.add(real)
+    const repository = findRepository(folder)
+    if (!this.repositories.includes(repository)) this.repositories.push(repository)
+  }
+
   async #piped(root: SourceRoot): Promise<SourceFile[]> {
     const text = await this.#reader.stream(root)
     return text === undefined || this.#isEmpty(root, text)
@@ -134,14 +173,19 @@ export class SourceGatherer {
 
   #stored(root: SourceRoot, role: Role): SourceFile[] {
     this.#watch?.file(root.absolute)
+    if (role === 'files') this.#addFolder(root)
     return this.#filesOf(root, role).flatMap((file) => {
       if (!this.#claim(file, root, role) || this.#isTemplate(file)) return []
       if (file.real !== file.absolute) this.#watch?.file(file.real)
       const text = this.#reader.file(file)
       if (text === undefined) return []
+      if (role === 'files' && isKustomization(file.name, text)) {
+        this.kustomizations.push(file)
+        if (isToolFile('kustomization.yaml', text)) return []
+      }
       const isNeeded = root.type === 'file' && role !== 'files'
       const isLeftOut = isNeeded ? this.#isEmpty(file, text) : this.#isOther(file, text, root)
-      return isLeftOut ? [] : [{ name: file.name, text }]
+      return isLeftOut ? [] : [{ name: file.name, text, real: file.real }]
     })
   }
 
@@ -179,7 +223,8 @@ export class SourceGatherer {
   /** False for a file that is read elsewhere. */
   #claim({ name, real }: DiskPath, root: SourceRoot, role: Role): boolean {
     const earlier = this.#claims.get(real)
-    if (earlier?.role === role) return false
+    // A kustomization that is linked into a second folder means the files of that one.
+    if (earlier?.role === role) return role === 'files' && isLinkedKustomization(name)
     // `app --old app` applies what is already stored.
     const isBoth = earlier && role === 'old' && getPrecision(earlier.root) === getPrecision(root)
     const isFree = (!earlier || isBoth) && !this.#reserved.some((each) => isWithin(real, each))

@@ -11,6 +11,11 @@ type Reason =
   | 'not manifests'
   | 'not .yaml, .yml or .json'
   | 'not built: pipe in the output of kustomize build'
+  | 'changed by a kustomization that is not built'
+  | 'parts of a Component that nothing includes'
+  | 'patches and other inputs of a kustomization'
+  | 'patches that no kustomization uses'
+  | 'Flux Kustomizations whose path is not among the scanned files'
   | 'used by the scan'
 
 /** Collects the files that were found but not scanned. */

@@ -114,7 +114,8 @@ export async function parseRoot(typed: string): Promise<SourceRoot> {
 }
 
 function isManifestOrFolder(steps: readonly string[], isFolder: boolean): boolean {
-  return isFolder || MANIFEST_NAME.test(steps.at(-1) ?? '')
+  const name = steps.at(-1) ?? ''
+  return isFolder || MANIFEST_NAME.test(name) || name === 'Kustomization'
 }
 
 async function getGlob(typed: string): Promise<SourceRoot | undefined> {

@@ -143,9 +143,7 @@ describe('files that are no manifests', () => {
       expect(await folderWith({ ...TOOLS, [A]: good() }).report(line)).toMatchObject({
         code: 0,
         files: [A],
-        reported: [
-          expect.stringMatching(/^skipped \.github.*package\.json.*output of kustomize build/),
-        ],
+        reported: [expect.stringMatching(/^skipped \.github.*package\.json/)],
       })
     },
   )

@@ -1,0 +1,79 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { decodeText } from '#cli/files/encoding.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
+import { type JsonValue, stringifyJson } from '#shared/json.ts'
+import { MIB } from '#shared/limits/units.ts'
+import { isWithin, resolveRealPath, statIfThere } from '../../sources/paths.ts'
+
+/** One file that a kustomization names, bytes. A bundle of an operator's CRDs has about 15 MiB. */
+const MAX_FILE_BYTES = 64 * MIB
+
+/** What kustomize takes for a URL or a git address, even if a file of that name exists. */
+const REMOTE = /^([a-z][a-z\d+.-]*:|[\w.-]+@|github\.com[/:])/i
+
+/** Why a kustomization is not built. The message continues a sentence about its file. */
+export class Refusal extends Error {}
+
+/** A file or folder that passed the guard. */
+export interface LocalPath {
+  /** Where kustomize looks for it. */
+  absolute: string
+  real: string
+  isFolder: boolean
+}
+
+/** Resolves a path of a kustomization. Throws `Refusal` unless it is a part of the repository. */
+export function resolveLocal(
+  written: string,
+  folder: string,
+  repository: string,
+  onPath: (absolute: string) => void,
+): LocalPath {
+  const refuse = (why: string) => new Refusal(`names ${JSON.stringify(written)}, which ${why}`)
+  if (REMOTE.test(written))
+    throw refuse('is remote and is not fetched; copy it into the repository')
+  if (path.isAbsolute(written)) throw refuse('is an absolute path')
+  // A path that climbs out and comes back would lead elsewhere in the copy that is built.
+  const fromTop = path.join(path.relative(repository, folder), written)
+  if (fromTop.split(path.sep)[0] === '..') throw refuse('is outside the repository')
+  const absolute = path.resolve(folder, written)
+  const real = resolveRealPath(absolute)
+  if (!isWithin(real, repository)) throw refuse('is behind a link that leaves the repository')
+  // A CI checkout keeps its token there.
+  if (/(^|[\\/])\.git([\\/]|$)/i.test(path.relative(repository, real))) throw refuse('is in .git')
+  for (const each of new Set([absolute, real])) onPath(each)
+  const stats = statIfThere(real)
+  if (stats === undefined) throw refuse('does not exist')
+  if (!stats.isFile() && !stats.isDirectory()) throw refuse('is not a regular file')
+  if (stats.size > MAX_FILE_BYTES) throw refuse(`is larger than ${MAX_FILE_BYTES / MIB} MiB`)
+  return { absolute, real, isFolder: stats.isDirectory() }
+}
+
+/** Throws `Refusal`. */
+export function readDocuments({ real }: LocalPath): JsonValue[] {
+  let text: string
+  try {
+    text = decodeText(readFileSync(real))
+  } catch (thrown) {
+    throw new Refusal(`cannot be read: ${path.basename(real)}: ${fileReason(thrown)}`)
+  }
+  return parseDocuments(path.basename(real), text)
+}
+
+/** Resolves anchors and merge keys. Throws `Refusal`. */
+export function parseDocuments(name: string, text: string): JsonValue[] {
+  const { documents, errors } = readInputDocuments(name, text)
+  const [first] = errors
+  if (first) throw new Refusal(`cannot be read: ${name}:${first.place?.line}: ${first.message}`)
+  return documents.map(({ value }) => value)
+}
+
+/** JSON that a YAML parser reads in the same way: YAML takes some raw characters for line breaks. */
+export function toYaml(value: JsonValue): string {
+  return stringifyJson(value).replaceAll(
+    /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g,
+    (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}

@@ -1,0 +1,103 @@
+import path from 'node:path'
+import { fieldAt, getName, objectAt, stringAt } from '#shared/apiserver/fields.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import type { ScanFile } from '#shared/scan/input.ts'
+import { readManifests } from '#shared/scan/read/manifests.ts'
+import { FLUX_GROUP } from '../../sources/kustomizations.ts'
+import { statIfThere } from '../../sources/paths.ts'
+import { toYaml } from './files.ts'
+import { findKey } from './guard.ts'
+
+const KINDS: ReadonlySet<string> = new Set(['Kustomization'])
+
+/** The fields of a Flux Kustomization that change what it builds. */
+const CHANGING_FIELDS = [
+  'targetNamespace',
+  'namePrefix',
+  'nameSuffix',
+  'components',
+  'ignoreMissingComponents',
+  'patches',
+  'patchesStrategicMerge',
+  'patchesJson6902',
+  'images',
+  'commonMetadata',
+]
+
+/** A Kustomization of Flux: it builds a path of a source, with changes of its own. */
+export interface FluxKustomization {
+  name: string
+  /** The kind and name of its `sourceRef`. */
+  source: string
+  path: string
+  /** A part of its spec. */
+  changes: JsonObject
+}
+
+export function listFluxKustomizations(file: ScanFile): FluxKustomization[] {
+  if (!file.text.includes(FLUX_GROUP)) return []
+  return [...readManifests({ name: file.name, text: file.text }, KINDS)].flatMap((each) => {
+    if (!('object' in each) || !stringAt(each.object, 'apiVersion').startsWith(FLUX_GROUP))
+      return []
+    const spec = objectAt(each.object, 'spec')
+    const changes = CHANGING_FIELDS.flatMap((name) => (spec[name] ? [[name, spec[name]]] : []))
+    return {
+      name: getName(each.object),
+      source: `${stringAt(spec, 'sourceRef', 'kind')}/${stringAt(spec, 'sourceRef', 'name')}`,
+      // Flux starts every path at the top of the source.
+      path: path.posix.join('/', stringAt(spec, 'path')).slice(1).replace(/\/$/, ''),
+      changes: Object.fromEntries(changes),
+    }
+  })
+}
+
+/** Edits a kustomization as Flux does before it builds the folder. */
+export function applyChanges(written: JsonObject, changes: JsonObject, folder: string): JsonObject {
+  const amended = { ...written }
+  const set = (name: string, value: JsonValue | undefined) => {
+    if (value !== undefined) amended[findKey(amended, name)] = value
+  }
+  const get = (name: string) => toList(amended[findKey(amended, name)])
+  const append = (name: string, items: readonly JsonValue[]) => {
+    if (items.length > 0) set(name, [...get(name), ...items])
+  }
+  set('namespace', changes.targetNamespace)
+  set('namePrefix', changes.namePrefix)
+  set('nameSuffix', changes.nameSuffix)
+  const isKept = (component: JsonValue) =>
+    !changes.ignoreMissingComponents || statIfThere(path.join(folder, String(component)))
+  append('components', toList(changes.components).filter(isKept))
+  append('patches', toList(changes.patches))
+  append('patchesStrategicMerge', toList(changes.patchesStrategicMerge).map(toYaml))
+  append(
+    'patchesJson6902',
+    toList(changes.patchesJson6902).map((each) => ({
+      target: objectAt(each, 'target'),
+      patch: toYaml(fieldAt(each, 'patch') ?? []),
+    })),
+  )
+  for (const image of toList(changes.images).filter(isJsonObject)) {
+    const images = get('images')
+    const index = images.findIndex((each) => fieldAt(each, 'name') === image.name)
+    if (index < 0) append('images', [image])
+    else set('images', images.with(index, { ...objectAt(images[index]), ...image }))
+  }
+  append('transformers', [
+    ...toMetadataTransformer('LabelTransformer', 'labels', changes),
+    ...toMetadataTransformer('AnnotationsTransformer', 'annotations', changes),
+  ])
+  return amended
+}
+
+/** Unlike `commonLabels`, `commonMetadata` leaves selectors and Pod templates alone. */
+function toMetadataTransformer(kind: string, field: string, changes: JsonObject): string[] {
+  const values = fieldAt(changes, 'commonMetadata', field)
+  if (!values) return []
+  const fieldSpecs = [{ path: `metadata/${field}`, create: true }]
+  const metadata = { name: 'flux-common-metadata' }
+  return [toYaml({ apiVersion: 'builtin', kind, metadata, [field]: values, fieldSpecs })]
+}
+
+function toList(value: JsonValue | undefined): JsonValue[] {
+  return Array.isArray(value) ? value : value ? [value] : []
+}

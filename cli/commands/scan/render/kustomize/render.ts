@@ -1,0 +1,244 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { decodeText } from '#cli/files/encoding.ts'
+import { grouped } from '#shared/grouped.ts'
+import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
+import { MIB } from '#shared/limits/units.ts'
+import type { ScanFile, Unrendered } from '#shared/scan/input.ts'
+import type { RenderSource } from '#shared/scan/report.ts'
+import type { SourceFile } from '../../sources/gather.ts'
+import { FLUX_GROUP } from '../../sources/kustomizations.ts'
+import type { PassedOver } from '../../sources/omissions.ts'
+import type { ToolResult, ToolRunner } from '../tools.ts'
+import { build, findKustomize, NO_KUSTOMIZE } from './build.ts'
+import { type FluxKustomization, listFluxKustomizations } from './flux.ts'
+import type { Kustomization } from './guard.ts'
+import { Tracer } from './trace.ts'
+import { type FoundSources, KustomizationTree, listFiles, type Root } from './tree.ts'
+
+/** How deeply Flux Kustomizations may patch each other. Real repositories need three rounds. */
+const MAX_FLUX_ROUNDS = 8
+
+const PATCH_NAME = /(^|[-_./])patch(es)?[-_./]/i
+const PATCH_TEXT = /^[\s-]*\$patch: |^- +op: /m
+
+export interface RenderedSources {
+  files: SourceFile[]
+  unrendered: Unrendered[]
+}
+
+interface Settings {
+  /** Absent without `--render`. */
+  tools: ToolRunner | undefined
+  /** Under `--fix`, files that nothing changes are not rendered, so that they can be edited. */
+  isFixing: boolean
+  omissions: PassedOver
+  /** False for a file that the paths of the command line do not lead to. */
+  isSeen(real: string): boolean
+  onPath(absolute: string): void
+}
+
+/** Replaces the files that kustomizations use by what these build, or by an unknown result. */
+export function renderKustomizations(
+  found: FoundSources,
+  settings: Settings,
+): Promise<RenderedSources> {
+  return new Renderer(found, settings).render()
+}
+
+class Renderer {
+  readonly #files: readonly SourceFile[]
+  readonly #settings: Settings
+  readonly #tree: KustomizationTree
+  readonly #texts = new Map<string, ScanFile>()
+  readonly #builds = new Map<string, Promise<ToolResult>>()
+  #bytesLeft = MAX_SCAN_BYTES
+
+  constructor(found: FoundSources, settings: Settings) {
+    this.#files = found.files
+    this.#settings = settings
+    this.#tree = new KustomizationTree(found, settings.onPath)
+    for (const file of found.files) if (file.real) this.#texts.set(file.real, file)
+  }
+
+  async render(): Promise<RenderedSources> {
+    const { omissions, isFixing, isSeen, tools } = this.#settings
+    const { roots, elsewhere } = await this.#settleRoots()
+    for (const { name } of elsewhere)
+      omissions.pass('Flux Kustomizations whose path is not among the scanned files', name)
+    const changed = new Set(roots.filter(isChanging).flatMap(({ parts }) => listFiles(parts)))
+    const isLeftPlain = (root: Root) =>
+      !isChanging(root) &&
+      root.parts.every(({ refusals }) => refusals.length === 0) &&
+      listFiles(root.parts).every(isSeen) &&
+      (!tools || (isFixing && !listFiles(root.parts).some((real) => changed.has(real))))
+    const results = await Promise.all(
+      withSources(roots).map(async ({ root, from }) => ({
+        root,
+        from,
+        result: isLeftPlain(root) ? undefined : await this.#build(root),
+      })),
+    )
+    const tracer = new Tracer((real) => this.#read(real))
+    const rendered: SourceFile[] = []
+    const unrendered: Unrendered[] = []
+    const [built, unbuilt]: [Root[], Root[]] = [[], []]
+    for (const { root, from, result } of results) {
+      if (result && 'output' in result) {
+        built.push(root)
+        const rendering = tracer.toRendering(root, from)
+        rendered.push({ name: from.name, text: result.output, rendered: rendering })
+        continue
+      }
+      unbuilt.push(root)
+      if (result) unrendered.push({ from, message: explain(root, result.failure) })
+    }
+    return { files: [...this.#listPlainFiles(built, unbuilt), ...rendered], unrendered }
+  }
+
+  /** One Flux Kustomization can patch another, so those that count are the rendered ones. */
+  async #settleRoots(): Promise<{ roots: Root[]; elsewhere: FluxKustomization[] }> {
+    const patches = new Set(listFiles(this.#tree.listParts(this.#tree.scanned), 'patch'))
+    const written = new Map<string, FluxKustomization[]>()
+    for (const file of this.#files)
+      if (file.real && !patches.has(file.real) && file.text.includes(FLUX_GROUP))
+        written.set(file.real, listFluxKustomizations(file))
+    let found = this.#tree.findRoots([...written.values()].flat())
+    if (!this.#settings.tools || written.size === 0) return found
+    const toKeys = ({ roots }: typeof found) => JSON.stringify(roots.map(({ key }) => key).sort())
+    for (let round = 0; round < MAX_FLUX_ROUNDS; round++) {
+      const left = new Map(written)
+      const holders = found.roots.filter(({ parts }) =>
+        listFiles(parts, 'resource').some((real) => written.has(real)),
+      )
+      const rendered = await Promise.all(
+        holders.map(async (root) => {
+          const result = await this.#build(root)
+          if (!('output' in result)) return []
+          for (const real of listFiles(root.parts)) left.delete(real)
+          return listFluxKustomizations({ name: root.from.name, text: result.output })
+        }),
+      )
+      const next = this.#tree.findRoots([...left.values(), ...rendered].flat())
+      if (toKeys(next) === toKeys(found)) return next
+      found = next
+    }
+    this.#settings.omissions.addError(
+      `the Flux Kustomizations still change each other after ${MAX_FLUX_ROUNDS} builds; scan their paths one by one`,
+    )
+    return found
+  }
+
+  #build(root: Root): Promise<ToolResult> {
+    const result = this.#builds.get(root.key) ?? this.#buildOnce(root)
+    this.#builds.set(root.key, result)
+    return result
+  }
+
+  async #buildOnce(root: Root): Promise<ToolResult> {
+    const { tools } = this.#settings
+    const refused = root.parts.find(({ refusals }) => refusals.length > 0)
+    if (refused) return { failure: `${this.#tree.nameOf(refused.file)} ${refused.refusals[0]}` }
+    if (!tools) return { failure: 'scan with --render' }
+    const kustomize = findKustomize(tools)
+    if (!kustomize) return { failure: NO_KUSTOMIZE }
+    const result = await build(root, tools, kustomize)
+    if ('output' in result) this.#bytesLeft -= result.output.length
+    if (this.#bytesLeft >= 0) return result
+    return { failure: `one scan renders at most ${MAX_SCAN_BYTES / MIB} MiB` }
+  }
+
+  /** The files that are applied as they are. The others are named in a notice. */
+  #listPlainFiles(built: readonly Root[], unbuilt: readonly Root[]): SourceFile[] {
+    const tree = this.#tree
+    const { omissions } = this.#settings
+    const tops = (roots: readonly Root[]) => roots.map(({ top }) => top)
+    const all = tree.listParts([...tree.scanned, ...tops(built), ...tops(unbuilt)])
+    const [used, resources] = [new Set(listFiles(all)), new Set(listFiles(all, 'resource'))]
+    const inputs = new Set(
+      all
+        .flatMap(({ files }) => files.filter(({ role }) => role !== 'resource'))
+        .map(({ real }) => real),
+    )
+    const rendered = new Set(listFiles(tree.listParts(tops(built))))
+    const unknown = new Set(listFiles(tree.listParts(tops(unbuilt))))
+    const listing = tree.listParts(tops(unbuilt), ({ isChanging }) => !isChanging)
+    const unchanged = new Set(listFiles(listing, 'resource'))
+    const byFolder = new Map(all.map((each) => [each.folder, each]))
+    const applied = new Set(tree.listParts([...tops(built), ...tops(unbuilt)]))
+    for (const part of tree.scanned.filter((each) => each.isComponent && !applied.has(each)))
+      omissions.pass('parts of a Component that nothing includes', tree.nameOf(part.file))
+    return this.#files.filter(({ name, real, text }) => {
+      if (real === undefined || unchanged.has(real)) return true
+      if (!used.has(real) && !isStrayPatch(real, text, byFolder)) return true
+      if (rendered.has(real)) return false
+      if (!used.has(real)) omissions.pass('patches that no kustomization uses', name)
+      else if (inputs.has(real) || !resources.has(real))
+        omissions.pass('patches and other inputs of a kustomization', name)
+      else if (unknown.has(real))
+        omissions.pass('changed by a kustomization that is not built', name)
+      else omissions.pass('parts of a Component that nothing includes', name)
+      return false
+    })
+  }
+
+  /** The text only serves to find lines and comments, so a file that has gone counts as empty. */
+  #read(real: string): ScanFile {
+    let file = this.#texts.get(real)
+    if (file === undefined) {
+      file = { name: this.#tree.nameOf(real), text: readIfThere(real) }
+      this.#texts.set(real, file)
+    }
+    return file
+  }
+}
+
+function readIfThere(file: string): string {
+  try {
+    return decodeText(readFileSync(file))
+  } catch {
+    return ''
+  }
+}
+
+function isChanging({ parts }: Root): boolean {
+  return parts.some((part) => part.isChanging)
+}
+
+/** Flux can apply one folder in several ways. Each is an apply, and needs a name of its own. */
+function withSources(roots: readonly Root[]): { root: Root; from: RenderSource }[] {
+  return [...grouped(roots, ({ from }) => from.name).values()].flatMap((alike) => {
+    const seen = new Map<string, number>()
+    return alike.map((root) => {
+      if (alike.length === 1 || !root.flux) return { root, from: root.from }
+      const count = (seen.get(root.flux.name) ?? 0) + 1
+      seen.set(root.flux.name, count)
+      const name = `${root.from.name} (Flux: ${root.flux.name}${count > 1 ? ` ${count}` : ''})`
+      return { root, from: { ...root.from, name } }
+    })
+  })
+}
+
+/** True for a file beside a kustomization, or in a subfolder, that only makes sense as a patch. */
+function isStrayPatch(
+  real: string,
+  text: string,
+  byFolder: ReadonlyMap<string, Kustomization>,
+): boolean {
+  const folder = path.dirname(real)
+  const near = byFolder.get(folder) ?? byFolder.get(path.dirname(folder))
+  if (near === undefined) return false
+  const name = path.relative(near.folder, real).replaceAll(path.sep, '/')
+  return near.isComponent || PATCH_NAME.test(name) || PATCH_TEXT.test(text)
+}
+
+function explain({ from, parts, flux }: Root, why: string): string {
+  const folder = /^[\w./][\w./-]*$/.test(from.name)
+    ? from.name
+    : `'${from.name.replace(/^-/, './-').replaceAll("'", "'\\''")}'`
+  const helm = parts.some(({ needsHelm }) => needsHelm) ? ' --enable-helm' : ''
+  const command = flux
+    ? `flux build kustomization ${flux.name.replaceAll(/[^\w.-]/g, '_')} --path ${folder}`
+    : `kustomize build${helm} ${folder}`
+  return `the kustomization is not built, so what it applies is unknown: ${why}. To build it yourself, run "${command} | countersign scan -"`
+}

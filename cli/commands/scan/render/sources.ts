@@ -1,0 +1,32 @@
+import type { DiskWatch } from '#cli/common/watch.ts'
+import type { ScanJob } from '../job.ts'
+import type { SourceFile, SourceGatherer } from '../sources/gather.ts'
+import { FLUX_GROUP } from '../sources/kustomizations.ts'
+import type { RenderedSources } from './kustomize/render.ts'
+
+/** Turns the files that were found into what would be applied. Plain files load no further code. */
+export async function renderSources(
+  { io, flags }: ScanJob,
+  gatherer: SourceGatherer,
+  files: SourceFile[],
+  watch: DiskWatch | undefined,
+): Promise<RenderedSources> {
+  const { kustomizations, repositories, omissions } = gatherer
+  const tools = flags.render
+    ? new (await import('./tools.ts')).ToolRunner({ env: io.env, signal: io.signal, repositories })
+    : undefined
+  const above = gatherer.findKustomizationsAbove()
+  const hasFlux = () => files.some(({ real, text }) => real && text.includes(FLUX_GROUP))
+  if (kustomizations.length + above.length === 0 && !hasFlux()) return { files, unrendered: [] }
+  const { renderKustomizations } = await import('./kustomize/render.ts')
+  return renderKustomizations(
+    { files, kustomizations, above, repositories },
+    {
+      tools,
+      omissions,
+      isFixing: flags.fix === true,
+      isSeen: (real) => gatherer.isSeen(real),
+      onPath: (absolute) => watch?.file(absolute),
+    },
+  )
+}

@@ -1,0 +1,51 @@
+import { lstatSync } from 'node:fs'
+import path from 'node:path'
+import { stringAt } from '#shared/apiserver/fields.ts'
+import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
+import { type DiskPath, isWithin, statIfThere, toDiskPath } from './paths.ts'
+
+/** The names that kustomize looks for. */
+const KUSTOMIZATION_NAMES = ['kustomization.yaml', 'kustomization.yml', 'Kustomization']
+
+/** The start of the `apiVersion` of Flux's Kustomizations. */
+export const FLUX_GROUP = 'kustomize.toolkit.fluxcd.io/'
+
+/** The name alone does not decide: Flux keeps real objects in kustomization.yaml. */
+export function isKustomization(name: string, text: string): boolean {
+  if (!hasKustomizationName(name)) return false
+  const [first] = readInputDocuments(name, text).documents
+  const apiVersion = stringAt(first?.value, 'apiVersion')
+  return apiVersion === '' || apiVersion.startsWith('kustomize.config.k8s.io/')
+}
+
+export function isLinkedKustomization(name: string): boolean {
+  return (
+    hasKustomizationName(name) &&
+    lstatSync(name, { throwIfNoEntry: false })?.isSymbolicLink() === true
+  )
+}
+
+function hasKustomizationName(name: string): boolean {
+  return KUSTOMIZATION_NAMES.includes(name.slice(name.lastIndexOf('/') + 1))
+}
+
+export function findKustomizationFiles(folder: string): string[] {
+  return KUSTOMIZATION_NAMES.map((name) => path.join(folder, name)).filter((file) =>
+    statIfThere(file)?.isFile(),
+  )
+}
+
+/** Lists the kustomization files from these folders up to the top of their repositories. */
+export function findKustomizationsAbove(
+  folders: Iterable<string>,
+  repositories: readonly string[],
+): DiskPath[] {
+  const seen = new Set(folders)
+  const found: DiskPath[] = []
+  for (const folder of seen) {
+    if (!repositories.some((each) => isWithin(folder, each))) continue
+    found.push(...findKustomizationFiles(folder).map(toDiskPath))
+    seen.add(path.dirname(folder))
+  }
+  return found
+}

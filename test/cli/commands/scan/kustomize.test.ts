@@ -1,0 +1,203 @@
+import { chmodSync, existsSync, readdirSync, symlinkSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { ToolRunner } from '#cli/commands/scan/render/tools.ts'
+import { type Files, scratch } from '../simulate/scratch.ts'
+import { fluxKustomization, listLoaders, repositoryWith } from './kustomizations.ts'
+import { bad, good } from './samples.ts'
+
+const K = 'app/kustomization.yaml'
+const UNKNOWN = `app unknown ${K}`
+const PATCHED = {
+  [K]: 'resources: [map.yaml]\npatches: [{ path: edit.yaml }]',
+  'app/map.yaml': good(),
+  'app/edit.yaml': bad(),
+}
+
+/** A folder with a `kustomize` that runs this script. */
+function toolWith(script: string) {
+  const folder = scratch({ kustomize: `#!/bin/sh\n${script}\n` })
+  chmodSync(folder.at('kustomize'), 0o755)
+  return folder
+}
+
+describe('without --render', () => {
+  test.each<[string, Files, string, string[]]>([
+    ['what a patch changes is unknown', PATCHED, 'app', [UNKNOWN]],
+    ['a patch that is named by itself is not judged', PATCHED, 'app/edit.yaml', [UNKNOWN]],
+    ['a patched file that is named by itself is unknown', PATCHED, 'app/map.yaml', [UNKNOWN]],
+    [
+      'a second document does not hide a kustomization',
+      { ...PATCHED, [K]: `${PATCHED[K]}\n---\n${good('more')}` },
+      'app',
+      [`more pass ${K}:5:1`, UNKNOWN],
+    ],
+    [
+      'files that are only listed are judged',
+      { [K]: 'resources: [map.yaml]\npatches: []', 'app/map.yaml': bad() },
+      'app',
+      ['app fail app/map.yaml:5:1'],
+    ],
+    [
+      'a listed file that the scan does not read is unknown',
+      { [K]: 'resources: [map.txt]', 'app/map.txt': bad() },
+      'app',
+      [UNKNOWN],
+    ],
+    [
+      'a remote base is unknown, and the files beside it are judged',
+      { [K]: 'resources: [map.yaml, github.com/a/b]', 'app/map.yaml': good() },
+      'app',
+      ['app pass app/map.yaml:2:1', UNKNOWN],
+    ],
+    [
+      'only the overlay is a root',
+      { ...PATCHED, 'prod/Kustomization': 'resources: [../app]' },
+      '.',
+      ['prod unknown prod/Kustomization'],
+    ],
+    [
+      'kustomizations that include each other are not lost',
+      { [K]: 'resources: [../b]\nnamespace: a', 'b/kustomization.yml': 'resources: [../app]' },
+      '.',
+      [UNKNOWN],
+    ],
+    [
+      'inputs of generators and transformers are no manifests',
+      {
+        [K]: 'configMapGenerator: [{ name: a, files: [a=a.yaml] }]\ntransformers: [t.yaml]\nhelmCharts: [{ valuesFile: v.yaml }]',
+        'app/a.yaml': bad(),
+        'app/t.yaml': 'apiVersion: builtin\nkind: HashTransformer',
+        'app/v.yaml': bad(),
+      },
+      'app',
+      [UNKNOWN],
+    ],
+    [
+      'a Component and a patch that nothing uses are passed over',
+      {
+        'part/kustomization.yaml': 'kind: Component\npatches: [{ path: a.yaml }]',
+        'part/a.yaml': bad(),
+        [K]: 'resources: [map.yaml]',
+        'app/map.yaml': good(),
+        'app/old-patch.yaml': bad(),
+      },
+      '.',
+      ['app pass app/map.yaml:2:1'],
+    ],
+    [
+      'what Flux changes in a plain folder is unknown',
+      {
+        'flux.yaml': fluxKustomization({ path: './app', targetNamespace: 'shop' }),
+        'app/map.yaml': good(),
+      },
+      '. --skip-kind Kustomization',
+      ['app unknown app'],
+    ],
+  ])('%s', async (_, files, line, objects) => {
+    const { report, ...result } = await repositoryWith(files).judge(line)
+    expect(result.objects).toEqual(objects)
+    if (objects.length === 1) expect(report.faults).toEqual([])
+    if (objects.join().includes('unknown')) expect(result.code).toBe(2)
+  })
+
+  test('the finding names the command, and a notice names the files', async () => {
+    const { said } = await repositoryWith(PATCHED).judge('app')
+    expect(said).toMatch(/--render.*"kustomize build app \| countersign scan -"/)
+    expect(said).toMatch(/app\/edit\.yaml \(patches.*app\/map\.yaml \(changed by/)
+  })
+
+  test('--fix leaves a patch alone', async () => {
+    const repository = repositoryWith(PATCHED)
+    await repository.scan('app --fix')
+    expect(repository.read('app/edit.yaml')).toBe(bad())
+  })
+})
+
+describe('the guard', () => {
+  /** Returns the message, after it has checked that no tool ran. */
+  async function refuse(files: Files, links: Record<string, string> = {}) {
+    const tool = toolWith(': > "$0.ran"')
+    const repository = repositoryWith(files, tool.at('.'))
+    for (const [name, target] of Object.entries(links)) symlinkSync(target, repository.at(name))
+    const { objects, said } = await repository.judge('. --render')
+    expect(objects).toContain(UNKNOWN)
+    expect(existsSync(tool.at('kustomize.ran'))).toBe(false)
+    return said
+  }
+
+  test.each(listLoaders('../../outside.yaml'))(
+    'refuses a path out of the repository in %s',
+    async (_, text, more) => {
+      expect(await refuse({ [K]: text, ...more })).toMatch(
+        /outside the repository|unknown field|plugin|changes them|Helm chart/,
+      )
+    },
+  )
+
+  test.each([
+    ['https://a.invalid/a.yaml', 'is remote'],
+    ['git@a.invalid:a/b', 'is remote'],
+    ['git::a.invalid/a/b', 'is remote'],
+    ['GitHub.com/a/b', 'is remote'],
+    ['file:///a', 'is remote'],
+    ['/a.yaml', 'is an absolute path'],
+    ['../.git/config', 'is in .git'],
+    ['gone.yaml', 'does not exist'],
+  ])('refuses the resource %s', async (resource, why) => {
+    expect(await refuse({ [K]: `resources: ["${resource}"]` })).toContain(why)
+  })
+
+  test.each([
+    ['an unknown field', 'imports: [a]', 'unknown field "imports"'],
+    ['a plugin', 'generators: ["{ apiVersion: a/v1, kind: ksops }"]', 'plugins are not run'],
+    ['damaged YAML', 'resources: [', 'cannot be read'],
+    ['a chart', 'helmCharts: [{ name: a }]', 'kustomize build --enable-helm app'],
+  ])('refuses %s', async (_, text, why) => {
+    expect(await refuse({ [K]: text })).toContain(why)
+  })
+
+  test.each([
+    ['a file', 'resources: [link]', 'a.txt'],
+    ['a folder', 'resources: [link]', '.'],
+    ['a folder on the way', 'secretGenerator: [{ name: a, files: [link/a.txt] }]', '.'],
+  ])('refuses a link to %s outside', async (_, text, target) => {
+    const outside = scratch({ 'a.txt': good() })
+    expect(await refuse({ [K]: text }, { 'app/link': outside.at(target) })).toContain(
+      'a link that leaves the repository',
+    )
+  })
+})
+
+describe('the tool', () => {
+  test.each([
+    ['a relative folder', () => 'bin'],
+    ['a folder of the repository', (absolute: string) => absolute],
+  ])('is not taken from %s', async (_, toPath) => {
+    const repository = repositoryWith({ ...PATCHED, 'bin/kustomize': '#!/bin/sh\n' })
+    chmodSync(repository.at('bin/kustomize'), 0o755)
+    const { objects, said } = await repository.judge('app --render', toPath(repository.at('bin')))
+    expect(objects).toEqual([UNKNOWN])
+    expect(said).toContain('neither kustomize nor kubectl')
+  })
+
+  test.each([
+    ['fails', 'echo "# Warning\nError: no match" >&2; exit 1', 'kustomize failed: no match'],
+    ['never ends', 'while :; do :; done', 'kustomize did not finish within 0.2 s'],
+    ['prints without end', 'exec /bin/cat /dev/zero', 'kustomize printed more than 64 MiB'],
+    ['looks for a token', 'echo "token=$TOKEN." >&2; exit 1', 'kustomize failed: token=.'],
+  ])('has no output if it %s', async (name, script, failure) => {
+    const tool = toolWith(script)
+    const tools = new ToolRunner({
+      env: { PATH: tool.at('.'), TOKEN: 'secret' },
+      signal: new AbortController().signal,
+      repositories: [],
+      ...(name === 'never ends' && { timeoutMs: 200 }),
+    })
+    const program = tools.find('kustomize') ?? ''
+    const [result, used] = await tools.inFolder(
+      async (folder) => [await tools.run({ program, args: [], folder }), folder] as const,
+    )
+    expect(result).toEqual({ failure })
+    expect(() => readdirSync(used)).toThrow('ENOENT')
+  })
+})
