@@ -44,7 +44,7 @@ const CHECKS: MemberChecks = {
     }
     checkClaimSpec(template.at('spec'))
   },
-  image: (source) => source.at('pullPolicy').require()?.oneOf('Always', 'IfNotPresent', 'Never'),
+  image: (source) => source.at('pullPolicy').ifFilled?.oneOf('Always', 'IfNotPresent', 'Never'),
 }
 
 /** Of several sources in one volume, the API server checks the first of these and forbids the others. */

@@ -40,6 +40,23 @@ function update(stored: JsonObject, edits: Edits, subresource?: string) {
 describe('what depends on the cluster', () => {
   const gated = { 'spec.hostnameOverride': 'shop' }
 
+  const volume = (source: JsonObject) => ({ 'spec.volumes': [{ name: 'a', ...source }] })
+  const fileKeyRef = { volumeName: 'a', path: 'env', key: 'A' }
+  const fromFile = { 'spec.containers.0.env': [{ name: 'A', valueFrom: { fileKeyRef } }] }
+
+  test.each<[Edits, string]>([
+    [volume({ image: { reference: 'model' } }), ''],
+    [volume({ image: {} }), 'image.reference: Required value'],
+    [volume({ image: { reference: 'model', pullPolicy: 'Once' } }), 'Unsupported value: "Once"'],
+    [{ ...gated, 'spec.hostNetwork': true }, 'may not be specified when hostNetwork is true'],
+    [{ ...fromFile, ...volume({ emptyDir: {} }) }, ''],
+    [{ ...fromFile, ...volume({ secret: { secretName: 'a' } }) }, 'must be of type emptyDir'],
+    [{ 'spec.containers.0.restartPolicyRules': [{}] }, 'must specify restartPolicy'],
+  ])('1.35 checks the fields that 1.34 drops: %j', async (edits, message) => {
+    const { status } = await outcomeOf({ of: 'pod', with: edits }, 35)
+    expect(status.message).toEqual(message && expect.stringContaining(message))
+  })
+
   test('a dropped field is an assumption, until a version has its feature', async () => {
     expect((await outcomeOf({ of: 'pod', with: gated })).assumptions.join()).toContain(
       'HostnameOverride is off',
