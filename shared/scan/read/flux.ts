@@ -62,6 +62,16 @@ export function listVariables(text: string): string[] {
   return text.includes('${') ? [...text.matchAll(VARIABLE)].flatMap(([, name]) => name ?? []) : []
 }
 
+/** Flux substitutes in the whole YAML text, so such a variable can swallow the fields after it. */
+export function hasUnclosedVariable(text: string): boolean {
+  let depth = 0
+  for (const [token] of text.matchAll(/\$\$|\$\{|\}/g)) {
+    if (token === '${') depth++
+    else if (token === '}' && depth > 0) depth--
+  }
+  return depth > 0
+}
+
 /** A shell has variables of its own. `owner` is the nearest object around the text. */
 export function isShellScript(text: string, path: FieldSteps, owner: JsonObject): boolean {
   if (['data', 'stringData'].includes(String(path[0])))

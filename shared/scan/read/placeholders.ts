@@ -4,7 +4,13 @@ import { fromBase64, toBase64, utf8 } from '../../bytes.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { formatField } from '../names.ts'
 import type { FieldSteps } from '../report.ts'
-import { type FluxSubstitution, isShellScript, isSubstituted, listVariables } from './flux.ts'
+import {
+  type FluxSubstitution,
+  hasUnclosedVariable,
+  isShellScript,
+  isSubstituted,
+  listVariables,
+} from './flux.ts'
 
 const ENCRYPTED = 'ENC[AES256_GCM,'
 
@@ -51,7 +57,8 @@ export function fillPlaceholders(
 
   function findVariables(text: string, owner: JsonObject): string[] {
     const names = flux ? listVariables(text) : []
-    if (names.length === 0 || !isShellScript(text, path, owner)) return names
+    if (names.length === 0 || hasUnclosedVariable(text) || !isShellScript(text, path, owner))
+      return names
     return names.filter((name) => flux?.defined.has(name))
   }
 
@@ -66,7 +73,10 @@ export function fillPlaceholders(
     const value = isBytes ? (decoded ? text : toBase64(utf8(text))) : getStandIn(text, type)
     const isReplaced = value !== text && !(isBytes && isEncrypted)
     const field = formatField(path)
-    const isValidated = isReplaced || (isCustom ? ALWAYS_READ.test(field) : !FREE_TEXT.test(field))
+    const isValidated =
+      isReplaced ||
+      hasUnclosedVariable(text) ||
+      (isCustom ? ALWAYS_READ.test(field) : !FREE_TEXT.test(field))
     placeholders.push({ path: [...path], variables, isReplaced, isValidated, isKey: false })
     return value
   }

@@ -170,6 +170,7 @@ describe('a Flux variable', () => {
     ],
     ["in a script is the shell's", script(`curl ${X}`), noCurl, [FAILS]],
     ["in a script is Flux's if it is defined", script(variable('DEFINED')), noCurl, [POLICY]],
+    ['that is not closed may swallow other fields', script('${X:+'), 'true', [SERVER]],
     ['that is escaped is text', pod({}, { args: [`$${X}`] }), noCurl, []],
     ['in an object that opts out is text', pod({}, { args: [X] }, disabled), noCurl, []],
   ])('%s', async (_, manifest, check, expected) => {
