@@ -16,6 +16,8 @@ export interface ClusterState {
   get(resource: GroupResource, namespace: string, name: string): JsonObject | undefined
   /** Sorted by name; of all namespaces if none is named. */
   list(resource: GroupResource, namespace?: string): readonly JsonObject[]
+  /** How much of a quota is used, including the earlier requests of the same apply. */
+  getQuotaUse?(quota: JsonObject): ReadonlyMap<string, string>
 }
 
 /** A request as admission plugins see it. Objects are never modified in place. */

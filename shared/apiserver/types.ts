@@ -99,6 +99,8 @@ export interface ChainOptions {
   minor?: number | undefined
   /** True if the cluster holds nothing but `objects`. */
   isComplete?: boolean | undefined
+  /** A cluster that `objects` add to. They replace its objects and CRDs of the same name. */
+  base?: ClusterState | undefined
   /** In-tree plugins beyond the default ones, such as ImagePolicyWebhook. */
   plugins?: readonly AdmissionPlugin[] | undefined
 }

@@ -63,8 +63,12 @@ export class GrowingCluster {
     }
   }
 
-  admit(request: ChainRequest, ports: ChainPorts): Promise<ChainResult> {
-    return this.#chain.admit(request, ports, this.state)
+  admit(
+    request: ChainRequest,
+    ports: ChainPorts,
+    getQuotaUse: Required<ClusterState>['getQuotaUse'],
+  ): Promise<ChainResult> {
+    return this.#chain.admit(request, ports, { ...this.state, getQuotaUse })
   }
 
   /** An object of the cluster as its file has it. */

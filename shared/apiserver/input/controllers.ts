@@ -14,6 +14,7 @@ import { withLastApplied } from '../merge/last-applied.ts'
 import { mergePatch } from '../merge/merge-patch.ts'
 import type { InputObject } from '../source.ts'
 import type { ChainPorts, ChainRequest, Simulation } from '../types.ts'
+import { isSettled, type Rollout } from './rollout.ts'
 import { servedAs } from './target.ts'
 import { userNamed } from './user.ts'
 
@@ -259,6 +260,10 @@ function getController(owner: JsonObject): Controller | undefined {
   return CONTROLLERS.get(`${stringAt(owner, 'apiVersion')} ${stringAt(owner, 'kind')}`)
 }
 
+export function isWorkload(object: JsonObject): boolean {
+  return getController(object) !== undefined
+}
+
 /** The field of a workload's spec, and its value, for which its controller creates nothing. */
 export function idleSetting(owner: JsonObject): [field: string, value: JsonValue] | undefined {
   return Object.entries(getController(owner)?.idleAt ?? {}).find(
@@ -266,15 +271,29 @@ export function idleSetting(owner: JsonObject): [field: string, value: JsonValue
   )
 }
 
-/** What the controller of a stored workload requests next, for one replica. Empty for other objects. */
+/**
+ * What the controller of a stored workload requests next, for one replica. Empty for other objects.
+ * Without `rollout`, the workload is new.
+ */
 export function listControllerRequests(
   { object: owner, locate }: InputObject,
   view: ControllerView,
+  rollout?: Rollout,
 ): ControllerRequest[] {
   const controller = getController(owner)
-  if (controller === undefined || idleSetting(owner)) return []
+  if (controller === undefined || idleSetting(owner) || (rollout && isSettled(rollout))) return []
   const { account, creates } = controller
-  return creates(owner, view).map(({ object, template }) => ({
+  const dependents = creates(owner, view).filter(
+    ({ object }) => object.kind !== 'PersistentVolumeClaim' || rollout?.adds !== 0,
+  )
+  // A Deployment scales the ReplicaSet that it has.
+  if (owner.kind === 'Deployment' && rollout?.isNewTemplate === false) {
+    return dependents.flatMap(({ object }) => {
+      const existing = withMetadata(object, { uid: generateUid(view) })
+      return listControllerRequests({ object: existing, locate }, view)
+    })
+  }
+  return dependents.map(({ object, template }) => ({
     object,
     template,
     request: {
@@ -288,22 +307,19 @@ export function listControllerRequests(
   }))
 }
 
-/** The workload that creates a Pod after an admitted scale-up. Undefined for any other request. */
+/** A workload after and before an admitted scale-up. Undefined for any other request. */
 export function scaledUp(
   { request, result }: Simulation,
   view: ControllerView,
-): InputObject | undefined {
+): (InputObject & { old: JsonObject }) | undefined {
   const { subresource, dryRun, stored, namespace = '', locate } = request
   if (subresource !== 'scale' || dryRun || !stored || result.verdict === 'refused') return undefined
   const replicasOf = (scale: JsonObject | null) => Number(fieldAt(scale, 'spec', 'replicas') ?? 0)
-  const replicas = replicasOf(result.object)
-  if (replicas <= replicasOf(result.oldObject)) return undefined
-  const scaled = (workload: JsonObject) => {
-    const uid = stringAt(workload, 'metadata', 'uid') || generateUid(view)
-    return mergePatch(workload, { metadata: { namespace, uid }, spec: { replicas } })
-  }
-  // A Deployment, even a paused one, scales the ReplicaSet that it has.
-  const isDeployment = stored.apiVersion === 'apps/v1' && stored.kind === 'Deployment'
-  const [existing] = isDeployment ? replicaSet(scaled(stored), view) : []
-  return { object: scaled(existing?.object ?? stored), locate }
+  const [before, after] = [replicasOf(result.oldObject), replicasOf(result.object)]
+  if (after <= before) return undefined
+  const uid = stringAt(stored, 'metadata', 'uid') || generateUid(view)
+  // A paused Deployment is scaled too.
+  const scale = (replicas: number) =>
+    mergePatch(stored, { metadata: { namespace, uid }, spec: { replicas, paused: null } })
+  return { object: scale(after), old: scale(before), locate }
 }

@@ -31,7 +31,13 @@ import {
 } from '../unsupported-policies.ts'
 import { readHooks } from '../webhooks/hook.ts'
 import { readBody } from './body.ts'
-import { type ClusterEntry, createClusterState, getStorageKey } from './cluster.ts'
+import {
+  type ClusterEntry,
+  createClusterState,
+  getStorageKey,
+  layerCatalogs,
+  layerClusters,
+} from './cluster.ts'
 import { create } from './create.ts'
 import { deleteCollection, deleteObject } from './delete.ts'
 import { type RoutedRequest, route, toAttributes } from './route.ts'
@@ -55,13 +61,19 @@ export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
 export async function loadUsable(
   options: ChainOptions,
 ): Promise<{ chain: AdmissionChain; entries: ClusterEntry[]; errors: InputError[] }> {
-  const { objects, minor = TYPES_MINOR, isComplete = false, plugins = [] } = options
+  const { objects, minor = TYPES_MINOR, isComplete = false, plugins = [], base } = options
   const definitions = objects
     .map(({ object }) => object)
     .filter(({ kind }) => kind === 'CustomResourceDefinition')
-  const settings = { minor, isComplete, catalog: await loadCatalog({ minor, definitions }) }
+  const catalog =
+    base && definitions.length === 0 ? base.catalog : await loadCatalog({ minor, definitions })
+  const settings = {
+    minor,
+    isComplete,
+    catalog: base && catalog !== base.catalog ? layerCatalogs(catalog, base.catalog) : catalog,
+  }
   const { entries: given, errors: undecodable, dropped } = readEntries(objects, settings.catalog)
-  const past = pastContext(createClusterState(given, settings), 0)
+  const past = pastContext(layerClusters(createClusterState(given, settings), base), 0)
   const stored = given.map((entry) => ({
     ...entry,
     object: asStored(entry.object, entry.resource, past),
@@ -69,7 +81,7 @@ export async function loadUsable(
   const isDumped = (index: number) => stringAt(given[index]?.object, 'metadata', 'uid') !== ''
   const refused = stored.map((entry, index) => configurationErrors(entry, isDumped(index), past))
   const entries = stored.filter((_, index) => refused[index]?.length === 0)
-  const cluster = createClusterState(entries, settings)
+  const cluster = layerClusters(createClusterState(entries, settings), base)
   const stages = { plugins: [...IN_TREE_PLUGINS, ...plugins], ...dynamicStages(entries, cluster) }
   const admit: AdmissionChain['admit'] = (request, ports, state = cluster) => {
     const run = new RequestRun(state, ports, request.timeoutMs)

@@ -50,6 +50,15 @@ export function minus(a: string, b: string): string {
   return plus(a, b.startsWith('-') ? b.slice(1) : b.replace(/^\+?/, '-'))
 }
 
+/** `count` is a whole number. */
+export function times(amount: string, count: number): string {
+  if (count < 0) return minus('0', times(amount, -count))
+  if (count <= 1) return count === 0 ? '0' : amount
+  const half = times(amount, Math.floor(count / 2))
+  const even = plus(half, half)
+  return count % 2 === 0 ? even : plus(even, amount)
+}
+
 export function totalAmounts(lists: readonly Amounts[]): Amounts {
   return combined(lists, plus)
 }

@@ -20,7 +20,7 @@ import {
 import { isMetered, quotaUsage } from './quota-usage.ts'
 import { getContainers, getTarget } from './requests.ts'
 
-const QUOTAS = { group: '', resource: 'resourcequotas' }
+export const QUOTAS = { group: '', resource: 'resourcequotas' }
 const NEVER_CHARGED = [
   'bindings',
   'events',
@@ -67,7 +67,7 @@ function isCharged(request: RequestAttributes): boolean {
 }
 
 /** The API server reads only the status. A manifest has none yet, so we do the controller's work. */
-function hasStatus(quota: JsonObject): boolean {
+export function hasStatus(quota: JsonObject): boolean {
   return fieldAt(quota, 'status', 'hard') !== undefined
 }
 
@@ -90,52 +90,66 @@ function whyUnspecified(quota: JsonObject, pod: JsonObject): string | undefined 
     : undefined
 }
 
+/** What an object uses of the resources that a quota limits. */
+export function getUsage(quota: JsonObject, resource: string, object: JsonObject | null): Amounts {
+  if (object === null || !isInScope(quota, resource, object)) return new Map()
+  const hard = getLimits(quota)
+  const usage = [...quotaUsage(resource, object)]
+  return new Map(usage.filter(([name]) => hard.has(name) && isMetered(resource, name)))
+}
+
+/** The names of the limits that a request would exceed, sorted. */
+export function findExceeded(quota: JsonObject, used: Amounts, requested: Amounts): string[] {
+  const hard = getLimits(quota)
+  const isExceeded = (name: string) =>
+    isPositive(at(requested, name)) &&
+    compareAmounts(plus(at(used, name), at(requested, name)), at(hard, name)) > 0
+  return [...requested.keys()].filter(isExceeded).sort()
+}
+
+function at(amounts: Amounts, name: string): string {
+  return amounts.get(name) ?? '0'
+}
+
 function whyExceeded(
   quota: JsonObject,
   request: RequestAttributes,
   context: ChainContext,
 ): string | undefined {
   const resource = resourceText(request.resource.gvr)
-  const usageOf = (object: JsonObject | null): Amounts =>
-    object && isInScope(quota, resource, object) ? quotaUsage(resource, object) : new Map()
-  const at = (amounts: Amounts, name: string) => amounts.get(name) ?? '0'
-  const [hard, before, after] = [
-    getLimits(quota),
-    usageOf(request.oldObject),
-    usageOf(request.object),
-  ]
+  const hard = getLimits(quota)
+  const before = getUsage(quota, resource, request.oldObject)
+  const after = getUsage(quota, resource, request.object)
   const names = [...hard.keys()].filter((name) => isMetered(resource, name)).sort()
   const requested = new Map(names.map((name) => [name, minus(at(after, name), at(before, name))]))
-  const growing = names.filter((name) => isPositive(at(requested, name)))
   const reported = amountsAt(quota, 'status', 'used')
   if (hasStatus(quota) && names.some((name) => !reported.has(name))) {
     return `status unknown for quota: ${getName(quota)}, resources: ${names.join(',')}`
   }
-  if (growing.length === 0) return undefined
-  const used = hasStatus(quota)
-    ? reported
-    : totalAmounts([before, ...neighbours(quota, request, context).map(usageOf)])
-  const exceeded = growing.filter(
-    (name) => compareAmounts(plus(at(used, name), at(requested, name)), at(hard, name)) > 0,
-  )
+  if (![...requested.values()].some(isPositive)) return undefined
+  const used = getUse(quota, request, context)
+  const exceeded = findExceeded(quota, used, requested)
   if (exceeded.length === 0) return undefined
   const list = (amounts: Amounts) =>
     exceeded.map((name) => `${name}=${at(amounts, name)}`).join(',')
   return `exceeded quota: ${getName(quota)}, requested: ${list(requested)}, used: ${list(used)}, limited: ${list(hard)}`
 }
 
-/** The other objects of the request's resource and namespace. */
-function neighbours(
-  quota: JsonObject,
-  { resource, namespace, name }: RequestAttributes,
-  context: ChainContext,
-): JsonObject[] {
-  if (!context.cluster.isComplete) {
+/** How much of a quota is used before the request. */
+function getUse(quota: JsonObject, request: RequestAttributes, context: ChainContext): Amounts {
+  const { resource, namespace, name, oldObject } = request
+  const { cluster } = context
+  if (!hasStatus(quota) && !cluster.isComplete) {
     context.assume(
       `only the objects given count against ResourceQuota ${namespace}/${getName(quota)}, which has no status`,
     )
   }
-  return context.cluster.list(resource.gvr, namespace).filter((object) => getName(object) !== name)
+  if (cluster.getQuotaUse) return cluster.getQuotaUse(quota)
+  if (hasStatus(quota)) return amountsAt(quota, 'status', 'used')
+  const others = cluster.list(resource.gvr, namespace).filter((each) => getName(each) !== name)
+  return totalAmounts(
+    [oldObject, ...others].map((each) => getUsage(quota, resourceText(resource.gvr), each)),
+  )
 }
 
 type Scope = (object: JsonObject, term: JsonObject) => boolean
