@@ -41,12 +41,13 @@ export class AssumedKinds {
 
   /**
    * Returns a catalog for each CRD that the object may have, the likeliest first. Returns none if
-   * its kind is known or cannot be a custom one.
+   * its kind is in `catalog`, which is that of its apply, or cannot be a custom one.
    */
-  async guessCatalogs(object: JsonObject): Promise<readonly Catalog[]> {
-    const { catalog, isComplete } = this.#cluster
+  async guessCatalogs(object: JsonObject, catalog: Catalog): Promise<readonly Catalog[]> {
+    const { isComplete } = this.#cluster
     const [apiVersion, kind] = [stringAt(object, 'apiVersion'), stringAt(object, 'kind')]
     if (isComplete || catalog.resourceOf(apiVersion, kind)) return []
+    if (catalog !== this.#cluster.catalog && !mayBeCustom(object, catalog)) return []
     const key = `${apiVersion} ${kind} ${hasNamespace(object)}`
     let catalogs = this.#catalogs.get(key)
     if (catalogs === undefined) {

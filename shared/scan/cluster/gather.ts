@@ -11,6 +11,13 @@ import { CLUSTER_KINDS, getKind, isAdmissionRule, RBAC_KINDS } from './kinds.ts'
 /** An object that makes up the cluster, and the part of the input that it is from. */
 export interface GivenObject extends InputObject {
   from: 'libraries' | 'policies' | 'files'
+  /** For a scanned object, the result of `getApply`. */
+  apply?: string
+}
+
+/** Each rendered file is one apply, which has its name. All plain files are the apply without one. */
+export function getApply({ name, rendered }: ScanFile): string {
+  return rendered ? name : ''
 }
 
 /** `resource.Get` or `resource.List`, up to the resource that it names. */
@@ -62,14 +69,15 @@ function readByPolicies(
   })
 }
 
-function* getScanned(
+export function* getScanned(
   files: readonly ScanFile[],
   kinds: ReadonlySet<string> | undefined,
   isKept: (input: InputObject) => boolean,
 ): Iterable<GivenObject> {
   for (const file of files) {
     for (const each of readManifests(file, kinds)) {
-      if ('object' in each && isKept(each.input)) yield { ...each.input, from: 'files' }
+      if ('object' in each && isKept(each.input))
+        yield { ...each.input, from: 'files', apply: getApply(file) }
     }
   }
 }

@@ -1,11 +1,12 @@
 import { parseGroupVersion } from '../../apiserver/api-version.ts'
 import { getName, stringAt } from '../../apiserver/fields.ts'
+import { placed } from '../../apiserver/input/cluster.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
-import type { ClusterEntry } from '../../apiserver/server/cluster.ts'
 import { loadUsable } from '../../apiserver/server/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { AdmissionChain } from '../../apiserver/types.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
+import type { JsonObject } from '../../json.ts'
 import { isValidatingKind } from '../../policy/types.ts'
 import { describePolicy } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
@@ -15,7 +16,7 @@ import { type FluxSubstitution, findSubstitution } from '../read/flux.ts'
 import { fillPlaceholders } from '../read/placeholders.ts'
 import type { ScanPolicy } from '../report.ts'
 import { AssumedKinds } from './assumed-kinds.ts'
-import { applyPolicies, type PolicyInForce } from './bindings.ts'
+import { applyPolicies } from './bindings.ts'
 import { createDefinition, toPlural } from './custom-kinds.ts'
 import { type GivenObject, gatherCluster, getParamKinds } from './gather.ts'
 import {
@@ -32,13 +33,17 @@ import {
 } from './kinds.ts'
 import { isLive, withoutNameConflicts } from './name-conflicts.ts'
 import { reportUnsupported } from './unsupported.ts'
+import { ClusterViews, checkFields } from './views.ts'
 
 /** The cluster that the input of a scan describes. */
 export interface ScanCluster {
+  /** What all applies have in common. */
   chain: AdmissionChain
+  views: ClusterViews
+  /** The objects that `policies` gives, which are there before any apply. */
+  stored: readonly JsonObject[]
   assumedKinds: AssumedKinds
   flux: FluxSubstitution | undefined
-  applied: readonly PolicyInForce[]
   images: ImageJudge | undefined
   exceptions: readonly InputObject[]
   /** The policies that are evaluated. */
@@ -57,7 +62,10 @@ const NOT_CALLED = 'these webhooks allow everything unchanged; countersign simul
 /** What a scan has to assume if the cluster holds an object of a kind. */
 const CAVEATS = new Map([
   ...WEBHOOK_KINDS.map((kind) => [kind, NOT_CALLED] as const),
-  ['ResourceQuota', 'this quota has room for all objects and replicas together'],
+  [
+    'ResourceQuota',
+    'only the objects and replicas of one apply, in their order, use more of this quota',
+  ],
 ])
 
 /** Builds the cluster from the usable objects, and reports the others as errors. */
@@ -91,10 +99,16 @@ export async function loadCluster(
       ? chosen.has(getName(each.object))
       : isHeld(each, input) && !isNamesake(each) && !isOrphan(each, given, input, diagnostics),
   )
-  const objects = [...withoutNameConflicts(held, namespace, diagnostics), ...standIns]
+  const resolved = withoutNameConflicts(held, input, diagnostics)
+  // A CRD that differs between applies is missing for the others, but shared params need one.
+  const disputed = new Set(resolved.disputes.map(({ rival }) => getName(rival.object)))
+  const defined = given.filter(
+    (each) => getKind(each) !== DEFINITION || !disputed.has(getName(each.object)),
+  )
+  const objects = [...resolved.shared, ...assumeDefinitions(defined, diagnostics)]
   const { chain, entries, errors } = await loadUsable({ objects, minor, isComplete })
   diagnostics.take({ errors })
-  for (const each of entries.filter(isAdmissionRule)) checkFields(each, diagnostics)
+  for (const each of entries) checkFields(each, diagnostics)
   for (const each of given) {
     const caveat = CAVEATS.get(getKind(each))
     if (caveat) diagnostics.notice('assumed', caveat, each.locate?.('metadata.name'))
@@ -109,7 +123,10 @@ export async function loadCluster(
     chain,
     flux,
     assumedKinds: new AssumedKinds(chain.cluster, given.filter(isRule)),
-    applied,
+    views: new ClusterViews({ chain, entries, applied, given }, resolved, input, diagnostics),
+    stored: given
+      .filter(({ from }) => from === 'policies')
+      .map(({ object }) => placed(object, namespace)),
     images,
     exceptions: documents.filter((each) => getKind(each) === 'PolicyException'),
     policies: [...chosen.values()].filter(({ name }) => judging.has(name)),
@@ -221,17 +238,6 @@ function createNamesakeTest(all: readonly InputObject[]): (each: GivenObject) =>
     each.from === 'files' &&
     isCustomGroup(getGroup(each)) &&
     !defined.has(`${getKind(each)}.${getGroup(each)}`)
-}
-
-/** kubectl refuses these, and a misspelled `matchConditions` would change every verdict. */
-function checkFields(input: ClusterEntry, diagnostics: ScanDiagnostics): void {
-  const { object, locate, unknownFields = [] } = input
-  for (const path of unknownFields) {
-    diagnostics.addError(
-      `${getKind(input)} ${JSON.stringify(getName(object))}: unknown field "${path}"`,
-      locate?.(path),
-    )
-  }
 }
 
 /** The policies that `only` and `skip` leave. A misspelled name is an error. */

@@ -1,60 +1,122 @@
 import { getName, objectAt, stringAt, withFields, withMetadata } from '../../apiserver/fields.ts'
+import { describeLostLabels } from '../../apiserver/input/client-side.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
-import { lastApplied } from '../../apiserver/merge/last-applied.ts'
+import { updateQuotaStatus } from '../../apiserver/input/quota-ledger.ts'
+import { hasLastApplied, lastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { InputObject } from '../../apiserver/source.ts'
-import { groupsOf } from '../../grouped.ts'
-import { isJsonEqual, type JsonObject, type JsonValue } from '../../json.ts'
+import { groupsOf, type NonEmpty } from '../../grouped.ts'
+import { isJsonEqual, type JsonObject } from '../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import { getControl } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
-import { createParamTest, type GivenObject } from './gather.ts'
-import { getKind, isAdmissionRule, POLICY } from './kinds.ts'
+import type { ScanInput } from '../input.ts'
+import { createParamTest, type GivenObject, getScanned } from './gather.ts'
+import { CLUSTER_KINDS, getKind, isAdmissionRule, POLICY } from './kinds.ts'
 
 /** Kustomize and Helm put a namespace on these too, which the API server ignores. */
 const CLUSTER_SCOPED =
   /^(Namespace|CustomResourceDefinition|ClusterRole(Binding)?|(Priority|Runtime|Storage|Ingress)Class)$/
 
+/** An object that applies disagree about, and of which no version from the cluster was given. */
+export interface Dispute {
+  versions: NonEmpty<GivenObject>
+  /** A version that differs from the first. */
+  rival: GivenObject
+  /** The applies that have a version of their own. */
+  applies: ReadonlySet<string>
+}
+
+export interface ResolvedObjects {
+  /** What holds for every apply, unless it has its own version. */
+  shared: GivenObject[]
+  /** By apply, its versions of the objects that differ between applies. */
+  own: Map<string, GivenObject[]>
+  disputes: Dispute[]
+}
+
+/** Of a manifest's annotations, the API server's plugins read only these. */
+const READ_ANNOTATION = /\/(is-default-class|enforce-mountable-secrets)$/
+
 /**
- * Keeps one object per name. The user's params override a library's, and a manifest overrides the
- * cluster's object. If any other two differ, neither is used.
+ * Keeps one object per name and apply. The user's params override a library's, and a manifest
+ * overrides the cluster's object. If any other two differ within one apply, neither is used.
  */
 export function withoutNameConflicts(
   given: readonly GivenObject[],
-  namespace: string | undefined,
+  { namespace, old = [] }: ScanInput,
+  diagnostics: ScanDiagnostics,
+): ResolvedObjects {
+  const isParam = createParamTest(given.filter(isAdmissionRule))
+  const scoped = (each: GivenObject) => ({ ...each, object: inScope(each, namespace) })
+  const oldNamespaces = [...getScanned(old, new Set(['Namespace']), () => true)].map(scoped)
+  const previous = new Map(oldNamespaces.map((each) => [getIdentity(each.object), each.object]))
+  const { shared, own, disputes }: ResolvedObjects = { shared: [], own: new Map(), disputes: [] }
+  for (const group of groupsOf(given.map(scoped), ({ object }) => getIdentity(object))) {
+    const resolve = (versions: readonly GivenObject[]) =>
+      resolveName(versions, isParam, previous.get(getIdentity(group[0].object)), diagnostics)
+    const held = group.filter(({ from }) => from !== 'files')
+    const scanned = group.filter(({ from }) => from === 'files')
+    const applies = groupsOf(scanned, ({ apply }) => apply)
+    const [first, ...others] = applies.flatMap((each) => resolve([...held, ...each]))
+    const getPart = (each: GivenObject) => (isParam(each) ? each.object : getReadPart(each))
+    const rival = first && others.find((each) => !isJsonEqual(getPart(each), getPart(first)))
+    if (applies.length === 0) shared.push(...resolve(held))
+    else if (first && !rival) shared.push(first)
+    if (!first || !rival) continue
+    const versions: NonEmpty<GivenObject> = [first, ...others]
+    for (const each of versions) {
+      const list = own.get(each.apply ?? '') ?? []
+      own.set(each.apply ?? '', list)
+      list.push(each)
+    }
+    if (held.length > 0) shared.push(...resolve(held))
+    else {
+      disputes.push({ versions, rival, applies: new Set(versions.map(({ apply = '' }) => apply)) })
+      // Without any version, a policy would be passed over instead of being unknown.
+      if (isAdmissionRule(first)) shared.push(first)
+    }
+  }
+  return { shared: withoutSharedControls(shared, diagnostics), own, disputes }
+}
+
+/** The object without the labels and annotations that overlays and charts put on everything. */
+function getReadPart(input: GivenObject): JsonObject {
+  const { object } = input
+  if (object.kind === 'Namespace' || !CLUSTER_KINDS.has(getKind(input))) return object
+  const annotations = Object.entries(objectAt(object, 'metadata', 'annotations'))
+  const read = annotations.filter(([key]) => READ_ANNOTATION.test(key))
+  return withMetadata(object, { labels: undefined, annotations: Object.fromEntries(read) })
+}
+
+/** Chooses among the versions of one object. `old` is its version in `--old`. */
+function resolveName(
+  group: readonly GivenObject[],
+  isParam: (input: InputObject) => boolean,
+  old: JsonObject | undefined,
   diagnostics: ScanDiagnostics,
 ): GivenObject[] {
-  const isParam = createParamTest(given.filter(isAdmissionRule))
-  const all = given.map((each) => ({ ...each, object: inScope(each, namespace) }))
-  const named = groupsOf(all, ({ object }) => getIdentity(object)).flatMap((group) => {
-    const own = group.filter(({ from }) => from !== 'libraries')
-    const isRule = group.some(isAdmissionRule)
-    // A library is never applied, so it replaces nothing in the cluster.
-    const rivals = (isRule && !own.some(isLive)) || own.length === 0 ? group : own
-    // A change under review must not weaken the rules that check it.
-    const isGuarded = isRule || rivals.some(isParam) || rivals.some(isLive)
-    return applied(rivals, isGuarded ? isLive : ({ from }) => from === 'policies', diagnostics)
-  })
-  return withoutSharedControls(named, diagnostics)
+  const own = group.filter(({ from }) => from !== 'libraries')
+  const isRule = group.some(isAdmissionRule)
+  // A library is never applied, so it replaces nothing in the cluster.
+  const rivals = (isRule && !own.some(isLive)) || own.length === 0 ? group : own
+  // A change under review must not weaken the rules that check it.
+  const isGuarded = isRule || rivals.some(isParam) || rivals.some(isLive)
+  const yields = (each: GivenObject) => (isGuarded ? isLive(each) : each.from === 'policies')
+  if (rivals.every(yields)) return agreed(rivals, diagnostics)
+  const [held] = agreed(rivals.filter(yields), diagnostics)
+  const [written] = agreed(
+    rivals.filter((each) => !yields(each)),
+    diagnostics,
+  )
+  if (written === undefined || (held === undefined && rivals.some(yields))) return []
+  const stored = held?.object ?? (old && !isJsonEqual(old, written.object) ? old : undefined)
+  return [stored ? reapplyManifests(stored, written, old, diagnostics) : written]
 }
 
 function inScope(input: InputObject, namespace: string | undefined): JsonObject {
   return isAdmissionRule(input) || CLUSTER_SCOPED.test(getKind(input))
     ? withMetadata(input.object, { namespace: undefined })
     : placed(input.object, namespace)
-}
-
-function applied(
-  group: readonly GivenObject[],
-  yields: (each: GivenObject) => boolean,
-  diagnostics: ScanDiagnostics,
-): GivenObject[] {
-  if (group.every(yields) || !group.some(yields)) return agreed(group, diagnostics)
-  const [held] = agreed(group.filter(yields), diagnostics)
-  const [written] = agreed(
-    group.filter((each) => !yields(each)),
-    diagnostics,
-  )
-  return held && written ? [reapplyManifests(held, written, diagnostics)] : []
 }
 
 function agreed(
@@ -104,31 +166,36 @@ export function isLive({ object, from }: GivenObject): boolean {
 
 /** Applies a manifest over the cluster's object, which keeps its status and its other labels. */
 function reapplyManifests(
-  held: GivenObject,
+  held: JsonObject,
   written: GivenObject,
+  old: JsonObject | undefined,
   diagnostics: ScanDiagnostics,
 ): GivenObject {
-  const earlier = lastApplied(held.object)
+  const isManifest = old && stringAt(old, 'metadata', 'uid') === '' && !hasLastApplied(old)
+  const earlier = isManifest ? old : lastApplied(old ?? held)
   const ofOthers = (field: string) => {
     const own = {
       ...objectAt(earlier, 'metadata', field),
       ...objectAt(written.object, 'metadata', field),
     }
-    return Object.entries(objectAt(held.object, 'metadata', field)).filter(
+    return Object.entries(objectAt(held, 'metadata', field)).filter(
       ([key]) => !Object.hasOwn(own, key),
     )
   }
-  const merged = (field: string) => ({
-    ...Object.fromEntries(ofOthers(field)),
-    ...objectAt(written.object, 'metadata', field),
-  })
+  // kubectl removes what a manifest sets to null.
+  const merged = (field: string) =>
+    Object.fromEntries(
+      [...ofOthers(field), ...Object.entries(objectAt(written.object, 'metadata', field))].filter(
+        ([, value]) => value !== null,
+      ),
+    )
   const kept = ofOthers('labels').flatMap(([key]) => (key === NAMESPACE_NAME_LABEL ? [] : key))
   const place = written.locate?.('metadata.name')
   diagnostics.notice('assumed', "this is applied first, and replaces the cluster's version", place)
-  if (earlier === undefined && kept.length > 0 && held.object.kind === 'Namespace') {
+  if (earlier === undefined && kept.length > 0 && held.kind === 'Namespace') {
     diagnostics.notice(
       'assumed',
-      `namespace ${getName(held.object)} keeps the labels that its manifest lacks: ${kept.join(', ')}`,
+      `namespace ${getName(held)} keeps the labels that its manifest lacks: ${kept.join(', ')}`,
       place,
     )
   }
@@ -136,13 +203,11 @@ function reapplyManifests(
     labels: merged('labels'),
     annotations: merged('annotations'),
   })
-  return { ...written, object: withFields(object, { status: getStatus(held.object, object) }) }
-}
-
-/** Admission reads a quota's limits from its status, where a controller copies the new ones. */
-function getStatus({ kind, status }: JsonObject, written: JsonObject): JsonValue | undefined {
-  if (kind !== 'ResourceQuota' || status === undefined) return status
-  const hard = objectAt(written, 'spec', 'hard')
-  const none = Object.fromEntries(Object.keys(hard).map((name) => [name, '0']))
-  return { hard, used: { ...none, ...objectAt(status, 'used') } }
+  const quota =
+    held.kind === 'ResourceQuota' && held.status !== undefined
+      ? updateQuotaStatus(object, objectAt(held, 'status'))
+      : undefined
+  for (const text of [describeLostLabels(held, object), quota?.assumption])
+    if (text !== undefined) diagnostics.notice('assumed', text, place)
+  return { ...written, object: withFields(object, { status: quota?.status ?? held.status }) }
 }

@@ -1,12 +1,24 @@
 import { stringAt } from '../../apiserver/fields.ts'
 import { fixedRandom } from '../../apiserver/generated.ts'
-import { idleSetting, listControllerRequests } from '../../apiserver/input/controllers.ts'
+import {
+  idleSetting,
+  isWorkload,
+  listControllerRequests,
+} from '../../apiserver/input/controllers.ts'
 import { splitFieldPath } from '../../apiserver/input/objects.ts'
+import {
+  isSettled,
+  planRollout,
+  type Rollout,
+  UNCHANGED_WORKLOAD,
+} from '../../apiserver/input/rollout.ts'
+import { RESOURCE_QUOTA } from '../../apiserver/kinds/plugins/resource-quota.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import type { ChainRequest } from '../../apiserver/types.ts'
 import type { JsonObject } from '../../json.ts'
 import { toWrittenFields } from '../attribution/written.ts'
 import type { ScanCluster } from '../cluster/load.ts'
+import type { ClusterView } from '../cluster/views.ts'
 import type { JudgedRequest, PolicyJudgement } from '../ports.ts'
 import type { FailingField } from '../report.ts'
 import { combineVerdicts } from './assumed.ts'
@@ -15,7 +27,7 @@ import { UNKNOWN_REMOVAL, withWatches } from './guesses.ts'
 import { watchParams } from './placeholders.ts'
 import { PolicyJudge } from './policy.ts'
 import { PolicySelector } from './selection.ts'
-import { type ScanServer, type ServedRequest, withCatalog } from './server.ts'
+import { getAdmitted, type ScanServer, type ServedRequest, withCatalog } from './server.ts'
 import { ObjectVerdicts } from './verdicts.ts'
 
 type Hear = (judgement: PolicyJudgement, via?: string) => void
@@ -29,9 +41,18 @@ interface JudgedManifest {
   verdicts: ObjectVerdicts
   asked: JudgedRequest | undefined
   deadEnd?: DeadEnd | undefined
+  assumptions?: readonly string[]
 }
 
-interface JudgeSettings {
+type JudgedCluster = ClusterView & Pick<ScanCluster, 'images' | 'policies' | 'flux'>
+
+/** What stays the same on the way from a workload down to its Pods. */
+interface Following {
+  rollout: Rollout
+  asks: JudgedRequest['asks']
+}
+
+export interface JudgeSettings {
   now: number
   hasControllers: boolean
   isForBaseline: boolean
@@ -39,13 +60,13 @@ interface JudgeSettings {
 
 /** Evaluates every policy on a manifest, and on the objects that controllers create from it. */
 export class ManifestJudge {
-  readonly #cluster: ScanCluster
+  readonly #cluster: JudgedCluster
   readonly #server: ScanServer
   readonly #settings: JudgeSettings
   readonly #selector: PolicySelector
   readonly #names: ReadonlySet<string>
 
-  constructor(cluster: ScanCluster, server: ScanServer, settings: JudgeSettings) {
+  constructor(cluster: JudgedCluster, server: ScanServer, settings: JudgeSettings) {
     this.#cluster = cluster
     this.#server = server
     this.#settings = settings
@@ -77,9 +98,31 @@ export class ManifestJudge {
     const asks = (policy: string) =>
       this.#names.has(policy) && (this.#settings.isForBaseline || !verdicts.refusing.has(policy))
     // Follow a refused workload too: its finding may be suppressed, and must not hide its Pod's.
-    const deadEnd = await this.#follow(asked.request.object, served, asks, hear)
+    const followed = await this.#rollOut(asked.request.object, served, asks, hear)
     if (served.afresh) await this.#askAfresh(served, served.afresh, verdicts)
-    return { verdicts, asked, deadEnd }
+    return { verdicts, asked, ...followed }
+  }
+
+  /** Follows a workload to the Pods that this write starts, and charges their quota. */
+  async #rollOut(
+    owner: JsonObject | null,
+    served: ServedRequest,
+    asks: JudgedRequest['asks'],
+    hear: Hear,
+  ): Promise<Pick<JudgedManifest, 'deadEnd' | 'assumptions'>> {
+    if (owner === null || !this.#settings.hasControllers || !isWorkload(owner)) return {}
+    const { ledger } = this.#server
+    const rollout = planRollout(owner, served.isOldKnown ? served.seen?.oldObject : undefined)
+    const { mark } = ledger
+    let isRefused = false
+    ledger.beginRollout(rollout)
+    const deadEnd = await this.#follow(owner, served, { rollout, asks }, (judgement, via) => {
+      isRefused ||= judgement.verdict === 'fail' && judgement.policy === SERVER_LABEL.name
+      hear(judgement, via)
+    })
+    if (isRefused || rollout.isScheduled) ledger.cancel(ledger.listSince(mark))
+    const unchanged = isSettled(rollout) && !deadEnd ? [UNCHANGED_WORKLOAD] : []
+    return { deadEnd, assumptions: [...unchanged, ...ledger.listAssumptions(owner, rollout)] }
   }
 
   /**
@@ -101,12 +144,17 @@ export class ManifestJudge {
     const asks = (policy: string) => this.#names.has(policy) && !decided.has(policy)
     const hear: Hear = (judgement, via) => {
       if (judgement.verdict !== 'fail' || decided.has(judgement.policy)) return
+      // The quota already includes the Pods of the update itself.
+      if (judgement.check === RESOURCE_QUOTA.name) return
       const fields = judgement.fields.map(({ path }) => ({ path }))
       const message = `${UNKNOWN_REMOVAL}: ${judgement.message}`
       verdicts.add({ ...judgement, verdict: 'unknown', message, fields }, via)
     }
     await this.#ask({ ...served, findings: [], seen: { ...served.seen, object } }, asks, hear)
-    await this.#follow(object, served, asks, hear)
+    const { ledger } = this.#server
+    const { mark } = ledger
+    await this.#rollOut(object, served, asks, hear)
+    ledger.cancel(ledger.listSince(mark))
   }
 
   async #ask(
@@ -158,10 +206,11 @@ export class ManifestJudge {
   async #follow(
     owner: JsonObject | null,
     { written, placeholders }: ServedRequest,
-    asks: JudgedRequest['asks'],
+    following: Following,
     hear: Hear,
   ): Promise<DeadEnd | undefined> {
-    if (owner === null || !this.#settings.hasControllers) return undefined
+    if (owner === null) return undefined
+    const { rollout, asks } = following
     let deadEnd = idleAt(owner)
     const view = {
       cluster: this.#cluster.chain.cluster,
@@ -171,6 +220,7 @@ export class ManifestJudge {
     for (const { request: sent, object, template } of listControllerRequests(
       { object: owner },
       view,
+      rollout,
     )) {
       const inOwner = (fields: readonly FailingField[]) =>
         toWrittenFields(
@@ -180,16 +230,24 @@ export class ManifestJudge {
         )
       const kind = stringAt(object, 'kind')
       const passOn: Hear = (judgement, via = kind) => hear(withFields(judgement, inOwner), via)
-      const served = await this.#server.serve({
+      const request = {
         sent,
         written: object,
         placeholders: placeholders?.inTemplate(splitFieldPath(template, owner)),
         isUserKnown: true,
         isOldKnown: true,
-      })
+      }
+      const served = await this.#server.serve(request)
       const asked = await this.#ask(served, asks, passOn)
+      await this.#server.ledger.chargeReplicas(sent, rollout, async (replica) => {
+        if (replica === undefined) return getAdmitted(served)
+        const again = await this.#server.serve(request)
+        for (const each of again.findings.filter(({ verdict }) => verdict === 'fail'))
+          passOn({ ...each, message: `${each.message} (${replica})` })
+        return getAdmitted(again)
+      })
       const inner = asked
-        ? await this.#follow(asked.request.object, served, asks, passOn)
+        ? await this.#follow(asked.request.object, served, following, passOn)
         : {
             path: [],
             message: `no policy was evaluated for this workload's ${kind}: it is refused before the policies run`,

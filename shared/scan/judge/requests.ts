@@ -1,6 +1,7 @@
 import { getTypeMeta } from '../../apiserver/api-version.ts'
 import { type Catalog, DecodeError, type ServedResource } from '../../apiserver/catalog.ts'
-import { getName, stringAt, withMetadata } from '../../apiserver/fields.ts'
+import { getName, objectAt, stringAt, withMetadata } from '../../apiserver/fields.ts'
+import { describeTooLarge } from '../../apiserver/input/client-side.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { createRequest } from '../../apiserver/input/request.ts'
 import {
@@ -11,7 +12,7 @@ import {
   Unsendable,
 } from '../../apiserver/input/target.ts'
 import { userNamed } from '../../apiserver/input/user.ts'
-import { hasLastApplied } from '../../apiserver/merge/last-applied.ts'
+import { hasLastApplied, withLastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { StatusError } from '../../apiserver/status.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
@@ -28,7 +29,7 @@ import type { ScanRequest } from './server.ts'
 /** Turns manifests into the requests that kubectl would send. */
 export class ScanClient {
   readonly #input: ScanInput
-  readonly #catalog: Catalog
+  #catalog: Catalog
   readonly #diagnostics: ScanDiagnostics
   readonly #flux: FluxSubstitution | undefined
   readonly #old = new Map<string, JsonObject>()
@@ -47,6 +48,16 @@ export class ScanClient {
     }
   }
 
+  /** The stored versions, with their namespaces. */
+  listOld(): Iterable<JsonObject> {
+    return this.#old.values()
+  }
+
+  /** Switches to the CRDs of another apply. */
+  useCatalog(catalog: Catalog): void {
+    this.#catalog = catalog
+  }
+
   /** Undefined, and an error, if the manifest cannot be sent. */
   requestOf(
     { object, input }: ScanManifest,
@@ -54,7 +65,7 @@ export class ScanClient {
     assumed?: Catalog,
   ): ScanRequest | undefined {
     try {
-      return this.#request(object, isFromHelm, assumed)
+      return this.#checkSize(this.#request(object, isFromHelm, assumed), input)
     } catch (thrown) {
       const hasPath = thrown instanceof Unsendable || thrown instanceof DecodeError
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
@@ -116,6 +127,18 @@ export class ScanClient {
       isUserKnown: user !== undefined,
       isOldKnown,
     }
+  }
+
+  /** An object that client-side apply cannot write is taken to be written in another way. */
+  #checkSize(request: ScanRequest, { locate }: InputObject): ScanRequest {
+    const { sent, written } = request
+    const tooLarge = sent.operation !== 'DELETE' && describeTooLarge(written, sent.namespace ?? '')
+    if (!tooLarge) return request
+    this.#diagnostics.notice('assumed', tooLarge, locate?.('metadata.name'))
+    // A stored object with the annotation shows that client-side apply is in use.
+    if (!sent.patch || hasLastApplied(sent.stored ?? {})) return request
+    const body = withLastApplied(objectAt(sent.patch.body), undefined)
+    return { ...request, sent: { ...sent, patch: { ...sent.patch, body } } }
   }
 
   #addOld({ object: written, locate }: InputObject): void {

@@ -1,5 +1,7 @@
 import { stringAt } from '../../apiserver/fields.ts'
+import { StoredCharges } from '../../apiserver/input/quota-charges.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
+import { getApply } from '../cluster/gather.ts'
 import { getKind, isOfKinds, isRule } from '../cluster/kinds.ts'
 import { loadCluster, type ScanCluster } from '../cluster/load.ts'
 import { reportUnsupported } from '../cluster/unsupported.ts'
@@ -10,10 +12,10 @@ import { readManifests } from '../read/manifests.ts'
 import { listSourceNames, toUnknownObject } from '../rendered.ts'
 import { isFailing, type ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
-import { ManifestJudge } from './manifest.ts'
+import { Applies, type Apply } from './applies.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
-import { ScanServer, type ServedRequest } from './server.ts'
+import type { ServedRequest } from './server.ts'
 import { hasMatched, ScanTally } from './tally.ts'
 
 /** How many objects are checked concurrently: enough to hide latency, too few to be throttled. */
@@ -27,36 +29,44 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   const cluster = await loadCluster(input, ports, diagnostics)
   const suppressions = await getSuppressions(input, cluster, now)
   const client = new ScanClient(input, cluster, diagnostics)
-  const server = new ScanServer(cluster.chain, now, diagnostics)
-  const judge = new ManifestJudge(cluster, server, {
+  const stored = new StoredCharges(cluster.chain.cluster, () => [
+    ...cluster.stored,
+    ...client.listOld(),
+  ])
+  const applies = new Applies(cluster, stored, diagnostics, {
     now,
     hasControllers: input.hasControllers !== false,
     isForBaseline: input.isForBaseline === true || input.baseline !== undefined,
   })
   const tally = new ScanTally(cluster.policies)
   const waiting: Waiting[] = []
-  for (const { manifest, files, isFromHelm } of getManifests(input, diagnostics)) {
+  const judgeWaiting = () => judgeAll(waiting.splice(0), suppressions, tally, diagnostics)
+  for (const { manifest, files, isFromHelm, applyName } of getManifests(input, diagnostics)) {
+    const apply = await applies.get(applyName)
+    const { catalog, server } = apply
+    client.useCatalog(catalog)
     await ports.progress?.({ objects: tally.size, files })
     if (isUnsupportedPolicy(manifest.input)) {
       reportUnsupported(manifest.input, input.isStrict === true, diagnostics)
       // With its CRD it is also a manifest, which other policies may be about.
-      const { catalog } = cluster.chain.cluster
       if (!catalog.resourceOf(stringAt(manifest.object, 'apiVersion'), getKind(manifest.input)))
         continue
     }
-    const [assumed, ...others] = await cluster.assumedKinds.guessCatalogs(manifest.object)
+    const [assumed, ...others] = await cluster.assumedKinds.guessCatalogs(manifest.object, catalog)
     const request = client.requestOf(manifest, isFromHelm, assumed)
     if (request === undefined) continue
+    // Quota adds up in order, and depends on the verdict, so such an object is judged by itself.
+    if (server.ledger.hasQuota(request.sent.namespace)) await judgeWaiting()
+    const close = apply.charges.open(request)
     const served = await server.serve(request)
-    server.keep(served)
     const requests = others.flatMap((each) => client.requestOf(manifest, isFromHelm, each) ?? [])
     const alternatives: ServedRequest[] = []
     for (const each of requests) alternatives.push(await server.serve(each))
-    waiting.push({ manifest, served, alternatives })
-    if (!cluster.images || waiting.length === OBJECTS_AT_ONCE)
-      await judgeAll(waiting.splice(0), judge, suppressions, tally, diagnostics)
+    server.keep(served)
+    waiting.push({ manifest, served, alternatives, apply, close })
+    if (!cluster.images || close || waiting.length === OBJECTS_AT_ONCE) await judgeWaiting()
   }
-  await judgeAll(waiting, judge, suppressions, tally, diagnostics)
+  await judgeWaiting()
   for (const each of input.unrendered ?? []) tally.add(toUnknownObject(each))
   client.finish()
   cluster.assumedKinds.report(diagnostics)
@@ -67,26 +77,37 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
 interface Waiting {
   manifest: ScanManifest
   served: ServedRequest
+  apply: Apply
+  /** Settles its use of quota. */
+  close: ((isDenied: boolean) => void) | undefined
   alternatives: readonly ServedRequest[]
 }
 
 /** Checks run concurrently, because images may need a registry, but are counted in input order. */
 async function judgeAll(
   waiting: readonly Waiting[],
-  judge: ManifestJudge,
   suppressions: Suppressions,
   tally: ScanTally,
   diagnostics: ScanDiagnostics,
 ): Promise<void> {
   const judged = await Promise.all(
-    waiting.map(async (each) => [each, await judge.judge(each.served, each.alternatives)] as const),
+    waiting.map(
+      async (each) => [each, await each.apply.judge.judge(each.served, each.alternatives)] as const,
+    ),
   )
-  for (const [{ manifest, served }, { verdicts, asked, deadEnd }] of judged) {
+  for (const [
+    { manifest, served, close },
+    { verdicts, asked, deadEnd, assumptions = [] },
+  ] of judged) {
+    for (const text of assumptions) diagnostics.notice('assumed', text)
     if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
     const object = identify(manifest, served.sent.namespace ?? '')
     const placed = placeFindings(verdicts.findings, manifest, served.sent.stored)
+    const findings = suppressions.apply(manifest, object, placed, asked)
+    // Whoever suppresses a failure means to run the object, so the others must leave it room.
+    close?.(findings.some(({ verdict, waiver }) => verdict === 'fail' && !waiver))
     tally.add({
-      findings: suppressions.apply(manifest, object, placed, asked),
+      findings,
       ...object,
       template: manifest.template,
       renderedFrom: manifest.renderedFrom,
@@ -104,7 +125,8 @@ function* getManifests(input: ScanInput, diagnostics: ScanDiagnostics) {
       if (!('object' in each)) diagnostics.addError(each.message, each.place)
       else if (isOfKinds(each.input, input.skipKinds))
         skipped.set(getKind(each.input), (skipped.get(getKind(each.input)) ?? 0) + 1)
-      else if (!isRule(each.input)) yield { manifest: each, files, isFromHelm }
+      else if (!isRule(each.input))
+        yield { manifest: each, files, isFromHelm, applyName: getApply(file) }
     }
   }
   for (const [kind, count] of skipped)

@@ -5,6 +5,7 @@ import { getName, stringAt } from '../../apiserver/fields.ts'
 import { fixedRandom } from '../../apiserver/generated.ts'
 import { mergeObjectList } from '../../apiserver/input/cluster.ts'
 import { splitFieldPath } from '../../apiserver/input/objects.ts'
+import type { QuotaLedger } from '../../apiserver/input/quota-ledger.ts'
 import { NAMESPACES } from '../../apiserver/match.ts'
 import {
   getStorageKey,
@@ -19,6 +20,7 @@ import type {
   ChainResult,
 } from '../../apiserver/types.ts'
 import type { JsonObject } from '../../json.ts'
+import type { ClusterView } from '../cluster/views.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { UnplacedFinding } from '../ports.ts'
 import type { Placeholder } from '../read/placeholders.ts'
@@ -48,19 +50,22 @@ export interface ServedRequest extends ScanRequest {
   findings: UnplacedFinding[]
 }
 
-const QUOTAS = { group: '', resource: 'resourcequotas' }
-
 /** The API server's own part in a scan: decoding, defaults, mutation, validation, in-tree plugins. */
 export class ScanServer {
+  /** What the apply has used of the quotas so far. */
+  readonly ledger: QuotaLedger
+  readonly #view: ClusterView
   readonly #chain: AdmissionChain
   readonly #now: number
   readonly #diagnostics: ScanDiagnostics
   readonly #answer = createScriptedClient({})
-  /** Scanned objects that use up quota or node ports, by resource and storage key. */
-  readonly #rivals = new Map<string, Map<string, JsonObject>>()
+  /** The apply's Services that hold node ports, by storage key. */
+  readonly #services = new Map<string, JsonObject>()
 
-  constructor(chain: AdmissionChain, now: number, diagnostics: ScanDiagnostics) {
-    this.#chain = chain
+  constructor(view: ClusterView, ledger: QuotaLedger, now: number, diagnostics: ScanDiagnostics) {
+    this.ledger = ledger
+    this.#view = view
+    this.#chain = view.chain
     this.#now = now
     this.#diagnostics = diagnostics
   }
@@ -117,18 +122,24 @@ export class ScanServer {
     if (placeholders) served.findings = placeholders.reviseServer(served.findings, excused)
     if (result.verdict === 'admitted' && this.#chain.cluster.isComplete)
       served.findings.push(...unchecked.map(notModelled))
+    const disputed =
+      result.verdict === 'admitted' &&
+      sent.operation !== 'DELETE' &&
+      this.#view.findUnknownReason(sent.namespace ?? '', resourceText(sent.resource))
+    if (disputed)
+      served.findings.push(createFinding(SERVER_LABEL, 'unknown', 'namespace', disputed))
     return served
   }
 
   /** Keeps an object that counts against a quota or holds a node port. */
-  keep({ seen, findings }: ServedRequest): void {
-    if (!seen?.object || findings.some(({ verdict }) => verdict === 'fail')) return
-    const { resource, namespace, object } = seen
+  keep(served: ServedRequest): void {
+    const object = getAdmitted(served)
+    if (!object || !served.seen) return
+    const { resource, namespace, oldObject } = served.seen
     const name = resourceText(resource.gvr)
-    const hasPorts = name === 'services' && stringAt(object, 'spec', 'type') !== 'ClusterIP'
-    if (!hasPorts && !(namespace && this.#chain.cluster.list(QUOTAS, namespace).length > 0)) return
-    const kept = this.#rivals.get(name) ?? new Map<string, JsonObject>()
-    this.#rivals.set(name, kept.set(getStorageKey(object), object))
+    if (name === 'services' && stringAt(object, 'spec', 'type') !== 'ClusterIP')
+      this.#services.set(getStorageKey(object), object)
+    if (this.ledger.hasQuota(namespace)) this.ledger.chargeWrite(name, object, oldObject)
   }
 
   #assumeNamespace({ namespace }: ChainRequest): void {
@@ -146,6 +157,7 @@ export class ScanServer {
       resource === own.resource && group === own.group
     return {
       ...cluster,
+      getQuotaUse: this.ledger.getUse,
       get: (resource, within, named) =>
         isOwn(resource) && `${within}/${named}` === key
           ? undefined
@@ -153,9 +165,8 @@ export class ScanServer {
       list: (resource, within) => {
         const held = cluster.list(resource, within)
         if (!isOwn(resource)) return held
-        return mergeObjectList(held, this.#rivals.get(resourceText(own)), within).filter(
-          (each) => getStorageKey(each) !== key,
-        )
+        const kept = resourceText(own) === 'services' ? this.#services : undefined
+        return mergeObjectList(held, kept, within).filter((each) => getStorageKey(each) !== key)
       },
     }
   }
@@ -168,6 +179,13 @@ function notModelled(text: string): UnplacedFinding {
 
 export function withCatalog(cluster: ClusterState, catalog: Catalog | undefined): ClusterState {
   return catalog ? { ...cluster, catalog } : cluster
+}
+
+/** The object, unless the API server itself refuses it. */
+export function getAdmitted({ seen, findings }: ServedRequest): JsonObject | undefined {
+  return findings.some(({ verdict }) => verdict === 'fail')
+    ? undefined
+    : (seen?.object ?? undefined)
 }
 
 function findObjections({

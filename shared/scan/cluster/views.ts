@@ -1,0 +1,127 @@
+import type { ClusterState } from '../../apiserver/context.ts'
+import { getName } from '../../apiserver/fields.ts'
+import { getIdentity } from '../../apiserver/input/cluster.ts'
+import type { ClusterEntry } from '../../apiserver/server/cluster.ts'
+import { loadUsable } from '../../apiserver/server/load.ts'
+import type { InputObject } from '../../apiserver/source.ts'
+import type { AdmissionChain } from '../../apiserver/types.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
+import type { ScanInput } from '../input.ts'
+import {
+  findForeignLimits,
+  findUnknownReason,
+  groupDisputes,
+  reportDisputes,
+  withDisputedPolicies,
+} from './applies.ts'
+import { applyPolicies, type PolicyInForce } from './bindings.ts'
+import { createParamTest, type GivenObject } from './gather.ts'
+import { DEFINITION, getKind, isAdmissionRule } from './kinds.ts'
+import type { ResolvedObjects } from './name-conflicts.ts'
+
+/** The cluster as one apply finds it. */
+export interface ClusterView {
+  chain: AdmissionChain
+  applied: readonly PolicyInForce[]
+  /** Why the API server's verdict on a write is unknown: other applies disagree about an object. */
+  findUnknownReason(namespace: string, resource: string): string | undefined
+}
+
+/** What all applies have in common. */
+interface SharedCluster {
+  chain: AdmissionChain
+  entries: readonly ClusterEntry[]
+  applied: readonly PolicyInForce[]
+  given: readonly GivenObject[]
+}
+
+/** Lays the objects of each apply over the shared cluster, which is built only once. */
+export class ClusterViews {
+  readonly #shared: SharedCluster
+  readonly #resolved: ResolvedObjects
+  readonly #diagnostics: ScanDiagnostics
+  readonly #foreign: ReturnType<typeof findForeignLimits>
+  readonly #disputes: ReturnType<typeof groupDisputes>
+  readonly #disputedRules: ResolvedObjects['disputes']
+  readonly #rules: readonly InputObject[]
+  readonly #rulesAndParams: readonly GivenObject[]
+  readonly #isParam: (input: InputObject) => boolean
+
+  constructor(
+    shared: SharedCluster,
+    resolved: ResolvedObjects,
+    input: ScanInput,
+    diagnostics: ScanDiagnostics,
+  ) {
+    const { given, entries } = shared
+    this.#shared = shared
+    this.#resolved = resolved
+    this.#diagnostics = diagnostics
+    this.#foreign = findForeignLimits(given, input)
+    this.#disputes = groupDisputes(resolved.disputes)
+    this.#disputedRules = resolved.disputes.filter(({ rival }) => isAdmissionRule(rival))
+    this.#rules = entries.filter(isAdmissionRule)
+    this.#isParam = createParamTest(given.filter(isAdmissionRule))
+    this.#rulesAndParams = given.filter((each) => isAdmissionRule(each) || this.#isParam(each))
+    reportDisputes(resolved.disputes, input, diagnostics)
+  }
+
+  async get(apply: string): Promise<ClusterView> {
+    const own = this.#resolved.own.get(apply)
+    const foreign = this.#foreign.get(apply)
+    const { chain, applied } = own ? await this.#load(own) : this.#shared
+    return {
+      chain: foreign ? { ...chain, cluster: withoutObjects(chain.cluster, foreign) } : chain,
+      applied: withDisputedPolicies(
+        applied,
+        this.#disputedRules.filter(({ applies }) => !applies.has(apply)),
+      ),
+      findUnknownReason: (namespace, resource) => {
+        const open = this.#disputes
+          .get(namespace)
+          ?.filter(
+            ({ applies, rival }) => !applies.has(apply) && !foreign?.has(getIdentity(rival.object)),
+          )
+        return open && findUnknownReason(open, resource)
+      },
+    }
+  }
+
+  async #load(own: readonly GivenObject[]): Promise<Omit<ClusterView, 'findUnknownReason'>> {
+    const { cluster: base, admit } = this.#shared.chain
+    const hasRules = own.some(isAdmissionRule)
+    const replaced = new Set(own.map(({ object }) => getIdentity(object)))
+    const others = hasRules
+      ? this.#rules.filter(({ object }) => !replaced.has(getIdentity(object)))
+      : []
+    const { minor, isComplete } = base
+    const loaded = await loadUsable({ objects: [...own, ...others], minor, isComplete, base })
+    const { cluster } = loaded.chain
+    this.#diagnostics.take(loaded)
+    for (const each of loaded.entries) checkFields(each, this.#diagnostics)
+    const chain = hasRules ? loaded.chain : { cluster, admit }
+    const isBound = (each: GivenObject) => getKind(each) === DEFINITION || this.#isParam(each)
+    if (!hasRules && !own.some(isBound)) return { chain, applied: this.#shared.applied }
+    const rules = { usable: hasRules ? loaded.entries : this.#rules, given: this.#rulesAndParams }
+    return { chain, applied: applyPolicies(rules, cluster, this.#diagnostics) }
+  }
+}
+
+function withoutObjects(cluster: ClusterState, identities: ReadonlySet<string>): ClusterState {
+  return {
+    ...cluster,
+    list: (resource, namespace) =>
+      cluster.list(resource, namespace).filter((each) => !identities.has(getIdentity(each))),
+  }
+}
+
+/** kubectl refuses these, and a misspelled `matchConditions` would change every verdict. */
+export function checkFields(input: ClusterEntry, diagnostics: ScanDiagnostics): void {
+  const { object, locate, unknownFields = [] } = input
+  for (const path of isAdmissionRule(input) ? unknownFields : []) {
+    diagnostics.addError(
+      `${getKind(input)} ${JSON.stringify(getName(object))}: unknown field "${path}"`,
+      locate?.(path),
+    )
+  }
+}
