@@ -1,5 +1,5 @@
 import type { UserInfo } from '../admission/types.ts'
-import type { InputError, InputObject } from '../apiserver/source.ts'
+import type { InputError, InputObject, InputPlace } from '../apiserver/source.ts'
 import type { JsonObject } from '../json.ts'
 import type { FieldSteps, RenderSource, ScanNotice, ScanRegion } from './report.ts'
 
@@ -18,6 +18,8 @@ export interface Rendering {
   sources: readonly ScanFile[]
   /** Gives a rendered object the places and the comments of its source. */
   trace(manifest: ScanManifest): ScanManifest
+  /** Moves the place of an error in the text to its source. */
+  tracePlace?(place: InputPlace): InputPlace
 }
 
 /** A kustomization or chart without output. It is reported as unknown. */

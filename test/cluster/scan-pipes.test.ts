@@ -55,9 +55,4 @@ describe.skipIf(['helm', 'kustomize', 'kubectl'].some(isMissing))('scan after a 
       expect(await scanAfter(producer, '- base -p immutable.yaml')).toMatchObject(expected)
     },
   )
-
-  test('a chart that is not rendered is one error', async () => {
-    const { errors } = await scanAfter(`${CHART}; true`, 'web base -p immutable.yaml')
-    expect(errors).toEqual([expect.stringContaining('helm template web |')])
-  })
 })

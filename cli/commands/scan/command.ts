@@ -13,6 +13,10 @@ export function scanCommand(cli: Cli): Command {
     .addOption(repeatable('--exclude <pattern>', 'leave out files, in the syntax of .gitignore'))
     .addOption(repeatable('--skip-kind <kind>', 'do not check this Kind or Kind.group'))
     .option('--render', 'build kustomizations and charts with your kustomize, kubectl or helm')
+    .addOption(repeatable('--values <[chart=]file>', 'with --render: a values file for a chart'))
+    .addOption(
+      repeatable('--release <[chart=]name>', "with --render: the name of a chart's release"),
+    )
     .option('--fix', 'edit the files where a fix is certain')
     .option('--dry-run', 'with --fix: print a diff instead')
     .addOption(

@@ -10,6 +10,7 @@ import type { GatheredInput, ScanJob } from './job.ts'
 import { getLibraryPaths } from './library/source.ts'
 import type { OpenedImages } from './options.ts'
 import { renderSources } from './render/sources.ts'
+import { parseValuesOption } from './sources/charts.ts'
 import { IGNORE_FILE } from './sources/exclusions.ts'
 import { SourceGatherer } from './sources/gather.ts'
 import { isStream, resolveRealPath, statIfThere, toDiskPath } from './sources/paths.ts'
@@ -29,18 +30,22 @@ export async function readScanInput(
     baseline = [],
     registry = [],
   } = flags
-  const used = [project.paths, getLibraryPaths(library), registry].flat()
+  const values = (flags.values ?? []).map(parseValuesOption)
+  const valuesFiles = values.map(({ value }) => value)
+  const used = [project.paths, getLibraryPaths(library), registry, valuesFiles].flat()
   const reserved = used.concat(baseline)
   // The shell may have redirected the report into the folder that is scanned.
   const outputs = [...writtenBy(job), '/dev/stdout', '/dev/stderr']
   const written = outputs.map((file) => path.basename(resolveRealPath(file)))
   for (const each of reserved)
     watch?.tree(each, (name) => MANIFEST_NAME.test(name) && !written.includes(name))
-  const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, watch })
+  const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, values, watch })
   const found = await io.killable(() => gatherer.gather({ files: paths, policies, old }))
   const libraries = await io.killable(() => getLibraries(job))
+  const minor = settings.minor ?? parseMinor(project.kubernetes)
   // Rendering is not killable, because it has temporary folders to remove.
-  const { files, unrendered } = await renderSources(job, gatherer, found.files, watch)
+  const rendered = await renderSources(job, gatherer, found.files, { watch, minor })
+  const { files, unrendered, notices = [] } = rendered
   refuseInterrupted(io.signal)
   const sources = [gatherer.kustomizations, listSources(files)].flat()
   const read = [...Object.values(found), sources, project.policies, libraries.files].flat()
@@ -56,11 +61,12 @@ export async function readScanInput(
     libraries: libraries.files,
     baseline: await io.killable(() => getBaseline(job)),
     isForBaseline: flags.writeBaseline !== undefined,
-    minor: settings.minor ?? parseMinor(project.kubernetes),
+    minor,
     errors: omissions.errors(),
     notices: [
       ...project.notices,
       ...libraries.notices,
+      ...notices,
       ...omissions.notices(flags.verbose === true),
     ],
   }

@@ -36,6 +36,8 @@ export interface ScanFlags {
   exclude?: string[]
   skipKind?: string[]
   render?: true
+  values?: string[]
+  release?: string[]
   fix?: true
   dryRun?: true
   watch?: true
@@ -76,6 +78,8 @@ export function toScanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
   const contradiction = findContradiction(flags, operation)
   if (contradiction !== undefined) throw badInput(contradiction)
   if (flags.dryRun && !flags.fix) throw badInput('--dry-run needs --fix')
+  if (flags.values && !flags.render) throw badInput('--values needs --render')
+  if (flags.release && !flags.render) throw badInput('--release needs --render')
   // A made-up name could pass a check that the real one fails.
   if (flags.group && !flags.user) throw badInput('--group needs --user')
   return {

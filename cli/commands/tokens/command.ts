@@ -3,6 +3,7 @@ import { isAlias, isMap, isNode, isSeq, type Node, visit, type YAMLMap } from 'y
 import { configOption } from '#cli/common/config-option.ts'
 import type { Cli, ExitCode, Format } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
+import { quoteForShell } from '#cli/common/shell.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
 import { findConfigIn } from '#cli/config/default-path.ts'
 import { checkConfig } from '#cli/config/files.ts'
@@ -138,11 +139,6 @@ function webhooksInvocation(config: Config, { cluster: name, config: file }: Tok
 
 function configFlag(file: string): string {
   return file === findConfigIn('.')?.file ? '' : ` --config ${quoteForShell(file)}`
-}
-
-/** Quotes a string for the shell if necessary. */
-function quoteForShell(text: string): string {
-  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 
 function getImageReview(config: Config, cluster: string): ClusterConfig['imageReview'] {

@@ -25,7 +25,8 @@ export function* readManifests(
   let template: string | undefined
   for (const each of kinds ? eachObjectOfKinds(name, text, kinds) : eachObject(name, text)) {
     if ('message' in each) {
-      yield each
+      const place = each.place && rendered?.tracePlace?.(each.place)
+      yield place ? { ...each, place } : each
       continue
     }
     // The comments of a List are read once for all its items.

@@ -8,15 +8,16 @@ import { decodeText } from '#cli/files/encoding.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
+import { ChartFinder, type ChartOption } from './charts.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
-import { findChart, hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from './known.ts'
+import { hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from './known.ts'
 import {
   findKustomizationsAbove,
   isKustomization,
   isLinkedKustomization,
 } from './kustomizations.ts'
 import { PassedOver } from './omissions.ts'
-import { type DiskPath, isWithin, resolveRealPath, statIfThere, toDiskPath } from './paths.ts'
+import { type DiskPath, isWithin, resolveRealPath, statIfThere } from './paths.ts'
 import { findRepository } from './repository.ts'
 import { findSourceFiles, getPrecision, parseRoot, type SourceRoot } from './walk.ts'
 
@@ -96,6 +97,7 @@ interface Settings {
   /** Files and folders that another part of the scan reads. */
   reserved: readonly string[]
   outputs: readonly string[]
+  values: readonly ChartOption[]
   watch: DiskWatch | undefined
 }
 
@@ -104,6 +106,7 @@ export class SourceGatherer {
   readonly omissions = new PassedOver()
   /** The kustomization files among the scanned paths. */
   readonly kustomizations: DiskPath[] = []
+  readonly charts: ChartFinder
   /** The real paths of the repositories that hold the scanned paths. */
   readonly repositories: string[] = []
   /** The real folder of each scanned path. */
@@ -116,9 +119,10 @@ export class SourceGatherer {
   /** By real path. */
   readonly #claims = new Map<string, { role: Role; root: SourceRoot }>()
 
-  constructor(io: Io, { exclude, reserved, outputs, watch }: Settings) {
+  constructor(io: Io, { exclude, reserved, outputs, values, watch }: Settings) {
     this.#reader = new SourceReader(io, this.omissions)
     this.#exclusions = new Exclusions(exclude, (file) => watch?.file(file))
+    this.charts = new ChartFinder(this.#exclusions, values)
     this.#reserved = reserved.map(resolveRealPath)
     this.#outputs = new Set(outputs.map(resolveRealPath))
     this.#watch = watch
@@ -155,6 +159,21 @@ export class SourceGatherer {
     )
   }
 
+  /** True for an excluded file that a tool has read. It is named in the notice. */
+  exclude({ absolute, name }: DiskPath): boolean {
+    const isExcluded = this.#exclusions.has(absolute, false)
+    if (isExcluded) this.omissions.pass('excluded', name)
+    return isExcluded
+  }
+
+  /** Watches every file of a folder that a tool reads. */
+  watchFolder(real: string): void {
+    this.#watch?.folder(
+      real,
+      (name) => name !== '.git' && !this.#outputs.has(path.join(real, name)),
+    )
+  }
+
   #addFolder({ type, absolute }: SourceRoot): void {
     const folder = type === 'file' ? path.dirname(absolute) : absolute
     const real = resolveRealPath(folder)
@@ -175,7 +194,7 @@ export class SourceGatherer {
     this.#watch?.file(root.absolute)
     if (role === 'files') this.#addFolder(root)
     return this.#filesOf(root, role).flatMap((file) => {
-      if (!this.#claim(file, root, role) || this.#isTemplate(file)) return []
+      if (!this.#claimManifest(file, root, role)) return []
       if (file.real !== file.absolute) this.#watch?.file(file.real)
       const text = this.#reader.file(file)
       if (text === undefined) return []
@@ -233,12 +252,21 @@ export class SourceGatherer {
     return isFree === true
   }
 
-  #isTemplate({ absolute, real }: DiskPath): boolean {
-    const chart = findChart(absolute) ?? findChart(real)
-    if (chart === undefined) return false
-    const { name } = toDiskPath(chart)
+  /** As `#claim`, but also false for a part of a chart. */
+  #claimManifest(file: DiskPath, root: SourceRoot, role: Role): boolean {
+    // A values file leads to its chart even if `--values` has reserved it.
+    const isPart = role === 'files' && this.charts.take(file, root)
+    if (!this.#claim(file, root, role)) return false
+    if (isPart) this.omissions.pass('parts of a chart', file.name)
+    return role === 'files' ? !isPart : !this.#isTemplate(file)
+  }
+
+  /** Only the scanned paths are rendered, not those of `--policies` and `--old`. */
+  #isTemplate(file: DiskPath): boolean {
+    const name = this.charts.getChartOfTemplate(file)
+    if (name === undefined) return false
     this.omissions.addError(
-      `${name} is a Helm chart, whose templates must be rendered first: run "helm template ${name} | countersign scan -", or leave them out with --exclude '${path.posix.join(name, '**/templates')}'`,
+      `${name} is a Helm chart, whose templates must be rendered first: save the output of "helm template ${name}" and name that file, or leave them out with --exclude '${path.posix.join(name, '**/templates')}'`,
     )
     return true
   }

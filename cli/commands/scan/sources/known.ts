@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { parseGroupVersion } from '#shared/apiserver/api-version.ts'
 import { editDistance } from '#shared/edit-distance.ts'
@@ -100,23 +99,4 @@ function hasKeyLike(outline: Outline, word: string): boolean {
       Math.abs(key.length - word.length) <= MAX_KEY_EDITS &&
       editDistance(key.toLowerCase(), word) <= MAX_KEY_EDITS,
   )
-}
-
-/** The folder of the Helm chart that renders this file, if it is a template. */
-export function findChart(absolute: string): string | undefined {
-  if (!absolute.includes('templates')) return undefined
-  for (const { index } of absolute.matchAll(/[\\/]templates[\\/]/g)) {
-    const folder = absolute.slice(0, index)
-    if (isChart(folder)) return outermost(folder)
-  }
-  return undefined
-}
-
-function outermost(chart: string): string {
-  const { dir, base } = path.parse(path.dirname(chart))
-  return base === 'charts' && isChart(dir) ? outermost(dir) : chart
-}
-
-function isChart(folder: string): boolean {
-  return existsSync(path.join(folder, 'Chart.yaml'))
 }

@@ -16,6 +16,8 @@ type Reason =
   | 'patches and other inputs of a kustomization'
   | 'patches that no kustomization uses'
   | 'Flux Kustomizations whose path is not among the scanned files'
+  | 'parts of a chart'
+  | 'library charts and charts without templates'
   | 'used by the scan'
 
 /** Collects the files that were found but not scanned. */

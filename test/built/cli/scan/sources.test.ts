@@ -113,7 +113,7 @@ describe('input that cannot be used', () => {
     })
   })
 
-  test.each(['', `${A} web/templates/a.yaml`])('in "%s" a chart is one error', async (line) => {
+  test.each(['', `${A} web/templates/a.yaml`])('in "%s" a chart is unknown', async (line) => {
     const { report } = folderWith({
       [A]: good(),
       'web/Chart.yaml': 'apiVersion: v2',
@@ -122,8 +122,9 @@ describe('input that cannot be used', () => {
       'web/charts/db/templates/a.yaml': '{{ if }}',
       'templates/plain.yaml': good('plain'),
     })
-    const fault = expect.stringContaining('"helm template web | countersign scan -"')
-    expect(await report(line)).toMatchObject({ code: 2, faults: [fault] })
+    expect(await report(line)).toMatchObject({ code: 2, faults: [] })
+    const fault = expect.stringContaining('"helm template web"')
+    expect(await report(`${A} --old web`)).toMatchObject({ code: 2, faults: [fault] })
     expect(await report(`${line} --exclude web/**/templates`)).toMatchObject({ code: 0 })
   })
 })

@@ -1,0 +1,101 @@
+import path from 'node:path'
+import { badInput } from '#cli/common/errors.ts'
+import { readInput } from '#cli/common/input.ts'
+import type { Io } from '#cli/common/io.ts'
+import { quoteForShell } from '#cli/common/shell.ts'
+import { isChart, splitChartOption } from '../../sources/charts.ts'
+import { type DiskPath, isWithin, toDiskPath } from '../../sources/paths.ts'
+import { RELEASE_NAME, type RootChart } from './roots.ts'
+
+/** How one chart would be installed. */
+export interface Release {
+  chart: RootChart
+  name: string
+  /** Later files win. */
+  values: { file: DiskPath; text: string }[]
+}
+
+/** Gives each `--values` and `--release` to its chart. Throws `CONFIG_INVALID`. */
+export async function planReleases(
+  io: Io,
+  charts: readonly RootChart[],
+  flags: { values?: string[]; release?: string[] },
+): Promise<Release[]> {
+  const releases = charts.map((chart): Release => ({ chart, name: chart.release, values: [] }))
+  for (const typed of flags.release ?? []) {
+    const { chart, value } = splitChartOption(typed)
+    const option = `--release ${typed}`
+    if (!RELEASE_NAME.test(value))
+      throw badInput(`${option}: a name has at most 53 lowercase letters, digits, "-" and "."`)
+    const release = pickRelease(releases, chart, option, 'NAME')
+    if (release) release.name = value
+  }
+  for (const typed of flags.values ?? []) {
+    const { chart, value } = splitChartOption(typed)
+    const option = `--values ${typed}`
+    const file = toDiskPath(value)
+    const holder = findChartAbove(file.absolute)
+    const release = pickRelease(releases, chart ?? holder, option, 'FILE')
+    if (release === undefined) continue
+    refuseLinkOut(file, release.chart.repository, option)
+    release.values.push({ file, text: (await readInput(io, value)).text })
+  }
+  return releases
+}
+
+/**
+ * The values of one chart would make another render what nobody installs, so none is guessed.
+ * Undefined for a chart outside the scanned paths, which vary when a hook names changed files.
+ */
+function pickRelease(
+  releases: readonly Release[],
+  folder: string | undefined,
+  option: string,
+  what: string,
+): Release | undefined {
+  const real = folder === undefined ? undefined : toDiskPath(folder).real
+  const [only, second] = releases.filter(({ chart }) => !real || chart.folder.real === real)
+  if (only && !second) return only
+  if (only) {
+    const example = `${only.chart.folder.name}=${what}`
+    throw badInput(`${option}: the scan has ${releases.length} charts; name one, as in ${example}`)
+  }
+  if (real === undefined) throw badInput(`${option}: the scan has no chart`)
+  if (!isChart(real)) throw badInput(`${option}: ${folder} has no Chart.yaml`)
+  const parent = releases.find(({ chart }) =>
+    isWithin(real, path.join(chart.folder.real, 'charts')),
+  )
+  if (parent) throw badInput(`${option}: ${folder} is a subchart; name ${parent.chart.folder.name}`)
+  return undefined
+}
+
+/** The nearest chart that holds a file, unless that is a subchart. */
+function findChartAbove(file: string): string | undefined {
+  const folder = path.dirname(file)
+  if (folder === file) return undefined
+  const isSubchart = path.basename(path.dirname(folder)) === 'charts' && isChart(`${folder}/../..`)
+  return isChart(folder) && !isSubchart ? folder : findChartAbove(folder)
+}
+
+/** A pull request can replace a file that the workflow names by a link. */
+function refuseLinkOut({ absolute, real }: DiskPath, repository: string, option: string): void {
+  const isInside = (file: string) =>
+    isWithin(file, repository) && !path.relative(repository, file).split(path.sep).includes('.git')
+  if (isInside(real)) return
+  for (let folder = path.dirname(absolute); folder !== path.dirname(folder); ) {
+    if (toDiskPath(folder).real === repository)
+      throw badInput(`${option}: it is a link that leaves the repository's files`)
+    folder = path.dirname(folder)
+  }
+}
+
+/** The command with which a user renders and scans the chart. */
+export function formatCommand({ chart, name, values }: Release): string {
+  const options = values.map(({ file }) => ` -f ${quotePath(file.name)}`).join('')
+  return `helm template ${name} ${quotePath(chart.folder.name)}${options} --include-crds | countersign scan -`
+}
+
+/** A folder's name must not become an option of the command. */
+export function quotePath(name: string): string {
+  return quoteForShell(name.replace(/^-/, './-'))
+}
