@@ -82,7 +82,8 @@ function rank(policy: ScanPolicy | undefined): number {
 /** Tells apart the causes of one policy, or those of all undecided checks. */
 function getKey(finding: ScanFinding): string {
   const { policy, check, message, fields } = finding
-  if (isUnrendered(finding)) return check
+  // Such a message starts with its reason, and goes on with details and a command.
+  if (isUnrendered(finding)) return `${check}\n${message.split(/[.:;] /, 1)[0]}`
   if (getStatus(finding) === 'unknown') return getAdvice(message) || message
   if (policy !== API_SERVER) return check
   // One stage of the API server has many checks, which only their fields or messages tell apart.

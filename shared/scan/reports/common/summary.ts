@@ -131,7 +131,7 @@ export function formatFigures(report: ScanReport, summary: ScanSummary): string[
       `Not rendered, and so not checked: ${formatUnrendered(unrendered)}.${controls.length > 0 ? ' There is no score without them.' : ''}`,
     `Verdicts, one per object and policy: ${formatCounts(counts)}.`,
     repeats > 0 &&
-      `Shown with the same finding of another kustomization or chart: ${counted(repeats, 'finding')}.`,
+      `Overlays or charts share findings, which are shown once: ${counted(repeats, 'repeat')} left out.`,
     formatScore(summary),
     unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,
     findings.fixable > 0 &&

@@ -26,7 +26,10 @@ export function* renderUndecided(causes: readonly Cause[], printer: Printer): Ge
       yield* formatList(
         printer,
         items,
-        (item) => formatItem(item, printer) + formatNote(getNote(cause, item), printer),
+        (item) =>
+          INDENT +
+          paintPlace(printer, item.found[0].finding.place) +
+          formatNote(getNote(cause, item), printer),
       )
     } else {
       yield formatEntry(printer, 'unknown', message)

@@ -159,6 +159,7 @@ describe('rendered objects', async () => {
       const text = await rendered(format, shared)
       expect(text).toContain(SUBJECT)
       expect(text).toContain('3 failures')
+      if (format !== 'sarif') expect(text).toContain('shown once: 2 repeats left out.')
       if (format === 'html') expect(text.match(/^\["fail"|^\[0,/gm)).toHaveLength(1)
       else if (format === 'sarif') expect(JSON.parse(text).runs[0].results).toHaveLength(1)
       else expect(text.match(/fix: set/g)).toHaveLength(1)
@@ -206,6 +207,16 @@ describe('what was not rendered', async () => {
     for (const index of [0, 1, 2])
       expect(text).toMatch(new RegExp(`app${index}.*render-${index}`, 's'))
     expect(text).not.toMatch(/Score: |"score"/)
+  })
+
+  test('each reason is a cause of its own', async () => {
+    const other = { ...unrendered[0]!, message: 'it has a remote base: https://example.com' }
+    const more = { unrendered: [other, ...unrendered.slice(1)] }
+    const text = await rendered('text', await sample(pod('a'), [NO_PRIVILEGE], more))
+    expect(text.match(/(?<=^unknown not rendered: ).*\n.*/gm)).toEqual([
+      '1 kustomization and 1 chart\n        its tool is missing',
+      '1 kustomization\n        it has a remote base: https://example.com',
+    ])
   })
 
   test('it is one cause, and no object', async () => {
