@@ -18,6 +18,9 @@ export interface TypeSchema {
   patchStrategy?: string
   patchMergeKey?: string
   default?: JsonValue
+  /** Only for built-in kinds: the field is in its parent's `required`, and its `enum`. */
+  isRequired?: boolean
+  values?: readonly string[]
 }
 
 /** A value that does not fit its field, with the message of the API server's decoder. */

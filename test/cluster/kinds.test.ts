@@ -195,6 +195,10 @@ function expectSchema(
   for (const [name, member] of Object.entries(properties)) {
     const field = fields.get(name)
     if (field.type === 'scalar') expect(field.default, `${path}.${name}`).toBe(member.default)
+    expect([field.isRequired ?? false, (field.items ?? field).values], `${path}.${name}`).toEqual([
+      theirs.required?.includes(name) ?? false,
+      (member.items ?? member).enum,
+    ])
     expectSchema(field, member, `${path}.${name}`, visited)
   }
 }

@@ -94,12 +94,11 @@ function definitionOf(name, schema, declarationOf) {
     throw new Error(`OpenAPI and the Go source disagree about the fields of ${name}`)
   }
   const head = schema?.['x-kubernetes-map-type'] === 'atomic' ? 'atomic-struct' : 'struct'
-  return [head, ...fields.map((field) => fieldText(field, schema?.properties[field.name]))].join(
-    ' ',
-  )
+  return [head, ...fields.map((field) => fieldText(field, schema))].join(' ')
 }
 
-function fieldText({ name, type, options }, property = {}) {
+function fieldText({ name, type, options }, parent) {
+  const property = parent?.properties[name] ?? {}
   const isOptional = options.includes('omitempty')
   const listType = property['x-kubernetes-list-type']
   // OpenAPI also gives zero values as defaults, which the type implies.
@@ -111,6 +110,8 @@ function fieldText({ name, type, options }, property = {}) {
     patch: property['x-kubernetes-patch-strategy'],
     by: property['x-kubernetes-patch-merge-key'],
     default: hasDefault ? JSON.stringify(property.default) : undefined,
+    required: parent?.required?.includes(name) ? '' : undefined,
+    enum: (property.items ?? property).enum?.map(encodeURIComponent),
   }).flatMap(([key, value]) => (value === undefined ? [] : `;${key}=${value}`))
   // In JSON, a time with omitzero behaves as a pointer does.
   const pointer = options.includes('omitzero') ? '*' : ''

@@ -123,82 +123,82 @@ flowcontrol.apiserver.k8s.io/v1 prioritylevelconfigurations/status Cluster get,p
 
 /** A line per type; see go/types.ts. */
 export const TYPES: string = `
-admissionregistration/v1.AuditAnnotation struct key:string valueExpression:string
-admissionregistration/v1.ExpressionWarning struct fieldRef:string warning:string
+admissionregistration/v1.AuditAnnotation struct key:string;required= valueExpression:string;required=
+admissionregistration/v1.ExpressionWarning struct fieldRef:string;required= warning:string;required=
 admissionregistration/v1.FailurePolicyType string
-admissionregistration/v1.MatchCondition struct name:string expression:string
+admissionregistration/v1.MatchCondition struct name:string;required= expression:string;required=
 admissionregistration/v1.MatchPolicyType string
-admissionregistration/v1.MatchResources atomic-struct namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector resourceRules?:[]NamedRuleWithOperations excludeResourceRules?:[]NamedRuleWithOperations matchPolicy?:*MatchPolicyType
-admissionregistration/v1.MutatingWebhook struct name:string clientConfig:WebhookClientConfig rules?:[]RuleWithOperations failurePolicy?:*FailurePolicyType matchPolicy?:*MatchPolicyType namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector sideEffects:*SideEffectClass timeoutSeconds?:*int32 admissionReviewVersions:[]string reinvocationPolicy?:*ReinvocationPolicyType matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name
+admissionregistration/v1.MatchResources atomic-struct namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector resourceRules?:[]NamedRuleWithOperations excludeResourceRules?:[]NamedRuleWithOperations matchPolicy?:*MatchPolicyType;enum=Equivalent,Exact
+admissionregistration/v1.MutatingWebhook struct name:string;required= clientConfig:WebhookClientConfig;required= rules?:[]RuleWithOperations failurePolicy?:*FailurePolicyType;enum=Fail,Ignore matchPolicy?:*MatchPolicyType;enum=Equivalent,Exact namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector sideEffects:*SideEffectClass;required=;enum=None,NoneOnDryRun,Some,Unknown timeoutSeconds?:*int32 admissionReviewVersions:[]string;required= reinvocationPolicy?:*ReinvocationPolicyType matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name
 admissionregistration/v1.MutatingWebhookConfiguration struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta webhooks?:[]MutatingWebhook;as=map;keys=name;patch=merge;by=name
-admissionregistration/v1.NamedRuleWithOperations atomic-struct resourceNames?:[]string operations?:[]OperationType apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*ScopeType
+admissionregistration/v1.NamedRuleWithOperations atomic-struct resourceNames?:[]string operations?:[]OperationType;enum=*,CONNECT,CREATE,DELETE,UPDATE apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*ScopeType
 admissionregistration/v1.OperationType string
 admissionregistration/v1.ParamKind atomic-struct apiVersion?:string kind?:string
 admissionregistration/v1.ParamRef atomic-struct name?:string namespace?:string selector?:*meta/v1.LabelSelector parameterNotFoundAction?:*ParameterNotFoundActionType
 admissionregistration/v1.ParameterNotFoundActionType string
 admissionregistration/v1.ReinvocationPolicyType string
-admissionregistration/v1.RuleWithOperations struct operations?:[]OperationType apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*ScopeType
+admissionregistration/v1.RuleWithOperations struct operations?:[]OperationType;enum=*,CONNECT,CREATE,DELETE,UPDATE apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*ScopeType
 admissionregistration/v1.ScopeType string
-admissionregistration/v1.ServiceReference struct namespace:string name:string path?:*string port?:*int32
+admissionregistration/v1.ServiceReference struct namespace:string;required= name:string;required= path?:*string port?:*int32
 admissionregistration/v1.SideEffectClass string
 admissionregistration/v1.TypeChecking struct expressionWarnings?:[]ExpressionWarning
 admissionregistration/v1.ValidatingAdmissionPolicy struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:ValidatingAdmissionPolicySpec status?:ValidatingAdmissionPolicyStatus
 admissionregistration/v1.ValidatingAdmissionPolicyBinding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:ValidatingAdmissionPolicyBindingSpec
-admissionregistration/v1.ValidatingAdmissionPolicyBindingSpec struct policyName?:string paramRef?:*ParamRef matchResources?:*MatchResources validationActions?:[]ValidationAction;as=set
-admissionregistration/v1.ValidatingAdmissionPolicySpec struct paramKind?:*ParamKind matchConstraints?:*MatchResources validations?:[]Validation failurePolicy?:*FailurePolicyType auditAnnotations?:[]AuditAnnotation matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name variables?:[]Variable;as=map;keys=name;patch=merge;by=name
+admissionregistration/v1.ValidatingAdmissionPolicyBindingSpec struct policyName?:string paramRef?:*ParamRef matchResources?:*MatchResources validationActions?:[]ValidationAction;as=set;enum=Audit,Deny,Warn
+admissionregistration/v1.ValidatingAdmissionPolicySpec struct paramKind?:*ParamKind matchConstraints?:*MatchResources validations?:[]Validation failurePolicy?:*FailurePolicyType;enum=Fail,Ignore auditAnnotations?:[]AuditAnnotation matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name variables?:[]Variable;as=map;keys=name;patch=merge;by=name
 admissionregistration/v1.ValidatingAdmissionPolicyStatus struct observedGeneration?:int64 typeChecking?:*TypeChecking conditions?:[]meta/v1.Condition;as=map;keys=type
-admissionregistration/v1.ValidatingWebhook struct name:string clientConfig:WebhookClientConfig rules?:[]RuleWithOperations failurePolicy?:*FailurePolicyType matchPolicy?:*MatchPolicyType namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector sideEffects:*SideEffectClass timeoutSeconds?:*int32 admissionReviewVersions:[]string matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name
+admissionregistration/v1.ValidatingWebhook struct name:string;required= clientConfig:WebhookClientConfig;required= rules?:[]RuleWithOperations failurePolicy?:*FailurePolicyType;enum=Fail,Ignore matchPolicy?:*MatchPolicyType;enum=Equivalent,Exact namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector sideEffects:*SideEffectClass;required=;enum=None,NoneOnDryRun,Some,Unknown timeoutSeconds?:*int32 admissionReviewVersions:[]string;required= matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name
 admissionregistration/v1.ValidatingWebhookConfiguration struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta webhooks?:[]ValidatingWebhook;as=map;keys=name;patch=merge;by=name
-admissionregistration/v1.Validation struct expression:string message?:string reason?:*meta/v1.StatusReason messageExpression?:string
+admissionregistration/v1.Validation struct expression:string;required= message?:string reason?:*meta/v1.StatusReason messageExpression?:string
 admissionregistration/v1.ValidationAction string
-admissionregistration/v1.Variable atomic-struct name:string expression:string
+admissionregistration/v1.Variable atomic-struct name:string;required= expression:string;required=
 admissionregistration/v1.WebhookClientConfig struct url?:*string service?:*ServiceReference caBundle?:[]byte
 admissionregistration/v1alpha1.ApplyConfiguration struct expression?:string
 admissionregistration/v1alpha1.FailurePolicyType string
 admissionregistration/v1alpha1.JSONPatch struct expression?:string
 admissionregistration/v1alpha1.MatchCondition admissionregistration/v1.MatchCondition
 admissionregistration/v1alpha1.MatchPolicyType string
-admissionregistration/v1alpha1.MatchResources atomic-struct namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector resourceRules?:[]NamedRuleWithOperations excludeResourceRules?:[]NamedRuleWithOperations matchPolicy?:*MatchPolicyType
+admissionregistration/v1alpha1.MatchResources atomic-struct namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector resourceRules?:[]NamedRuleWithOperations excludeResourceRules?:[]NamedRuleWithOperations matchPolicy?:*MatchPolicyType;enum=Equivalent,Exact
 admissionregistration/v1alpha1.MutatingAdmissionPolicy struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:MutatingAdmissionPolicySpec
 admissionregistration/v1alpha1.MutatingAdmissionPolicyBinding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:MutatingAdmissionPolicyBindingSpec
 admissionregistration/v1alpha1.MutatingAdmissionPolicyBindingSpec struct policyName?:string paramRef?:*ParamRef matchResources?:*MatchResources
-admissionregistration/v1alpha1.MutatingAdmissionPolicySpec struct paramKind?:*ParamKind matchConstraints?:*MatchResources variables?:[]Variable mutations?:[]Mutation failurePolicy?:*FailurePolicyType matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name reinvocationPolicy?:admissionregistration/v1.ReinvocationPolicyType
-admissionregistration/v1alpha1.Mutation struct patchType:PatchType applyConfiguration?:*ApplyConfiguration jsonPatch?:*JSONPatch
-admissionregistration/v1alpha1.NamedRuleWithOperations atomic-struct resourceNames?:[]string operations?:[]admissionregistration/v1.OperationType apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*admissionregistration/v1.ScopeType
+admissionregistration/v1alpha1.MutatingAdmissionPolicySpec struct paramKind?:*ParamKind matchConstraints?:*MatchResources variables?:[]Variable mutations?:[]Mutation failurePolicy?:*FailurePolicyType;enum=Fail,Ignore matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name reinvocationPolicy?:admissionregistration/v1.ReinvocationPolicyType
+admissionregistration/v1alpha1.Mutation struct patchType:PatchType;required=;enum=ApplyConfiguration,JSONPatch applyConfiguration?:*ApplyConfiguration jsonPatch?:*JSONPatch
+admissionregistration/v1alpha1.NamedRuleWithOperations atomic-struct resourceNames?:[]string operations?:[]admissionregistration/v1.OperationType;enum=*,CONNECT,CREATE,DELETE,UPDATE apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*admissionregistration/v1.ScopeType
 admissionregistration/v1alpha1.ParamKind atomic-struct apiVersion?:string kind?:string
-admissionregistration/v1alpha1.ParamRef atomic-struct name?:string namespace?:string selector?:*meta/v1.LabelSelector parameterNotFoundAction?:*ParameterNotFoundActionType
+admissionregistration/v1alpha1.ParamRef atomic-struct name?:string namespace?:string selector?:*meta/v1.LabelSelector parameterNotFoundAction?:*ParameterNotFoundActionType;enum=Allow,Deny
 admissionregistration/v1alpha1.ParameterNotFoundActionType string
 admissionregistration/v1alpha1.PatchType string
-admissionregistration/v1alpha1.Variable struct name:string expression:string
+admissionregistration/v1alpha1.Variable struct name:string;required= expression:string;required=
 admissionregistration/v1beta1.ApplyConfiguration struct expression?:string
 admissionregistration/v1beta1.FailurePolicyType string
 admissionregistration/v1beta1.JSONPatch struct expression?:string
-admissionregistration/v1beta1.MatchCondition struct name:string expression:string
+admissionregistration/v1beta1.MatchCondition struct name:string;required= expression:string;required=
 admissionregistration/v1beta1.MatchPolicyType string
 admissionregistration/v1beta1.MatchResources atomic-struct namespaceSelector?:*meta/v1.LabelSelector objectSelector?:*meta/v1.LabelSelector resourceRules?:[]NamedRuleWithOperations excludeResourceRules?:[]NamedRuleWithOperations matchPolicy?:*MatchPolicyType
 admissionregistration/v1beta1.MutatingAdmissionPolicy struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:MutatingAdmissionPolicySpec
 admissionregistration/v1beta1.MutatingAdmissionPolicyBinding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:MutatingAdmissionPolicyBindingSpec
 admissionregistration/v1beta1.MutatingAdmissionPolicyBindingSpec struct policyName?:string paramRef?:*ParamRef matchResources?:*MatchResources
 admissionregistration/v1beta1.MutatingAdmissionPolicySpec struct paramKind?:*ParamKind matchConstraints?:*MatchResources variables?:[]Variable mutations?:[]Mutation failurePolicy?:*FailurePolicyType matchConditions?:[]MatchCondition;as=map;keys=name;patch=merge;by=name reinvocationPolicy?:admissionregistration/v1.ReinvocationPolicyType
-admissionregistration/v1beta1.Mutation struct patchType:PatchType applyConfiguration?:*ApplyConfiguration jsonPatch?:*JSONPatch
-admissionregistration/v1beta1.NamedRuleWithOperations atomic-struct resourceNames?:[]string operations?:[]admissionregistration/v1.OperationType apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*admissionregistration/v1.ScopeType
+admissionregistration/v1beta1.Mutation struct patchType:PatchType;required=;enum=ApplyConfiguration,JSONPatch applyConfiguration?:*ApplyConfiguration jsonPatch?:*JSONPatch
+admissionregistration/v1beta1.NamedRuleWithOperations atomic-struct resourceNames?:[]string operations?:[]admissionregistration/v1.OperationType;enum=*,CONNECT,CREATE,DELETE,UPDATE apiGroups?:[]string apiVersions?:[]string resources?:[]string scope?:*admissionregistration/v1.ScopeType
 admissionregistration/v1beta1.ParamKind atomic-struct apiVersion?:string kind?:string
 admissionregistration/v1beta1.ParamRef atomic-struct name?:string namespace?:string selector?:*meta/v1.LabelSelector parameterNotFoundAction?:*ParameterNotFoundActionType
 admissionregistration/v1beta1.ParameterNotFoundActionType string
 admissionregistration/v1beta1.PatchType string
-admissionregistration/v1beta1.Variable atomic-struct name:string expression:string
+admissionregistration/v1beta1.Variable atomic-struct name:string;required= expression:string;required=
 apiextensions/v1.ConditionStatus string
 apiextensions/v1.ConversionStrategyType string
-apiextensions/v1.CustomResourceColumnDefinition struct name:string type:string format?:string description?:string priority?:int32 jsonPath:string
-apiextensions/v1.CustomResourceConversion struct strategy:ConversionStrategyType webhook?:*WebhookConversion
-apiextensions/v1.CustomResourceDefinition struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CustomResourceDefinitionSpec status?:CustomResourceDefinitionStatus
-apiextensions/v1.CustomResourceDefinitionCondition struct type:CustomResourceDefinitionConditionType status:ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+apiextensions/v1.CustomResourceColumnDefinition struct name:string;required= type:string;required= format?:string description?:string priority?:int32 jsonPath:string;required=
+apiextensions/v1.CustomResourceConversion struct strategy:ConversionStrategyType;required= webhook?:*WebhookConversion
+apiextensions/v1.CustomResourceDefinition struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CustomResourceDefinitionSpec;required= status?:CustomResourceDefinitionStatus
+apiextensions/v1.CustomResourceDefinitionCondition struct type:CustomResourceDefinitionConditionType;required= status:ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 apiextensions/v1.CustomResourceDefinitionConditionType string
-apiextensions/v1.CustomResourceDefinitionNames struct plural:string singular?:string shortNames?:[]string kind:string listKind?:string categories?:[]string
-apiextensions/v1.CustomResourceDefinitionSpec struct group:string names:CustomResourceDefinitionNames scope:ResourceScope versions:[]CustomResourceDefinitionVersion conversion?:*CustomResourceConversion preserveUnknownFields?:bool
+apiextensions/v1.CustomResourceDefinitionNames struct plural:string;required= singular?:string shortNames?:[]string kind:string;required= listKind?:string categories?:[]string
+apiextensions/v1.CustomResourceDefinitionSpec struct group:string;required= names:CustomResourceDefinitionNames;required= scope:ResourceScope;required= versions:[]CustomResourceDefinitionVersion;required= conversion?:*CustomResourceConversion preserveUnknownFields?:bool
 apiextensions/v1.CustomResourceDefinitionStatus struct conditions:[]CustomResourceDefinitionCondition;as=map;keys=type acceptedNames:CustomResourceDefinitionNames storedVersions:[]string
-apiextensions/v1.CustomResourceDefinitionVersion struct name:string served:bool storage:bool deprecated?:bool deprecationWarning?:*string schema?:*CustomResourceValidation subresources?:*CustomResourceSubresources additionalPrinterColumns?:[]CustomResourceColumnDefinition selectableFields?:[]SelectableField
-apiextensions/v1.CustomResourceSubresourceScale struct specReplicasPath:string statusReplicasPath:string labelSelectorPath?:*string
+apiextensions/v1.CustomResourceDefinitionVersion struct name:string;required= served:bool;required= storage:bool;required= deprecated?:bool deprecationWarning?:*string schema?:*CustomResourceValidation subresources?:*CustomResourceSubresources additionalPrinterColumns?:[]CustomResourceColumnDefinition selectableFields?:[]SelectableField
+apiextensions/v1.CustomResourceSubresourceScale struct specReplicasPath:string;required= statusReplicasPath:string;required= labelSelectorPath?:*string
 apiextensions/v1.CustomResourceSubresourceStatus struct
 apiextensions/v1.CustomResourceSubresources struct status?:*CustomResourceSubresourceStatus scale?:*CustomResourceSubresourceScale
 apiextensions/v1.CustomResourceValidation struct openAPIV3Schema?:*JSONSchemaProps
@@ -209,88 +209,88 @@ apiextensions/v1.JSONSchemaDependencies map[string]JSONSchemaPropsOrStringArray
 apiextensions/v1.JSONSchemaProps struct id?:string $schema?:JSONSchemaURL $ref?:*string description?:string type?:string format?:string title?:string default?:*JSON maximum?:*float64 exclusiveMaximum?:bool minimum?:*float64 exclusiveMinimum?:bool maxLength?:*int64 minLength?:*int64 pattern?:string maxItems?:*int64 minItems?:*int64 uniqueItems?:bool multipleOf?:*float64 enum?:[]JSON maxProperties?:*int64 minProperties?:*int64 required?:[]string items?:*JSONSchemaPropsOrArray allOf?:[]JSONSchemaProps oneOf?:[]JSONSchemaProps anyOf?:[]JSONSchemaProps not?:*JSONSchemaProps properties?:map[string]JSONSchemaProps additionalProperties?:*JSONSchemaPropsOrBool patternProperties?:map[string]JSONSchemaProps dependencies?:JSONSchemaDependencies additionalItems?:*JSONSchemaPropsOrBool definitions?:JSONSchemaDefinitions externalDocs?:*ExternalDocumentation example?:*JSON nullable?:bool x-kubernetes-preserve-unknown-fields?:*bool x-kubernetes-embedded-resource?:bool x-kubernetes-int-or-string?:bool x-kubernetes-list-map-keys?:[]string x-kubernetes-list-type?:*string x-kubernetes-map-type?:*string x-kubernetes-validations?:ValidationRules;as=map;keys=rule;patch=merge;by=rule
 apiextensions/v1.JSONSchemaURL string
 apiextensions/v1.ResourceScope string
-apiextensions/v1.SelectableField struct jsonPath:string
-apiextensions/v1.ServiceReference struct namespace:string name:string path?:*string port?:*int32
-apiextensions/v1.ValidationRule struct rule:string message?:string messageExpression?:string reason?:*FieldValueErrorReason fieldPath?:string optionalOldSelf?:*bool
+apiextensions/v1.SelectableField struct jsonPath:string;required=
+apiextensions/v1.ServiceReference struct namespace:string;required= name:string;required= path?:*string port?:*int32
+apiextensions/v1.ValidationRule struct rule:string;required= message?:string messageExpression?:string reason?:*FieldValueErrorReason;enum=FieldValueDuplicate,FieldValueForbidden,FieldValueInvalid,FieldValueRequired fieldPath?:string optionalOldSelf?:*bool
 apiextensions/v1.ValidationRules []ValidationRule
 apiextensions/v1.WebhookClientConfig struct url?:*string service?:*ServiceReference caBundle?:[]byte
-apiextensions/v1.WebhookConversion struct clientConfig?:*WebhookClientConfig conversionReviewVersions:[]string
+apiextensions/v1.WebhookConversion struct clientConfig?:*WebhookClientConfig conversionReviewVersions:[]string;required=
 apiregistration/v1.APIService struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:APIServiceSpec status?:APIServiceStatus
-apiregistration/v1.APIServiceCondition struct type:APIServiceConditionType status:ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+apiregistration/v1.APIServiceCondition struct type:APIServiceConditionType;required= status:ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 apiregistration/v1.APIServiceConditionType string
-apiregistration/v1.APIServiceSpec struct service?:*ServiceReference group?:string version?:string insecureSkipTLSVerify?:bool caBundle?:[]byte groupPriorityMinimum:int32 versionPriority:int32
+apiregistration/v1.APIServiceSpec struct service?:*ServiceReference group?:string version?:string insecureSkipTLSVerify?:bool caBundle?:[]byte groupPriorityMinimum:int32;required= versionPriority:int32;required=
 apiregistration/v1.APIServiceStatus struct conditions?:[]APIServiceCondition;as=map;keys=type;patch=merge;by=type
 apiregistration/v1.ConditionStatus string
 apiregistration/v1.ServiceReference struct namespace?:string name?:string port?:*int32
-apps/v1.ControllerRevision struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta data?:runtime.RawExtension revision:int64
+apps/v1.ControllerRevision struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta data?:runtime.RawExtension revision:int64;required=
 apps/v1.DaemonSet struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:DaemonSetSpec status?:DaemonSetStatus
-apps/v1.DaemonSetCondition struct type:DaemonSetConditionType status:core/v1.ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+apps/v1.DaemonSetCondition struct type:DaemonSetConditionType;required= status:core/v1.ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 apps/v1.DaemonSetConditionType string
-apps/v1.DaemonSetSpec struct selector:*meta/v1.LabelSelector template:core/v1.PodTemplateSpec updateStrategy?:DaemonSetUpdateStrategy minReadySeconds?:int32 revisionHistoryLimit?:*int32
-apps/v1.DaemonSetStatus struct currentNumberScheduled:int32 numberMisscheduled:int32 desiredNumberScheduled:int32 numberReady:int32 observedGeneration?:int64 updatedNumberScheduled?:int32 numberAvailable?:int32 numberUnavailable?:int32 collisionCount?:*int32 conditions?:[]DaemonSetCondition;as=map;keys=type;patch=merge;by=type
-apps/v1.DaemonSetUpdateStrategy struct type?:DaemonSetUpdateStrategyType rollingUpdate?:*RollingUpdateDaemonSet
+apps/v1.DaemonSetSpec struct selector:*meta/v1.LabelSelector;required= template:core/v1.PodTemplateSpec;required= updateStrategy?:DaemonSetUpdateStrategy minReadySeconds?:int32 revisionHistoryLimit?:*int32
+apps/v1.DaemonSetStatus struct currentNumberScheduled:int32;required= numberMisscheduled:int32;required= desiredNumberScheduled:int32;required= numberReady:int32;required= observedGeneration?:int64 updatedNumberScheduled?:int32 numberAvailable?:int32 numberUnavailable?:int32 collisionCount?:*int32 conditions?:[]DaemonSetCondition;as=map;keys=type;patch=merge;by=type
+apps/v1.DaemonSetUpdateStrategy struct type?:DaemonSetUpdateStrategyType;enum=OnDelete,RollingUpdate rollingUpdate?:*RollingUpdateDaemonSet
 apps/v1.DaemonSetUpdateStrategyType string
 apps/v1.Deployment struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:DeploymentSpec status?:DeploymentStatus
-apps/v1.DeploymentCondition struct type:DeploymentConditionType status:core/v1.ConditionStatus lastUpdateTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
+apps/v1.DeploymentCondition struct type:DeploymentConditionType;required= status:core/v1.ConditionStatus;required= lastUpdateTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
 apps/v1.DeploymentConditionType string
-apps/v1.DeploymentSpec struct replicas?:*int32 selector:*meta/v1.LabelSelector template:core/v1.PodTemplateSpec strategy?:DeploymentStrategy;patch=retainKeys minReadySeconds?:int32 revisionHistoryLimit?:*int32 paused?:bool progressDeadlineSeconds?:*int32
+apps/v1.DeploymentSpec struct replicas?:*int32 selector:*meta/v1.LabelSelector;required= template:core/v1.PodTemplateSpec;required= strategy?:DeploymentStrategy;patch=retainKeys minReadySeconds?:int32 revisionHistoryLimit?:*int32 paused?:bool progressDeadlineSeconds?:*int32
 apps/v1.DeploymentStatus struct observedGeneration?:int64 replicas?:int32 updatedReplicas?:int32 readyReplicas?:int32 availableReplicas?:int32 unavailableReplicas?:int32 terminatingReplicas?:*int32 conditions?:[]DeploymentCondition;as=map;keys=type;patch=merge;by=type collisionCount?:*int32
-apps/v1.DeploymentStrategy struct type?:DeploymentStrategyType rollingUpdate?:*RollingUpdateDeployment
+apps/v1.DeploymentStrategy struct type?:DeploymentStrategyType;enum=Recreate,RollingUpdate rollingUpdate?:*RollingUpdateDeployment
 apps/v1.DeploymentStrategyType string
 apps/v1.PersistentVolumeClaimRetentionPolicyType string
 apps/v1.PodManagementPolicyType string
 apps/v1.ReplicaSet struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:ReplicaSetSpec status?:ReplicaSetStatus
-apps/v1.ReplicaSetCondition struct type:ReplicaSetConditionType status:core/v1.ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+apps/v1.ReplicaSetCondition struct type:ReplicaSetConditionType;required= status:core/v1.ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 apps/v1.ReplicaSetConditionType string
-apps/v1.ReplicaSetSpec struct replicas?:*int32 minReadySeconds?:int32 selector:*meta/v1.LabelSelector template?:core/v1.PodTemplateSpec
-apps/v1.ReplicaSetStatus struct replicas:int32 fullyLabeledReplicas?:int32 readyReplicas?:int32 availableReplicas?:int32 terminatingReplicas?:*int32 observedGeneration?:int64 conditions?:[]ReplicaSetCondition;as=map;keys=type;patch=merge;by=type
+apps/v1.ReplicaSetSpec struct replicas?:*int32 minReadySeconds?:int32 selector:*meta/v1.LabelSelector;required= template?:core/v1.PodTemplateSpec
+apps/v1.ReplicaSetStatus struct replicas:int32;required= fullyLabeledReplicas?:int32 readyReplicas?:int32 availableReplicas?:int32 terminatingReplicas?:*int32 observedGeneration?:int64 conditions?:[]ReplicaSetCondition;as=map;keys=type;patch=merge;by=type
 apps/v1.RollingUpdateDaemonSet struct maxUnavailable?:*intstr.IntOrString maxSurge?:*intstr.IntOrString
 apps/v1.RollingUpdateDeployment struct maxUnavailable?:*intstr.IntOrString maxSurge?:*intstr.IntOrString
 apps/v1.RollingUpdateStatefulSetStrategy struct partition?:*int32 maxUnavailable?:*intstr.IntOrString
 apps/v1.StatefulSet struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:StatefulSetSpec status?:StatefulSetStatus
-apps/v1.StatefulSetCondition struct type:StatefulSetConditionType status:core/v1.ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+apps/v1.StatefulSetCondition struct type:StatefulSetConditionType;required= status:core/v1.ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 apps/v1.StatefulSetConditionType string
 apps/v1.StatefulSetOrdinals struct start:int32
 apps/v1.StatefulSetPersistentVolumeClaimRetentionPolicy struct whenDeleted?:PersistentVolumeClaimRetentionPolicyType whenScaled?:PersistentVolumeClaimRetentionPolicyType
-apps/v1.StatefulSetSpec struct replicas?:*int32 selector:*meta/v1.LabelSelector template:core/v1.PodTemplateSpec volumeClaimTemplates?:[]core/v1.PersistentVolumeClaim serviceName:string podManagementPolicy?:PodManagementPolicyType updateStrategy?:StatefulSetUpdateStrategy revisionHistoryLimit?:*int32 minReadySeconds?:int32 persistentVolumeClaimRetentionPolicy?:*StatefulSetPersistentVolumeClaimRetentionPolicy ordinals?:*StatefulSetOrdinals
-apps/v1.StatefulSetStatus struct observedGeneration?:int64 replicas:int32 readyReplicas?:int32 currentReplicas?:int32 updatedReplicas?:int32 currentRevision?:string updateRevision?:string collisionCount?:*int32 conditions?:[]StatefulSetCondition;as=map;keys=type;patch=merge;by=type availableReplicas:int32
-apps/v1.StatefulSetUpdateStrategy struct type?:StatefulSetUpdateStrategyType rollingUpdate?:*RollingUpdateStatefulSetStrategy
+apps/v1.StatefulSetSpec struct replicas?:*int32 selector:*meta/v1.LabelSelector;required= template:core/v1.PodTemplateSpec;required= volumeClaimTemplates?:[]core/v1.PersistentVolumeClaim serviceName:string podManagementPolicy?:PodManagementPolicyType;enum=OrderedReady,Parallel updateStrategy?:StatefulSetUpdateStrategy revisionHistoryLimit?:*int32 minReadySeconds?:int32 persistentVolumeClaimRetentionPolicy?:*StatefulSetPersistentVolumeClaimRetentionPolicy ordinals?:*StatefulSetOrdinals
+apps/v1.StatefulSetStatus struct observedGeneration?:int64 replicas:int32;required= readyReplicas?:int32 currentReplicas?:int32 updatedReplicas?:int32 currentRevision?:string updateRevision?:string collisionCount?:*int32 conditions?:[]StatefulSetCondition;as=map;keys=type;patch=merge;by=type availableReplicas:int32
+apps/v1.StatefulSetUpdateStrategy struct type?:StatefulSetUpdateStrategyType;enum=OnDelete,RollingUpdate rollingUpdate?:*RollingUpdateStatefulSetStrategy
 apps/v1.StatefulSetUpdateStrategyType string
 authentication/v1.BoundObjectReference struct kind?:string apiVersion?:string name?:string uid?:types.UID
 authentication/v1.ExtraValue []string
 authentication/v1.SelfSubjectReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta status?:SelfSubjectReviewStatus
 authentication/v1.SelfSubjectReviewStatus struct userInfo?:UserInfo
-authentication/v1.TokenRequest struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:TokenRequestSpec status?:TokenRequestStatus
-authentication/v1.TokenRequestSpec struct audiences:[]string expirationSeconds:*int64 boundObjectRef:*BoundObjectReference
-authentication/v1.TokenRequestStatus struct token:string expirationTimestamp:meta/v1.Time
-authentication/v1.TokenReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:TokenReviewSpec status?:TokenReviewStatus
+authentication/v1.TokenRequest struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:TokenRequestSpec;required= status?:TokenRequestStatus
+authentication/v1.TokenRequestSpec struct audiences:[]string;required= expirationSeconds:*int64 boundObjectRef:*BoundObjectReference
+authentication/v1.TokenRequestStatus struct token:string;required= expirationTimestamp:meta/v1.Time;required=
+authentication/v1.TokenReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:TokenReviewSpec;required= status?:TokenReviewStatus
 authentication/v1.TokenReviewSpec struct token?:string audiences?:[]string
 authentication/v1.TokenReviewStatus struct authenticated?:bool user?:UserInfo audiences?:[]string error?:string
 authentication/v1.UserInfo struct username?:string uid?:string groups?:[]string extra?:map[string]ExtraValue
 authorization/v1.ExtraValue []string
 authorization/v1.FieldSelectorAttributes struct rawSelector?:string requirements?:[]meta/v1.FieldSelectorRequirement
 authorization/v1.LabelSelectorAttributes struct rawSelector?:string requirements?:[]meta/v1.LabelSelectorRequirement
-authorization/v1.LocalSubjectAccessReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SubjectAccessReviewSpec status?:SubjectAccessReviewStatus
+authorization/v1.LocalSubjectAccessReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SubjectAccessReviewSpec;required= status?:SubjectAccessReviewStatus
 authorization/v1.NonResourceAttributes struct path?:string verb?:string
-authorization/v1.NonResourceRule struct verbs:[]string nonResourceURLs?:[]string
+authorization/v1.NonResourceRule struct verbs:[]string;required= nonResourceURLs?:[]string
 authorization/v1.ResourceAttributes struct namespace?:string verb?:string group?:string version?:string resource?:string subresource?:string name?:string fieldSelector?:*FieldSelectorAttributes labelSelector?:*LabelSelectorAttributes
-authorization/v1.ResourceRule struct verbs:[]string apiGroups?:[]string resources?:[]string resourceNames?:[]string
-authorization/v1.SelfSubjectAccessReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SelfSubjectAccessReviewSpec status?:SubjectAccessReviewStatus
+authorization/v1.ResourceRule struct verbs:[]string;required= apiGroups?:[]string resources?:[]string resourceNames?:[]string
+authorization/v1.SelfSubjectAccessReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SelfSubjectAccessReviewSpec;required= status?:SubjectAccessReviewStatus
 authorization/v1.SelfSubjectAccessReviewSpec struct resourceAttributes?:*ResourceAttributes nonResourceAttributes?:*NonResourceAttributes
-authorization/v1.SelfSubjectRulesReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SelfSubjectRulesReviewSpec status?:SubjectRulesReviewStatus
+authorization/v1.SelfSubjectRulesReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SelfSubjectRulesReviewSpec;required= status?:SubjectRulesReviewStatus
 authorization/v1.SelfSubjectRulesReviewSpec struct namespace?:string
-authorization/v1.SubjectAccessReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SubjectAccessReviewSpec status?:SubjectAccessReviewStatus
+authorization/v1.SubjectAccessReview struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:SubjectAccessReviewSpec;required= status?:SubjectAccessReviewStatus
 authorization/v1.SubjectAccessReviewSpec struct resourceAttributes?:*ResourceAttributes nonResourceAttributes?:*NonResourceAttributes user?:string groups?:[]string extra?:map[string]ExtraValue uid?:string
-authorization/v1.SubjectAccessReviewStatus struct allowed:bool denied?:bool reason?:string evaluationError?:string
-authorization/v1.SubjectRulesReviewStatus struct resourceRules:[]ResourceRule nonResourceRules:[]NonResourceRule incomplete:bool evaluationError?:string
+authorization/v1.SubjectAccessReviewStatus struct allowed:bool;required= denied?:bool reason?:string evaluationError?:string
+authorization/v1.SubjectRulesReviewStatus struct resourceRules:[]ResourceRule;required= nonResourceRules:[]NonResourceRule;required= incomplete:bool;required= evaluationError?:string
 autoscaling/v1.ContainerResourceMetricSource struct name:core/v1.ResourceName targetAverageUtilization?:*int32 targetAverageValue?:*resource.Quantity container:string
 autoscaling/v1.ContainerResourceMetricStatus struct name:core/v1.ResourceName currentAverageUtilization?:*int32 currentAverageValue:resource.Quantity container:string
-autoscaling/v1.CrossVersionObjectReference atomic-struct kind:string name:string apiVersion?:string
+autoscaling/v1.CrossVersionObjectReference atomic-struct kind:string;required= name:string;required= apiVersion?:string
 autoscaling/v1.ExternalMetricSource struct metricName:string metricSelector?:*meta/v1.LabelSelector targetValue?:*resource.Quantity targetAverageValue?:*resource.Quantity
 autoscaling/v1.ExternalMetricStatus struct metricName:string metricSelector?:*meta/v1.LabelSelector currentValue:resource.Quantity currentAverageValue?:*resource.Quantity
 autoscaling/v1.HorizontalPodAutoscaler struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:HorizontalPodAutoscalerSpec status?:HorizontalPodAutoscalerStatus
-autoscaling/v1.HorizontalPodAutoscalerSpec struct scaleTargetRef:CrossVersionObjectReference minReplicas?:*int32 maxReplicas:int32 targetCPUUtilizationPercentage?:*int32
-autoscaling/v1.HorizontalPodAutoscalerStatus struct observedGeneration?:*int64 lastScaleTime?:*meta/v1.Time currentReplicas:int32 desiredReplicas:int32 currentCPUUtilizationPercentage?:*int32
+autoscaling/v1.HorizontalPodAutoscalerSpec struct scaleTargetRef:CrossVersionObjectReference;required= minReplicas?:*int32 maxReplicas:int32;required= targetCPUUtilizationPercentage?:*int32
+autoscaling/v1.HorizontalPodAutoscalerStatus struct observedGeneration?:*int64 lastScaleTime?:*meta/v1.Time currentReplicas:int32;required= desiredReplicas:int32;required= currentCPUUtilizationPercentage?:*int32
 autoscaling/v1.MetricSourceType string
 autoscaling/v1.MetricSpec struct type:MetricSourceType object?:*ObjectMetricSource pods?:*PodsMetricSource resource?:*ResourceMetricSource containerResource?:*ContainerResourceMetricSource external?:*ExternalMetricSource
 autoscaling/v1.MetricStatus struct type:MetricSourceType object?:*ObjectMetricStatus pods?:*PodsMetricStatus resource?:*ResourceMetricStatus containerResource?:*ContainerResourceMetricStatus external?:*ExternalMetricStatus
@@ -302,59 +302,59 @@ autoscaling/v1.ResourceMetricSource struct name:core/v1.ResourceName targetAvera
 autoscaling/v1.ResourceMetricStatus struct name:core/v1.ResourceName currentAverageUtilization?:*int32 currentAverageValue:resource.Quantity
 autoscaling/v1.Scale struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:ScaleSpec status?:ScaleStatus
 autoscaling/v1.ScaleSpec struct replicas?:int32;default=0
-autoscaling/v1.ScaleStatus struct replicas:int32 selector?:string
-autoscaling/v2.ContainerResourceMetricSource struct name:core/v1.ResourceName target:MetricTarget container:string
-autoscaling/v2.ContainerResourceMetricStatus struct name:core/v1.ResourceName current:MetricValueStatus container:string
-autoscaling/v2.CrossVersionObjectReference struct kind:string name:string apiVersion?:string
-autoscaling/v2.ExternalMetricSource struct metric:MetricIdentifier target:MetricTarget
-autoscaling/v2.ExternalMetricStatus struct metric:MetricIdentifier current:MetricValueStatus
-autoscaling/v2.HPAScalingPolicy struct type:HPAScalingPolicyType value:int32 periodSeconds:int32
+autoscaling/v1.ScaleStatus struct replicas:int32;required= selector?:string
+autoscaling/v2.ContainerResourceMetricSource struct name:core/v1.ResourceName;required= target:MetricTarget;required= container:string;required=
+autoscaling/v2.ContainerResourceMetricStatus struct name:core/v1.ResourceName;required= current:MetricValueStatus;required= container:string;required=
+autoscaling/v2.CrossVersionObjectReference struct kind:string;required= name:string;required= apiVersion?:string
+autoscaling/v2.ExternalMetricSource struct metric:MetricIdentifier;required= target:MetricTarget;required=
+autoscaling/v2.ExternalMetricStatus struct metric:MetricIdentifier;required= current:MetricValueStatus;required=
+autoscaling/v2.HPAScalingPolicy struct type:HPAScalingPolicyType;required= value:int32;required= periodSeconds:int32;required=
 autoscaling/v2.HPAScalingPolicyType string
 autoscaling/v2.HPAScalingRules struct stabilizationWindowSeconds?:*int32 selectPolicy?:*ScalingPolicySelect policies?:[]HPAScalingPolicy tolerance?:*resource.Quantity
 autoscaling/v2.HorizontalPodAutoscaler struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:HorizontalPodAutoscalerSpec status?:HorizontalPodAutoscalerStatus
 autoscaling/v2.HorizontalPodAutoscalerBehavior struct scaleUp?:*HPAScalingRules scaleDown?:*HPAScalingRules
-autoscaling/v2.HorizontalPodAutoscalerCondition struct type:HorizontalPodAutoscalerConditionType status:core/v1.ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+autoscaling/v2.HorizontalPodAutoscalerCondition struct type:HorizontalPodAutoscalerConditionType;required= status:core/v1.ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 autoscaling/v2.HorizontalPodAutoscalerConditionType string
-autoscaling/v2.HorizontalPodAutoscalerSpec struct scaleTargetRef:CrossVersionObjectReference minReplicas?:*int32 maxReplicas:int32 metrics?:[]MetricSpec behavior?:*HorizontalPodAutoscalerBehavior
-autoscaling/v2.HorizontalPodAutoscalerStatus struct observedGeneration?:*int64 lastScaleTime?:*meta/v1.Time currentReplicas?:int32 desiredReplicas:int32 currentMetrics:[]MetricStatus conditions?:[]HorizontalPodAutoscalerCondition;as=map;keys=type;patch=merge;by=type
-autoscaling/v2.MetricIdentifier struct name:string selector?:*meta/v1.LabelSelector
+autoscaling/v2.HorizontalPodAutoscalerSpec struct scaleTargetRef:CrossVersionObjectReference;required= minReplicas?:*int32 maxReplicas:int32;required= metrics?:[]MetricSpec behavior?:*HorizontalPodAutoscalerBehavior
+autoscaling/v2.HorizontalPodAutoscalerStatus struct observedGeneration?:*int64 lastScaleTime?:*meta/v1.Time currentReplicas?:int32 desiredReplicas:int32;required= currentMetrics:[]MetricStatus conditions?:[]HorizontalPodAutoscalerCondition;as=map;keys=type;patch=merge;by=type
+autoscaling/v2.MetricIdentifier struct name:string;required= selector?:*meta/v1.LabelSelector
 autoscaling/v2.MetricSourceType string
-autoscaling/v2.MetricSpec struct type:MetricSourceType object?:*ObjectMetricSource pods?:*PodsMetricSource resource?:*ResourceMetricSource containerResource?:*ContainerResourceMetricSource external?:*ExternalMetricSource
-autoscaling/v2.MetricStatus struct type:MetricSourceType object?:*ObjectMetricStatus pods?:*PodsMetricStatus resource?:*ResourceMetricStatus containerResource?:*ContainerResourceMetricStatus external?:*ExternalMetricStatus
-autoscaling/v2.MetricTarget struct type:MetricTargetType value?:*resource.Quantity averageValue?:*resource.Quantity averageUtilization?:*int32
+autoscaling/v2.MetricSpec struct type:MetricSourceType;required= object?:*ObjectMetricSource pods?:*PodsMetricSource resource?:*ResourceMetricSource containerResource?:*ContainerResourceMetricSource external?:*ExternalMetricSource
+autoscaling/v2.MetricStatus struct type:MetricSourceType;required= object?:*ObjectMetricStatus pods?:*PodsMetricStatus resource?:*ResourceMetricStatus containerResource?:*ContainerResourceMetricStatus external?:*ExternalMetricStatus
+autoscaling/v2.MetricTarget struct type:MetricTargetType;required= value?:*resource.Quantity averageValue?:*resource.Quantity averageUtilization?:*int32
 autoscaling/v2.MetricTargetType string
 autoscaling/v2.MetricValueStatus struct value?:*resource.Quantity averageValue?:*resource.Quantity averageUtilization?:*int32
-autoscaling/v2.ObjectMetricSource struct describedObject:CrossVersionObjectReference target:MetricTarget metric:MetricIdentifier
-autoscaling/v2.ObjectMetricStatus struct metric:MetricIdentifier current:MetricValueStatus describedObject:CrossVersionObjectReference
-autoscaling/v2.PodsMetricSource struct metric:MetricIdentifier target:MetricTarget
-autoscaling/v2.PodsMetricStatus struct metric:MetricIdentifier current:MetricValueStatus
-autoscaling/v2.ResourceMetricSource struct name:core/v1.ResourceName target:MetricTarget
-autoscaling/v2.ResourceMetricStatus struct name:core/v1.ResourceName current:MetricValueStatus
+autoscaling/v2.ObjectMetricSource struct describedObject:CrossVersionObjectReference;required= target:MetricTarget;required= metric:MetricIdentifier;required=
+autoscaling/v2.ObjectMetricStatus struct metric:MetricIdentifier;required= current:MetricValueStatus;required= describedObject:CrossVersionObjectReference;required=
+autoscaling/v2.PodsMetricSource struct metric:MetricIdentifier;required= target:MetricTarget;required=
+autoscaling/v2.PodsMetricStatus struct metric:MetricIdentifier;required= current:MetricValueStatus;required=
+autoscaling/v2.ResourceMetricSource struct name:core/v1.ResourceName;required= target:MetricTarget;required=
+autoscaling/v2.ResourceMetricStatus struct name:core/v1.ResourceName;required= current:MetricValueStatus;required=
 autoscaling/v2.ScalingPolicySelect string
 batch/v1.CompletionMode string
 batch/v1.ConcurrencyPolicy string
 batch/v1.CronJob struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:CronJobSpec status?:CronJobStatus
-batch/v1.CronJobSpec struct schedule:string timeZone?:*string startingDeadlineSeconds?:*int64 concurrencyPolicy?:ConcurrencyPolicy suspend?:*bool jobTemplate:JobTemplateSpec successfulJobsHistoryLimit?:*int32 failedJobsHistoryLimit?:*int32
+batch/v1.CronJobSpec struct schedule:string;required= timeZone?:*string startingDeadlineSeconds?:*int64 concurrencyPolicy?:ConcurrencyPolicy;enum=Allow,Forbid,Replace suspend?:*bool jobTemplate:JobTemplateSpec;required= successfulJobsHistoryLimit?:*int32 failedJobsHistoryLimit?:*int32
 batch/v1.CronJobStatus struct active?:[]core/v1.ObjectReference lastScheduleTime?:*meta/v1.Time lastSuccessfulTime?:*meta/v1.Time
 batch/v1.Job struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:JobSpec status?:JobStatus
-batch/v1.JobCondition struct type:JobConditionType status:core/v1.ConditionStatus lastProbeTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
+batch/v1.JobCondition struct type:JobConditionType;required= status:core/v1.ConditionStatus;required= lastProbeTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
 batch/v1.JobConditionType string
-batch/v1.JobSpec struct parallelism?:*int32 completions?:*int32 activeDeadlineSeconds?:*int64 podFailurePolicy?:*PodFailurePolicy successPolicy?:*SuccessPolicy backoffLimit?:*int32 backoffLimitPerIndex?:*int32 maxFailedIndexes?:*int32 selector?:*meta/v1.LabelSelector manualSelector?:*bool template:core/v1.PodTemplateSpec ttlSecondsAfterFinished?:*int32 completionMode?:*CompletionMode suspend?:*bool podReplacementPolicy?:*PodReplacementPolicy managedBy?:*string
+batch/v1.JobSpec struct parallelism?:*int32 completions?:*int32 activeDeadlineSeconds?:*int64 podFailurePolicy?:*PodFailurePolicy successPolicy?:*SuccessPolicy backoffLimit?:*int32 backoffLimitPerIndex?:*int32 maxFailedIndexes?:*int32 selector?:*meta/v1.LabelSelector manualSelector?:*bool template:core/v1.PodTemplateSpec;required= ttlSecondsAfterFinished?:*int32 completionMode?:*CompletionMode;enum=Indexed,NonIndexed suspend?:*bool podReplacementPolicy?:*PodReplacementPolicy;enum=Failed,TerminatingOrFailed managedBy?:*string
 batch/v1.JobStatus struct conditions?:[]JobCondition;patch=merge;by=type startTime?:*meta/v1.Time completionTime?:*meta/v1.Time active?:int32 succeeded?:int32 failed?:int32 terminating?:*int32 completedIndexes?:string failedIndexes?:*string uncountedTerminatedPods?:*UncountedTerminatedPods ready?:*int32
 batch/v1.JobTemplateSpec struct metadata?:meta/v1.ObjectMeta spec?:JobSpec
-batch/v1.PodFailurePolicy struct rules:[]PodFailurePolicyRule
+batch/v1.PodFailurePolicy struct rules:[]PodFailurePolicyRule;required=
 batch/v1.PodFailurePolicyAction string
 batch/v1.PodFailurePolicyOnExitCodesOperator string
-batch/v1.PodFailurePolicyOnExitCodesRequirement struct containerName?:*string operator:PodFailurePolicyOnExitCodesOperator values:[]int32;as=set
-batch/v1.PodFailurePolicyOnPodConditionsPattern struct type:core/v1.PodConditionType status:core/v1.ConditionStatus
-batch/v1.PodFailurePolicyRule struct action:PodFailurePolicyAction onExitCodes?:*PodFailurePolicyOnExitCodesRequirement onPodConditions?:[]PodFailurePolicyOnPodConditionsPattern
+batch/v1.PodFailurePolicyOnExitCodesRequirement struct containerName?:*string operator:PodFailurePolicyOnExitCodesOperator;required=;enum=In,NotIn values:[]int32;as=set;required=
+batch/v1.PodFailurePolicyOnPodConditionsPattern struct type:core/v1.PodConditionType;required= status:core/v1.ConditionStatus;required=
+batch/v1.PodFailurePolicyRule struct action:PodFailurePolicyAction;required=;enum=Count,FailIndex,FailJob,Ignore onExitCodes?:*PodFailurePolicyOnExitCodesRequirement onPodConditions?:[]PodFailurePolicyOnPodConditionsPattern
 batch/v1.PodReplacementPolicy string
-batch/v1.SuccessPolicy struct rules:[]SuccessPolicyRule
+batch/v1.SuccessPolicy struct rules:[]SuccessPolicyRule;required=
 batch/v1.SuccessPolicyRule struct succeededIndexes?:*string succeededCount?:*int32
 batch/v1.UncountedTerminatedPods struct succeeded?:[]types.UID;as=set failed?:[]types.UID;as=set
-certificates/v1.CertificateSigningRequest struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CertificateSigningRequestSpec status?:CertificateSigningRequestStatus
-certificates/v1.CertificateSigningRequestCondition struct type:RequestConditionType status:core/v1.ConditionStatus reason?:string message?:string lastUpdateTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time
-certificates/v1.CertificateSigningRequestSpec struct request:[]byte signerName:string expirationSeconds?:*int32 usages?:[]KeyUsage username?:string uid?:string groups?:[]string extra?:map[string]ExtraValue
+certificates/v1.CertificateSigningRequest struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CertificateSigningRequestSpec;required= status?:CertificateSigningRequestStatus
+certificates/v1.CertificateSigningRequestCondition struct type:RequestConditionType;required= status:core/v1.ConditionStatus;required= reason?:string message?:string lastUpdateTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time
+certificates/v1.CertificateSigningRequestSpec struct request:[]byte;required= signerName:string;required= expirationSeconds?:*int32 usages?:[]KeyUsage;enum=any,cert%20sign,client%20auth,code%20signing,content%20commitment,crl%20sign,data%20encipherment,decipher%20only,digital%20signature,email%20protection,encipher%20only,ipsec%20end%20system,ipsec%20tunnel,ipsec%20user,key%20agreement,key%20encipherment,microsoft%20sgc,netscape%20sgc,ocsp%20signing,s%2Fmime,server%20auth,signing,timestamping username?:string uid?:string groups?:[]string extra?:map[string]ExtraValue
 certificates/v1.CertificateSigningRequestStatus struct conditions?:[]CertificateSigningRequestCondition;as=map;keys=type certificate?:[]byte
 certificates/v1.ExtraValue []string
 certificates/v1.KeyUsage string
@@ -362,122 +362,122 @@ certificates/v1.RequestConditionType string
 coordination/v1.CoordinatedLeaseStrategy string
 coordination/v1.Lease struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:LeaseSpec
 coordination/v1.LeaseSpec struct holderIdentity?:*string leaseDurationSeconds?:*int32 acquireTime?:*meta/v1.MicroTime renewTime?:*meta/v1.MicroTime leaseTransitions?:*int32 strategy?:*CoordinatedLeaseStrategy preferredHolder?:*string
-core/v1.AWSElasticBlockStoreVolumeSource struct volumeID:string fsType?:string partition?:int32 readOnly?:bool
+core/v1.AWSElasticBlockStoreVolumeSource struct volumeID:string;required= fsType?:string partition?:int32 readOnly?:bool
 core/v1.Affinity struct nodeAffinity?:*NodeAffinity podAffinity?:*PodAffinity podAntiAffinity?:*PodAntiAffinity
-core/v1.AppArmorProfile struct type:AppArmorProfileType localhostProfile?:*string
+core/v1.AppArmorProfile struct type:AppArmorProfileType;required=;enum=Localhost,RuntimeDefault,Unconfined localhostProfile?:*string
 core/v1.AppArmorProfileType string
-core/v1.AttachedVolume struct name:UniqueVolumeName devicePath:string
+core/v1.AttachedVolume struct name:UniqueVolumeName;required= devicePath:string;required=
 core/v1.AzureDataDiskCachingMode string
 core/v1.AzureDataDiskKind string
-core/v1.AzureDiskVolumeSource struct diskName:string diskURI:string cachingMode?:*AzureDataDiskCachingMode;default="ReadWrite" fsType?:*string;default="ext4" readOnly?:*bool;default=false kind?:*AzureDataDiskKind;default="Shared"
-core/v1.AzureFilePersistentVolumeSource struct secretName:string shareName:string readOnly?:bool secretNamespace:*string
-core/v1.AzureFileVolumeSource struct secretName:string shareName:string readOnly?:bool
-core/v1.Binding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta target:ObjectReference
-core/v1.CSIPersistentVolumeSource struct driver:string volumeHandle:string readOnly?:bool fsType?:string volumeAttributes?:map[string]string controllerPublishSecretRef?:*SecretReference nodeStageSecretRef?:*SecretReference nodePublishSecretRef?:*SecretReference controllerExpandSecretRef?:*SecretReference nodeExpandSecretRef?:*SecretReference
-core/v1.CSIVolumeSource struct driver:string readOnly?:*bool fsType?:*string volumeAttributes?:map[string]string nodePublishSecretRef?:*LocalObjectReference
+core/v1.AzureDiskVolumeSource struct diskName:string;required= diskURI:string;required= cachingMode?:*AzureDataDiskCachingMode;default="ReadWrite";enum=None,ReadOnly,ReadWrite fsType?:*string;default="ext4" readOnly?:*bool;default=false kind?:*AzureDataDiskKind;default="Shared";enum=Dedicated,Managed,Shared
+core/v1.AzureFilePersistentVolumeSource struct secretName:string;required= shareName:string;required= readOnly?:bool secretNamespace:*string
+core/v1.AzureFileVolumeSource struct secretName:string;required= shareName:string;required= readOnly?:bool
+core/v1.Binding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta target:ObjectReference;required=
+core/v1.CSIPersistentVolumeSource struct driver:string;required= volumeHandle:string;required= readOnly?:bool fsType?:string volumeAttributes?:map[string]string controllerPublishSecretRef?:*SecretReference nodeStageSecretRef?:*SecretReference nodePublishSecretRef?:*SecretReference controllerExpandSecretRef?:*SecretReference nodeExpandSecretRef?:*SecretReference
+core/v1.CSIVolumeSource struct driver:string;required= readOnly?:*bool fsType?:*string volumeAttributes?:map[string]string nodePublishSecretRef?:*LocalObjectReference
 core/v1.Capabilities struct add?:[]Capability drop?:[]Capability
 core/v1.Capability string
-core/v1.CephFSPersistentVolumeSource struct monitors:[]string path?:string user?:string secretFile?:string secretRef?:*SecretReference readOnly?:bool
-core/v1.CephFSVolumeSource struct monitors:[]string path?:string user?:string secretFile?:string secretRef?:*LocalObjectReference readOnly?:bool
-core/v1.CinderPersistentVolumeSource struct volumeID:string fsType?:string readOnly?:bool secretRef?:*SecretReference
-core/v1.CinderVolumeSource struct volumeID:string fsType?:string readOnly?:bool secretRef?:*LocalObjectReference
+core/v1.CephFSPersistentVolumeSource struct monitors:[]string;required= path?:string user?:string secretFile?:string secretRef?:*SecretReference readOnly?:bool
+core/v1.CephFSVolumeSource struct monitors:[]string;required= path?:string user?:string secretFile?:string secretRef?:*LocalObjectReference readOnly?:bool
+core/v1.CinderPersistentVolumeSource struct volumeID:string;required= fsType?:string readOnly?:bool secretRef?:*SecretReference
+core/v1.CinderVolumeSource struct volumeID:string;required= fsType?:string readOnly?:bool secretRef?:*LocalObjectReference
 core/v1.ClaimResourceStatus string
 core/v1.ClientIPConfig struct timeoutSeconds?:*int32
-core/v1.ClusterTrustBundleProjection struct name?:*string signerName?:*string labelSelector?:*meta/v1.LabelSelector optional?:*bool path:string
-core/v1.ComponentCondition struct type:ComponentConditionType status:ConditionStatus message?:string error?:string
+core/v1.ClusterTrustBundleProjection struct name?:*string signerName?:*string labelSelector?:*meta/v1.LabelSelector optional?:*bool path:string;required=
+core/v1.ComponentCondition struct type:ComponentConditionType;required= status:ConditionStatus;required= message?:string error?:string
 core/v1.ComponentConditionType string
 core/v1.ComponentStatus struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta conditions?:[]ComponentCondition;as=map;keys=type;patch=merge;by=type
 core/v1.ConditionStatus string
 core/v1.ConfigMap struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta immutable?:*bool data?:map[string]string binaryData?:map[string][]byte
 core/v1.ConfigMapEnvSource struct name?:string;default="" optional?:*bool
-core/v1.ConfigMapKeySelector atomic-struct name?:string;default="" key:string optional?:*bool
-core/v1.ConfigMapNodeConfigSource struct namespace:string name:string uid?:types.UID resourceVersion?:string kubeletConfigKey:string
+core/v1.ConfigMapKeySelector atomic-struct name?:string;default="" key:string;required= optional?:*bool
+core/v1.ConfigMapNodeConfigSource struct namespace:string;required= name:string;required= uid?:types.UID resourceVersion?:string kubeletConfigKey:string;required=
 core/v1.ConfigMapProjection struct name?:string;default="" items?:[]KeyToPath optional?:*bool
 core/v1.ConfigMapVolumeSource struct name?:string;default="" items?:[]KeyToPath defaultMode?:*int32 optional?:*bool
-core/v1.Container struct name:string image?:string command?:[]string args?:[]string workingDir?:string ports?:[]ContainerPort;as=map;keys=containerPort,protocol;patch=merge;by=containerPort envFrom?:[]EnvFromSource env?:[]EnvVar;as=map;keys=name;patch=merge;by=name resources?:ResourceRequirements resizePolicy?:[]ContainerResizePolicy restartPolicy?:*ContainerRestartPolicy restartPolicyRules?:[]ContainerRestartRule volumeMounts?:[]VolumeMount;as=map;keys=mountPath;patch=merge;by=mountPath volumeDevices?:[]VolumeDevice;as=map;keys=devicePath;patch=merge;by=devicePath livenessProbe?:*Probe readinessProbe?:*Probe startupProbe?:*Probe lifecycle?:*Lifecycle terminationMessagePath?:string terminationMessagePolicy?:TerminationMessagePolicy imagePullPolicy?:PullPolicy securityContext?:*SecurityContext stdin?:bool stdinOnce?:bool tty?:bool
-core/v1.ContainerExtendedResourceRequest struct containerName:string resourceName:string requestName:string
+core/v1.Container struct name:string;required= image?:string command?:[]string args?:[]string workingDir?:string ports?:[]ContainerPort;as=map;keys=containerPort,protocol;patch=merge;by=containerPort envFrom?:[]EnvFromSource env?:[]EnvVar;as=map;keys=name;patch=merge;by=name resources?:ResourceRequirements resizePolicy?:[]ContainerResizePolicy restartPolicy?:*ContainerRestartPolicy restartPolicyRules?:[]ContainerRestartRule volumeMounts?:[]VolumeMount;as=map;keys=mountPath;patch=merge;by=mountPath volumeDevices?:[]VolumeDevice;as=map;keys=devicePath;patch=merge;by=devicePath livenessProbe?:*Probe readinessProbe?:*Probe startupProbe?:*Probe lifecycle?:*Lifecycle terminationMessagePath?:string terminationMessagePolicy?:TerminationMessagePolicy;enum=FallbackToLogsOnError,File imagePullPolicy?:PullPolicy;enum=Always,IfNotPresent,Never securityContext?:*SecurityContext stdin?:bool stdinOnce?:bool tty?:bool
+core/v1.ContainerExtendedResourceRequest struct containerName:string;required= resourceName:string;required= requestName:string;required=
 core/v1.ContainerImage struct names:[]string sizeBytes?:int64
-core/v1.ContainerPort struct name?:string hostPort?:int32 containerPort:int32 protocol?:Protocol;default="TCP" hostIP?:string
-core/v1.ContainerResizePolicy struct resourceName:ResourceName restartPolicy:ResourceResizeRestartPolicy
+core/v1.ContainerPort struct name?:string hostPort?:int32 containerPort:int32;required= protocol?:Protocol;default="TCP";enum=SCTP,TCP,UDP hostIP?:string
+core/v1.ContainerResizePolicy struct resourceName:ResourceName;required= restartPolicy:ResourceResizeRestartPolicy;required=
 core/v1.ContainerRestartPolicy string
-core/v1.ContainerRestartRule struct action?:ContainerRestartRuleAction exitCodes?:*ContainerRestartRuleOnExitCodes
+core/v1.ContainerRestartRule struct action?:ContainerRestartRuleAction;required= exitCodes?:*ContainerRestartRuleOnExitCodes
 core/v1.ContainerRestartRuleAction string
-core/v1.ContainerRestartRuleOnExitCodes struct operator?:ContainerRestartRuleOnExitCodesOperator values?:[]int32;as=set
+core/v1.ContainerRestartRuleOnExitCodes struct operator?:ContainerRestartRuleOnExitCodesOperator;required= values?:[]int32;as=set
 core/v1.ContainerRestartRuleOnExitCodesOperator string
 core/v1.ContainerState struct waiting?:*ContainerStateWaiting running?:*ContainerStateRunning terminated?:*ContainerStateTerminated
 core/v1.ContainerStateRunning struct startedAt?:meta/v1.Time
-core/v1.ContainerStateTerminated struct exitCode:int32 signal?:int32 reason?:string message?:string startedAt?:meta/v1.Time finishedAt?:meta/v1.Time containerID?:string
+core/v1.ContainerStateTerminated struct exitCode:int32;required= signal?:int32 reason?:string message?:string startedAt?:meta/v1.Time finishedAt?:meta/v1.Time containerID?:string
 core/v1.ContainerStateWaiting struct reason?:string message?:string
-core/v1.ContainerStatus struct name:string state?:ContainerState lastState?:ContainerState ready:bool restartCount:int32 image:string imageID:string containerID?:string started?:*bool allocatedResources?:ResourceList resources?:*ResourceRequirements volumeMounts?:[]VolumeMountStatus;as=map;keys=mountPath;patch=merge;by=mountPath user?:*ContainerUser allocatedResourcesStatus?:[]ResourceStatus;as=map;keys=name;patch=merge;by=name stopSignal?:*Signal
+core/v1.ContainerStatus struct name:string;required= state?:ContainerState lastState?:ContainerState ready:bool;required= restartCount:int32;required= image:string;required= imageID:string;required= containerID?:string started?:*bool allocatedResources?:ResourceList resources?:*ResourceRequirements volumeMounts?:[]VolumeMountStatus;as=map;keys=mountPath;patch=merge;by=mountPath user?:*ContainerUser allocatedResourcesStatus?:[]ResourceStatus;as=map;keys=name;patch=merge;by=name stopSignal?:*Signal;enum=SIGABRT,SIGALRM,SIGBUS,SIGCHLD,SIGCLD,SIGCONT,SIGFPE,SIGHUP,SIGILL,SIGINT,SIGIO,SIGIOT,SIGKILL,SIGPIPE,SIGPOLL,SIGPROF,SIGPWR,SIGQUIT,SIGRTMAX,SIGRTMAX-1,SIGRTMAX-10,SIGRTMAX-11,SIGRTMAX-12,SIGRTMAX-13,SIGRTMAX-14,SIGRTMAX-2,SIGRTMAX-3,SIGRTMAX-4,SIGRTMAX-5,SIGRTMAX-6,SIGRTMAX-7,SIGRTMAX-8,SIGRTMAX-9,SIGRTMIN,SIGRTMIN%2B1,SIGRTMIN%2B10,SIGRTMIN%2B11,SIGRTMIN%2B12,SIGRTMIN%2B13,SIGRTMIN%2B14,SIGRTMIN%2B15,SIGRTMIN%2B2,SIGRTMIN%2B3,SIGRTMIN%2B4,SIGRTMIN%2B5,SIGRTMIN%2B6,SIGRTMIN%2B7,SIGRTMIN%2B8,SIGRTMIN%2B9,SIGSEGV,SIGSTKFLT,SIGSTOP,SIGSYS,SIGTERM,SIGTRAP,SIGTSTP,SIGTTIN,SIGTTOU,SIGURG,SIGUSR1,SIGUSR2,SIGVTALRM,SIGWINCH,SIGXCPU,SIGXFSZ
 core/v1.ContainerUser struct linux?:*LinuxContainerUser
 core/v1.DNSPolicy string
-core/v1.DaemonEndpoint struct Port:int32
+core/v1.DaemonEndpoint struct Port:int32;required=
 core/v1.DownwardAPIProjection struct items?:[]DownwardAPIVolumeFile
-core/v1.DownwardAPIVolumeFile struct path:string fieldRef?:*ObjectFieldSelector resourceFieldRef?:*ResourceFieldSelector mode?:*int32
+core/v1.DownwardAPIVolumeFile struct path:string;required= fieldRef?:*ObjectFieldSelector resourceFieldRef?:*ResourceFieldSelector mode?:*int32
 core/v1.DownwardAPIVolumeSource struct items?:[]DownwardAPIVolumeFile defaultMode?:*int32
 core/v1.EmptyDirVolumeSource struct medium?:StorageMedium sizeLimit?:*resource.Quantity
-core/v1.EndpointAddress atomic-struct ip:string hostname?:string nodeName?:*string targetRef?:*ObjectReference
-core/v1.EndpointPort atomic-struct name?:string port:int32 protocol?:Protocol appProtocol?:*string
+core/v1.EndpointAddress atomic-struct ip:string;required= hostname?:string nodeName?:*string targetRef?:*ObjectReference
+core/v1.EndpointPort atomic-struct name?:string port:int32;required= protocol?:Protocol;enum=SCTP,TCP,UDP appProtocol?:*string
 core/v1.EndpointSubset struct addresses?:[]EndpointAddress notReadyAddresses?:[]EndpointAddress ports?:[]EndpointPort
 core/v1.Endpoints struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta subsets?:[]EndpointSubset
 core/v1.EnvFromSource struct prefix?:string configMapRef?:*ConfigMapEnvSource secretRef?:*SecretEnvSource
-core/v1.EnvVar struct name:string value?:string valueFrom?:*EnvVarSource
+core/v1.EnvVar struct name:string;required= value?:string valueFrom?:*EnvVarSource
 core/v1.EnvVarSource struct fieldRef?:*ObjectFieldSelector resourceFieldRef?:*ResourceFieldSelector configMapKeyRef?:*ConfigMapKeySelector secretKeyRef?:*SecretKeySelector fileKeyRef?:*FileKeySelector
-core/v1.EphemeralContainer struct name:string image?:string command?:[]string args?:[]string workingDir?:string ports?:[]ContainerPort;as=map;keys=containerPort,protocol;patch=merge;by=containerPort envFrom?:[]EnvFromSource env?:[]EnvVar;as=map;keys=name;patch=merge;by=name resources?:ResourceRequirements resizePolicy?:[]ContainerResizePolicy restartPolicy?:*ContainerRestartPolicy restartPolicyRules?:[]ContainerRestartRule volumeMounts?:[]VolumeMount;as=map;keys=mountPath;patch=merge;by=mountPath volumeDevices?:[]VolumeDevice;as=map;keys=devicePath;patch=merge;by=devicePath livenessProbe?:*Probe readinessProbe?:*Probe startupProbe?:*Probe lifecycle?:*Lifecycle terminationMessagePath?:string terminationMessagePolicy?:TerminationMessagePolicy imagePullPolicy?:PullPolicy securityContext?:*SecurityContext stdin?:bool stdinOnce?:bool tty?:bool targetContainerName?:string
+core/v1.EphemeralContainer struct name:string;required= image?:string command?:[]string args?:[]string workingDir?:string ports?:[]ContainerPort;as=map;keys=containerPort,protocol;patch=merge;by=containerPort envFrom?:[]EnvFromSource env?:[]EnvVar;as=map;keys=name;patch=merge;by=name resources?:ResourceRequirements resizePolicy?:[]ContainerResizePolicy restartPolicy?:*ContainerRestartPolicy restartPolicyRules?:[]ContainerRestartRule volumeMounts?:[]VolumeMount;as=map;keys=mountPath;patch=merge;by=mountPath volumeDevices?:[]VolumeDevice;as=map;keys=devicePath;patch=merge;by=devicePath livenessProbe?:*Probe readinessProbe?:*Probe startupProbe?:*Probe lifecycle?:*Lifecycle terminationMessagePath?:string terminationMessagePolicy?:TerminationMessagePolicy;enum=FallbackToLogsOnError,File imagePullPolicy?:PullPolicy;enum=Always,IfNotPresent,Never securityContext?:*SecurityContext stdin?:bool stdinOnce?:bool tty?:bool targetContainerName?:string
 core/v1.EphemeralVolumeSource struct volumeClaimTemplate?:*PersistentVolumeClaimTemplate
-core/v1.Event struct kind?:string apiVersion?:string metadata:meta/v1.ObjectMeta involvedObject:ObjectReference reason?:string message?:string source?:EventSource firstTimestamp?:meta/v1.Time lastTimestamp?:meta/v1.Time count?:int32 type?:string eventTime?:meta/v1.MicroTime series?:*EventSeries action?:string related?:*ObjectReference reportingComponent:string reportingInstance:string
+core/v1.Event struct kind?:string apiVersion?:string metadata:meta/v1.ObjectMeta;required= involvedObject:ObjectReference;required= reason?:string message?:string source?:EventSource firstTimestamp?:meta/v1.Time lastTimestamp?:meta/v1.Time count?:int32 type?:string eventTime?:meta/v1.MicroTime series?:*EventSeries action?:string related?:*ObjectReference reportingComponent:string reportingInstance:string
 core/v1.EventSeries struct count?:int32 lastObservedTime?:meta/v1.MicroTime
 core/v1.EventSource struct component?:string host?:string
 core/v1.ExecAction struct command?:[]string
 core/v1.FCVolumeSource struct targetWWNs?:[]string lun?:*int32 fsType?:string readOnly?:bool wwids?:[]string
-core/v1.FileKeySelector atomic-struct volumeName:string path:string key:string optional?:*bool;default=false
+core/v1.FileKeySelector atomic-struct volumeName:string;required= path:string;required= key:string;required= optional?:*bool;default=false
 core/v1.FinalizerName string
-core/v1.FlexPersistentVolumeSource struct driver:string fsType?:string secretRef?:*SecretReference readOnly?:bool options?:map[string]string
-core/v1.FlexVolumeSource struct driver:string fsType?:string secretRef?:*LocalObjectReference readOnly?:bool options?:map[string]string
+core/v1.FlexPersistentVolumeSource struct driver:string;required= fsType?:string secretRef?:*SecretReference readOnly?:bool options?:map[string]string
+core/v1.FlexVolumeSource struct driver:string;required= fsType?:string secretRef?:*LocalObjectReference readOnly?:bool options?:map[string]string
 core/v1.FlockerVolumeSource struct datasetName?:string datasetUUID?:string
-core/v1.GCEPersistentDiskVolumeSource struct pdName:string fsType?:string partition?:int32 readOnly?:bool
-core/v1.GRPCAction struct port:int32 service:*string;default=""
-core/v1.GitRepoVolumeSource struct repository:string revision?:string directory?:string
-core/v1.GlusterfsPersistentVolumeSource struct endpoints:string path:string readOnly?:bool endpointsNamespace?:*string
-core/v1.GlusterfsVolumeSource struct endpoints:string path:string readOnly?:bool
-core/v1.HTTPGetAction struct path?:string port:intstr.IntOrString host?:string scheme?:URIScheme httpHeaders?:[]HTTPHeader
-core/v1.HTTPHeader struct name:string value:string
-core/v1.HostAlias struct ip:string hostnames?:[]string
-core/v1.HostIP struct ip:string
+core/v1.GCEPersistentDiskVolumeSource struct pdName:string;required= fsType?:string partition?:int32 readOnly?:bool
+core/v1.GRPCAction struct port:int32;required= service:*string;default=""
+core/v1.GitRepoVolumeSource struct repository:string;required= revision?:string directory?:string
+core/v1.GlusterfsPersistentVolumeSource struct endpoints:string;required= path:string;required= readOnly?:bool endpointsNamespace?:*string
+core/v1.GlusterfsVolumeSource struct endpoints:string;required= path:string;required= readOnly?:bool
+core/v1.HTTPGetAction struct path?:string port:intstr.IntOrString;required= host?:string scheme?:URIScheme;enum=HTTP,HTTPS httpHeaders?:[]HTTPHeader
+core/v1.HTTPHeader struct name:string;required= value:string;required=
+core/v1.HostAlias struct ip:string;required= hostnames?:[]string
+core/v1.HostIP struct ip:string;required=
 core/v1.HostPathType string
-core/v1.HostPathVolumeSource struct path:string type?:*HostPathType
+core/v1.HostPathVolumeSource struct path:string;required= type?:*HostPathType;enum=,BlockDevice,CharDevice,Directory,DirectoryOrCreate,File,FileOrCreate,Socket
 core/v1.IPFamily string
 core/v1.IPFamilyPolicy string
-core/v1.ISCSIPersistentVolumeSource struct targetPortal:string iqn:string lun:int32 iscsiInterface?:string;default="default" fsType?:string readOnly?:bool portals?:[]string chapAuthDiscovery?:bool chapAuthSession?:bool secretRef?:*SecretReference initiatorName?:*string
-core/v1.ISCSIVolumeSource struct targetPortal:string iqn:string lun:int32 iscsiInterface?:string;default="default" fsType?:string readOnly?:bool portals?:[]string chapAuthDiscovery?:bool chapAuthSession?:bool secretRef?:*LocalObjectReference initiatorName?:*string
-core/v1.ImageVolumeSource struct reference?:string pullPolicy?:PullPolicy
-core/v1.KeyToPath struct key:string path:string mode?:*int32
-core/v1.Lifecycle struct postStart?:*LifecycleHandler preStop?:*LifecycleHandler stopSignal?:*Signal
+core/v1.ISCSIPersistentVolumeSource struct targetPortal:string;required= iqn:string;required= lun:int32;required= iscsiInterface?:string;default="default" fsType?:string readOnly?:bool portals?:[]string chapAuthDiscovery?:bool chapAuthSession?:bool secretRef?:*SecretReference initiatorName?:*string
+core/v1.ISCSIVolumeSource struct targetPortal:string;required= iqn:string;required= lun:int32;required= iscsiInterface?:string;default="default" fsType?:string readOnly?:bool portals?:[]string chapAuthDiscovery?:bool chapAuthSession?:bool secretRef?:*LocalObjectReference initiatorName?:*string
+core/v1.ImageVolumeSource struct reference?:string pullPolicy?:PullPolicy;enum=Always,IfNotPresent,Never
+core/v1.KeyToPath struct key:string;required= path:string;required= mode?:*int32
+core/v1.Lifecycle struct postStart?:*LifecycleHandler preStop?:*LifecycleHandler stopSignal?:*Signal;enum=SIGABRT,SIGALRM,SIGBUS,SIGCHLD,SIGCLD,SIGCONT,SIGFPE,SIGHUP,SIGILL,SIGINT,SIGIO,SIGIOT,SIGKILL,SIGPIPE,SIGPOLL,SIGPROF,SIGPWR,SIGQUIT,SIGRTMAX,SIGRTMAX-1,SIGRTMAX-10,SIGRTMAX-11,SIGRTMAX-12,SIGRTMAX-13,SIGRTMAX-14,SIGRTMAX-2,SIGRTMAX-3,SIGRTMAX-4,SIGRTMAX-5,SIGRTMAX-6,SIGRTMAX-7,SIGRTMAX-8,SIGRTMAX-9,SIGRTMIN,SIGRTMIN%2B1,SIGRTMIN%2B10,SIGRTMIN%2B11,SIGRTMIN%2B12,SIGRTMIN%2B13,SIGRTMIN%2B14,SIGRTMIN%2B15,SIGRTMIN%2B2,SIGRTMIN%2B3,SIGRTMIN%2B4,SIGRTMIN%2B5,SIGRTMIN%2B6,SIGRTMIN%2B7,SIGRTMIN%2B8,SIGRTMIN%2B9,SIGSEGV,SIGSTKFLT,SIGSTOP,SIGSYS,SIGTERM,SIGTRAP,SIGTSTP,SIGTTIN,SIGTTOU,SIGURG,SIGUSR1,SIGUSR2,SIGVTALRM,SIGWINCH,SIGXCPU,SIGXFSZ
 core/v1.LifecycleHandler struct exec?:*ExecAction httpGet?:*HTTPGetAction tcpSocket?:*TCPSocketAction sleep?:*SleepAction
 core/v1.LimitRange struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:LimitRangeSpec
-core/v1.LimitRangeItem struct type:LimitType max?:ResourceList min?:ResourceList default?:ResourceList defaultRequest?:ResourceList maxLimitRequestRatio?:ResourceList
-core/v1.LimitRangeSpec struct limits:[]LimitRangeItem
+core/v1.LimitRangeItem struct type:LimitType;required= max?:ResourceList min?:ResourceList default?:ResourceList defaultRequest?:ResourceList maxLimitRequestRatio?:ResourceList
+core/v1.LimitRangeSpec struct limits:[]LimitRangeItem;required=
 core/v1.LimitType string
-core/v1.LinuxContainerUser struct uid:int64 gid:int64 supplementalGroups?:[]int64
+core/v1.LinuxContainerUser struct uid:int64;required= gid:int64;required= supplementalGroups?:[]int64
 core/v1.LoadBalancerIPMode string
 core/v1.LoadBalancerIngress struct ip?:string hostname?:string ipMode?:*LoadBalancerIPMode ports?:[]PortStatus
 core/v1.LoadBalancerStatus struct ingress?:[]LoadBalancerIngress
 core/v1.LocalObjectReference atomic-struct name?:string;default=""
-core/v1.LocalVolumeSource struct path:string fsType?:*string
-core/v1.ModifyVolumeStatus struct targetVolumeAttributesClassName?:string status:PersistentVolumeClaimModifyVolumeStatus
+core/v1.LocalVolumeSource struct path:string;required= fsType?:*string
+core/v1.ModifyVolumeStatus struct targetVolumeAttributesClassName?:string status:PersistentVolumeClaimModifyVolumeStatus;required=;enum=InProgress,Infeasible,Pending
 core/v1.MountPropagationMode string
-core/v1.NFSVolumeSource struct server:string path:string readOnly?:bool
+core/v1.NFSVolumeSource struct server:string;required= path:string;required= readOnly?:bool
 core/v1.Namespace struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:NamespaceSpec status?:NamespaceStatus
-core/v1.NamespaceCondition struct type:NamespaceConditionType status:ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+core/v1.NamespaceCondition struct type:NamespaceConditionType;required= status:ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 core/v1.NamespaceConditionType string
 core/v1.NamespacePhase string
 core/v1.NamespaceSpec struct finalizers?:[]FinalizerName
-core/v1.NamespaceStatus struct phase?:NamespacePhase conditions?:[]NamespaceCondition;as=map;keys=type;patch=merge;by=type
+core/v1.NamespaceStatus struct phase?:NamespacePhase;enum=Active,Terminating conditions?:[]NamespaceCondition;as=map;keys=type;patch=merge;by=type
 core/v1.Node struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:NodeSpec status?:NodeStatus
-core/v1.NodeAddress struct type:NodeAddressType address:string
+core/v1.NodeAddress struct type:NodeAddressType;required= address:string;required=
 core/v1.NodeAddressType string
 core/v1.NodeAffinity struct requiredDuringSchedulingIgnoredDuringExecution?:*NodeSelector preferredDuringSchedulingIgnoredDuringExecution?:[]PreferredSchedulingTerm
-core/v1.NodeCondition struct type:NodeConditionType status:ConditionStatus lastHeartbeatTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
+core/v1.NodeCondition struct type:NodeConditionType;required= status:ConditionStatus;required= lastHeartbeatTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
 core/v1.NodeConditionType string
 core/v1.NodeConfigSource struct configMap?:*ConfigMapNodeConfigSource
 core/v1.NodeConfigStatus struct assigned?:*NodeConfigSource active?:*NodeConfigSource lastKnownGood?:*NodeConfigSource error?:string
@@ -488,224 +488,224 @@ core/v1.NodePhase string
 core/v1.NodeProxyOptions struct kind?:string apiVersion?:string path?:string
 core/v1.NodeRuntimeHandler struct name:string features?:*NodeRuntimeHandlerFeatures
 core/v1.NodeRuntimeHandlerFeatures struct recursiveReadOnlyMounts?:*bool userNamespaces?:*bool
-core/v1.NodeSelector atomic-struct nodeSelectorTerms:[]NodeSelectorTerm
+core/v1.NodeSelector atomic-struct nodeSelectorTerms:[]NodeSelectorTerm;required=
 core/v1.NodeSelectorOperator string
-core/v1.NodeSelectorRequirement struct key:string operator:NodeSelectorOperator values?:[]string
+core/v1.NodeSelectorRequirement struct key:string;required= operator:NodeSelectorOperator;required=;enum=DoesNotExist,Exists,Gt,In,Lt,NotIn values?:[]string
 core/v1.NodeSelectorTerm atomic-struct matchExpressions?:[]NodeSelectorRequirement matchFields?:[]NodeSelectorRequirement
 core/v1.NodeSpec struct podCIDR?:string podCIDRs?:[]string;as=set;patch=merge providerID?:string unschedulable?:bool taints?:[]Taint configSource?:*NodeConfigSource externalID?:string
-core/v1.NodeStatus struct capacity?:ResourceList allocatable?:ResourceList phase?:NodePhase conditions?:[]NodeCondition;as=map;keys=type;patch=merge;by=type addresses?:[]NodeAddress;as=map;keys=type;patch=merge;by=type daemonEndpoints?:NodeDaemonEndpoints nodeInfo?:NodeSystemInfo images?:[]ContainerImage volumesInUse?:[]UniqueVolumeName volumesAttached?:[]AttachedVolume config?:*NodeConfigStatus runtimeHandlers?:[]NodeRuntimeHandler features?:*NodeFeatures
+core/v1.NodeStatus struct capacity?:ResourceList allocatable?:ResourceList phase?:NodePhase;enum=Pending,Running,Terminated conditions?:[]NodeCondition;as=map;keys=type;patch=merge;by=type addresses?:[]NodeAddress;as=map;keys=type;patch=merge;by=type daemonEndpoints?:NodeDaemonEndpoints nodeInfo?:NodeSystemInfo images?:[]ContainerImage volumesInUse?:[]UniqueVolumeName volumesAttached?:[]AttachedVolume config?:*NodeConfigStatus runtimeHandlers?:[]NodeRuntimeHandler features?:*NodeFeatures
 core/v1.NodeSwapStatus struct capacity?:*int64
-core/v1.NodeSystemInfo struct machineID:string systemUUID:string bootID:string kernelVersion:string osImage:string containerRuntimeVersion:string kubeletVersion:string kubeProxyVersion:string operatingSystem:string architecture:string swap?:*NodeSwapStatus
+core/v1.NodeSystemInfo struct machineID:string;required= systemUUID:string;required= bootID:string;required= kernelVersion:string;required= osImage:string;required= containerRuntimeVersion:string;required= kubeletVersion:string;required= kubeProxyVersion:string;required= operatingSystem:string;required= architecture:string;required= swap?:*NodeSwapStatus
 core/v1.OSName string
-core/v1.ObjectFieldSelector atomic-struct apiVersion?:string fieldPath:string
+core/v1.ObjectFieldSelector atomic-struct apiVersion?:string fieldPath:string;required=
 core/v1.ObjectReference atomic-struct kind?:string namespace?:string name?:string uid?:types.UID apiVersion?:string resourceVersion?:string fieldPath?:string
 core/v1.PersistentVolume struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:PersistentVolumeSpec status?:PersistentVolumeStatus
 core/v1.PersistentVolumeAccessMode string
 core/v1.PersistentVolumeClaim struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:PersistentVolumeClaimSpec status?:PersistentVolumeClaimStatus
-core/v1.PersistentVolumeClaimCondition struct type:PersistentVolumeClaimConditionType status:ConditionStatus lastProbeTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
+core/v1.PersistentVolumeClaimCondition struct type:PersistentVolumeClaimConditionType;required= status:ConditionStatus;required= lastProbeTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
 core/v1.PersistentVolumeClaimConditionType string
 core/v1.PersistentVolumeClaimModifyVolumeStatus string
 core/v1.PersistentVolumeClaimPhase string
-core/v1.PersistentVolumeClaimSpec struct accessModes?:[]PersistentVolumeAccessMode selector?:*meta/v1.LabelSelector resources?:VolumeResourceRequirements volumeName?:string storageClassName?:*string volumeMode?:*PersistentVolumeMode dataSource?:*TypedLocalObjectReference dataSourceRef?:*TypedObjectReference volumeAttributesClassName?:*string
-core/v1.PersistentVolumeClaimStatus struct phase?:PersistentVolumeClaimPhase accessModes?:[]PersistentVolumeAccessMode capacity?:ResourceList conditions?:[]PersistentVolumeClaimCondition;as=map;keys=type;patch=merge;by=type allocatedResources?:ResourceList allocatedResourceStatuses?:map[ResourceName]ClaimResourceStatus;as=granular currentVolumeAttributesClassName?:*string modifyVolumeStatus?:*ModifyVolumeStatus
-core/v1.PersistentVolumeClaimTemplate struct metadata?:meta/v1.ObjectMeta spec:PersistentVolumeClaimSpec
-core/v1.PersistentVolumeClaimVolumeSource struct claimName:string readOnly?:bool
+core/v1.PersistentVolumeClaimSpec struct accessModes?:[]PersistentVolumeAccessMode;enum=ReadOnlyMany,ReadWriteMany,ReadWriteOnce,ReadWriteOncePod selector?:*meta/v1.LabelSelector resources?:VolumeResourceRequirements volumeName?:string storageClassName?:*string volumeMode?:*PersistentVolumeMode;enum=Block,Filesystem dataSource?:*TypedLocalObjectReference dataSourceRef?:*TypedObjectReference volumeAttributesClassName?:*string
+core/v1.PersistentVolumeClaimStatus struct phase?:PersistentVolumeClaimPhase;enum=Bound,Lost,Pending accessModes?:[]PersistentVolumeAccessMode;enum=ReadOnlyMany,ReadWriteMany,ReadWriteOnce,ReadWriteOncePod capacity?:ResourceList conditions?:[]PersistentVolumeClaimCondition;as=map;keys=type;patch=merge;by=type allocatedResources?:ResourceList allocatedResourceStatuses?:map[ResourceName]ClaimResourceStatus;as=granular currentVolumeAttributesClassName?:*string modifyVolumeStatus?:*ModifyVolumeStatus
+core/v1.PersistentVolumeClaimTemplate struct metadata?:meta/v1.ObjectMeta spec:PersistentVolumeClaimSpec;required=
+core/v1.PersistentVolumeClaimVolumeSource struct claimName:string;required= readOnly?:bool
 core/v1.PersistentVolumeMode string
 core/v1.PersistentVolumePhase string
 core/v1.PersistentVolumeReclaimPolicy string
-core/v1.PersistentVolumeSpec struct capacity?:ResourceList gcePersistentDisk?:*GCEPersistentDiskVolumeSource awsElasticBlockStore?:*AWSElasticBlockStoreVolumeSource hostPath?:*HostPathVolumeSource glusterfs?:*GlusterfsPersistentVolumeSource nfs?:*NFSVolumeSource rbd?:*RBDPersistentVolumeSource iscsi?:*ISCSIPersistentVolumeSource cinder?:*CinderPersistentVolumeSource cephfs?:*CephFSPersistentVolumeSource fc?:*FCVolumeSource flocker?:*FlockerVolumeSource flexVolume?:*FlexPersistentVolumeSource azureFile?:*AzureFilePersistentVolumeSource vsphereVolume?:*VsphereVirtualDiskVolumeSource quobyte?:*QuobyteVolumeSource azureDisk?:*AzureDiskVolumeSource photonPersistentDisk?:*PhotonPersistentDiskVolumeSource portworxVolume?:*PortworxVolumeSource scaleIO?:*ScaleIOPersistentVolumeSource local?:*LocalVolumeSource storageos?:*StorageOSPersistentVolumeSource csi?:*CSIPersistentVolumeSource accessModes?:[]PersistentVolumeAccessMode claimRef?:*ObjectReference;as=granular persistentVolumeReclaimPolicy?:PersistentVolumeReclaimPolicy storageClassName?:string mountOptions?:[]string volumeMode?:*PersistentVolumeMode nodeAffinity?:*VolumeNodeAffinity volumeAttributesClassName?:*string
-core/v1.PersistentVolumeStatus struct phase?:PersistentVolumePhase message?:string reason?:string lastPhaseTransitionTime?:*meta/v1.Time
-core/v1.PhotonPersistentDiskVolumeSource struct pdID:string fsType?:string
+core/v1.PersistentVolumeSpec struct capacity?:ResourceList gcePersistentDisk?:*GCEPersistentDiskVolumeSource awsElasticBlockStore?:*AWSElasticBlockStoreVolumeSource hostPath?:*HostPathVolumeSource glusterfs?:*GlusterfsPersistentVolumeSource nfs?:*NFSVolumeSource rbd?:*RBDPersistentVolumeSource iscsi?:*ISCSIPersistentVolumeSource cinder?:*CinderPersistentVolumeSource cephfs?:*CephFSPersistentVolumeSource fc?:*FCVolumeSource flocker?:*FlockerVolumeSource flexVolume?:*FlexPersistentVolumeSource azureFile?:*AzureFilePersistentVolumeSource vsphereVolume?:*VsphereVirtualDiskVolumeSource quobyte?:*QuobyteVolumeSource azureDisk?:*AzureDiskVolumeSource photonPersistentDisk?:*PhotonPersistentDiskVolumeSource portworxVolume?:*PortworxVolumeSource scaleIO?:*ScaleIOPersistentVolumeSource local?:*LocalVolumeSource storageos?:*StorageOSPersistentVolumeSource csi?:*CSIPersistentVolumeSource accessModes?:[]PersistentVolumeAccessMode;enum=ReadOnlyMany,ReadWriteMany,ReadWriteOnce,ReadWriteOncePod claimRef?:*ObjectReference;as=granular persistentVolumeReclaimPolicy?:PersistentVolumeReclaimPolicy;enum=Delete,Recycle,Retain storageClassName?:string mountOptions?:[]string volumeMode?:*PersistentVolumeMode;enum=Block,Filesystem nodeAffinity?:*VolumeNodeAffinity volumeAttributesClassName?:*string
+core/v1.PersistentVolumeStatus struct phase?:PersistentVolumePhase;enum=Available,Bound,Failed,Pending,Released message?:string reason?:string lastPhaseTransitionTime?:*meta/v1.Time
+core/v1.PhotonPersistentDiskVolumeSource struct pdID:string;required= fsType?:string
 core/v1.Pod struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:PodSpec status?:PodStatus
 core/v1.PodAffinity struct requiredDuringSchedulingIgnoredDuringExecution?:[]PodAffinityTerm preferredDuringSchedulingIgnoredDuringExecution?:[]WeightedPodAffinityTerm
-core/v1.PodAffinityTerm struct labelSelector?:*meta/v1.LabelSelector namespaces?:[]string topologyKey:string namespaceSelector?:*meta/v1.LabelSelector matchLabelKeys?:[]string mismatchLabelKeys?:[]string
+core/v1.PodAffinityTerm struct labelSelector?:*meta/v1.LabelSelector namespaces?:[]string topologyKey:string;required= namespaceSelector?:*meta/v1.LabelSelector matchLabelKeys?:[]string mismatchLabelKeys?:[]string
 core/v1.PodAntiAffinity struct requiredDuringSchedulingIgnoredDuringExecution?:[]PodAffinityTerm preferredDuringSchedulingIgnoredDuringExecution?:[]WeightedPodAffinityTerm
 core/v1.PodAttachOptions struct kind?:string apiVersion?:string stdin?:bool stdout?:bool stderr?:bool tty?:bool container?:string
-core/v1.PodCertificateProjection struct signerName?:string keyType?:string maxExpirationSeconds?:*int32 credentialBundlePath?:string keyPath?:string certificateChainPath?:string
-core/v1.PodCondition struct type:PodConditionType observedGeneration?:int64 status:ConditionStatus lastProbeTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
+core/v1.PodCertificateProjection struct signerName?:string;required= keyType?:string;required= maxExpirationSeconds?:*int32 credentialBundlePath?:string keyPath?:string certificateChainPath?:string
+core/v1.PodCondition struct type:PodConditionType;required= observedGeneration?:int64 status:ConditionStatus;required= lastProbeTime?:meta/v1.Time lastTransitionTime?:meta/v1.Time reason?:string message?:string
 core/v1.PodConditionType string
 core/v1.PodDNSConfig struct nameservers?:[]string searches?:[]string options?:[]PodDNSConfigOption
 core/v1.PodDNSConfigOption struct name?:string value?:*string
 core/v1.PodExecOptions struct kind?:string apiVersion?:string stdin?:bool stdout?:bool stderr?:bool tty?:bool container?:string command:[]string
-core/v1.PodExtendedResourceClaimStatus struct requestMappings:[]ContainerExtendedResourceRequest resourceClaimName:string
+core/v1.PodExtendedResourceClaimStatus struct requestMappings:[]ContainerExtendedResourceRequest;required= resourceClaimName:string;required=
 core/v1.PodFSGroupChangePolicy string
-core/v1.PodIP struct ip:string
-core/v1.PodOS struct name:OSName
+core/v1.PodIP struct ip:string;required=
+core/v1.PodOS struct name:OSName;required=
 core/v1.PodPhase string
 core/v1.PodPortForwardOptions struct kind?:string apiVersion?:string ports?:[]int32
 core/v1.PodProxyOptions struct kind?:string apiVersion?:string path?:string
 core/v1.PodQOSClass string
-core/v1.PodReadinessGate struct conditionType:PodConditionType
+core/v1.PodReadinessGate struct conditionType:PodConditionType;required=
 core/v1.PodResizeStatus string
-core/v1.PodResourceClaim struct name:string resourceClaimName?:*string resourceClaimTemplateName?:*string
-core/v1.PodResourceClaimStatus struct name:string resourceClaimName?:*string
+core/v1.PodResourceClaim struct name:string;required= resourceClaimName?:*string resourceClaimTemplateName?:*string
+core/v1.PodResourceClaimStatus struct name:string;required= resourceClaimName?:*string
 core/v1.PodSELinuxChangePolicy string
-core/v1.PodSchedulingGate struct name:string
-core/v1.PodSecurityContext struct seLinuxOptions?:*SELinuxOptions windowsOptions?:*WindowsSecurityContextOptions runAsUser?:*int64 runAsGroup?:*int64 runAsNonRoot?:*bool supplementalGroups?:[]int64 supplementalGroupsPolicy?:*SupplementalGroupsPolicy fsGroup?:*int64 sysctls?:[]Sysctl fsGroupChangePolicy?:*PodFSGroupChangePolicy seccompProfile?:*SeccompProfile appArmorProfile?:*AppArmorProfile seLinuxChangePolicy?:*PodSELinuxChangePolicy
-core/v1.PodSpec struct volumes?:[]Volume;as=map;keys=name;patch=merge,retainKeys;by=name initContainers?:[]Container;as=map;keys=name;patch=merge;by=name containers:[]Container;as=map;keys=name;patch=merge;by=name ephemeralContainers?:[]EphemeralContainer;as=map;keys=name;patch=merge;by=name restartPolicy?:RestartPolicy terminationGracePeriodSeconds?:*int64 activeDeadlineSeconds?:*int64 dnsPolicy?:DNSPolicy nodeSelector?:map[string]string;as=atomic serviceAccountName?:string serviceAccount?:string automountServiceAccountToken?:*bool nodeName?:string hostNetwork?:bool hostPID?:bool hostIPC?:bool shareProcessNamespace?:*bool securityContext?:*PodSecurityContext imagePullSecrets?:[]LocalObjectReference;as=map;keys=name;patch=merge;by=name hostname?:string subdomain?:string affinity?:*Affinity schedulerName?:string tolerations?:[]Toleration hostAliases?:[]HostAlias;as=map;keys=ip;patch=merge;by=ip priorityClassName?:string priority?:*int32 dnsConfig?:*PodDNSConfig readinessGates?:[]PodReadinessGate runtimeClassName?:*string enableServiceLinks?:*bool preemptionPolicy?:*PreemptionPolicy overhead?:ResourceList topologySpreadConstraints?:[]TopologySpreadConstraint;as=map;keys=topologyKey,whenUnsatisfiable;patch=merge;by=topologyKey setHostnameAsFQDN?:*bool os?:*PodOS hostUsers?:*bool schedulingGates?:[]PodSchedulingGate;as=map;keys=name;patch=merge;by=name resourceClaims?:[]PodResourceClaim;as=map;keys=name;patch=merge,retainKeys;by=name resources?:*ResourceRequirements hostnameOverride?:*string
-core/v1.PodStatus struct observedGeneration?:int64 phase?:PodPhase conditions?:[]PodCondition;as=map;keys=type;patch=merge;by=type message?:string reason?:string nominatedNodeName?:string hostIP?:string hostIPs?:[]HostIP;patch=merge;by=ip podIP?:string podIPs?:[]PodIP;as=map;keys=ip;patch=merge;by=ip startTime?:*meta/v1.Time initContainerStatuses?:[]ContainerStatus containerStatuses?:[]ContainerStatus qosClass?:PodQOSClass ephemeralContainerStatuses?:[]ContainerStatus resize?:PodResizeStatus resourceClaimStatuses?:[]PodResourceClaimStatus;as=map;keys=name;patch=merge,retainKeys;by=name extendedResourceClaimStatus?:*PodExtendedResourceClaimStatus
+core/v1.PodSchedulingGate struct name:string;required=
+core/v1.PodSecurityContext struct seLinuxOptions?:*SELinuxOptions windowsOptions?:*WindowsSecurityContextOptions runAsUser?:*int64 runAsGroup?:*int64 runAsNonRoot?:*bool supplementalGroups?:[]int64 supplementalGroupsPolicy?:*SupplementalGroupsPolicy;enum=Merge,Strict fsGroup?:*int64 sysctls?:[]Sysctl fsGroupChangePolicy?:*PodFSGroupChangePolicy;enum=Always,OnRootMismatch seccompProfile?:*SeccompProfile appArmorProfile?:*AppArmorProfile seLinuxChangePolicy?:*PodSELinuxChangePolicy
+core/v1.PodSpec struct volumes?:[]Volume;as=map;keys=name;patch=merge,retainKeys;by=name initContainers?:[]Container;as=map;keys=name;patch=merge;by=name containers:[]Container;as=map;keys=name;patch=merge;by=name;required= ephemeralContainers?:[]EphemeralContainer;as=map;keys=name;patch=merge;by=name restartPolicy?:RestartPolicy;enum=Always,Never,OnFailure terminationGracePeriodSeconds?:*int64 activeDeadlineSeconds?:*int64 dnsPolicy?:DNSPolicy;enum=ClusterFirst,ClusterFirstWithHostNet,Default,None nodeSelector?:map[string]string;as=atomic serviceAccountName?:string serviceAccount?:string automountServiceAccountToken?:*bool nodeName?:string hostNetwork?:bool hostPID?:bool hostIPC?:bool shareProcessNamespace?:*bool securityContext?:*PodSecurityContext imagePullSecrets?:[]LocalObjectReference;as=map;keys=name;patch=merge;by=name hostname?:string subdomain?:string affinity?:*Affinity schedulerName?:string tolerations?:[]Toleration hostAliases?:[]HostAlias;as=map;keys=ip;patch=merge;by=ip priorityClassName?:string priority?:*int32 dnsConfig?:*PodDNSConfig readinessGates?:[]PodReadinessGate runtimeClassName?:*string enableServiceLinks?:*bool preemptionPolicy?:*PreemptionPolicy;enum=Never,PreemptLowerPriority overhead?:ResourceList topologySpreadConstraints?:[]TopologySpreadConstraint;as=map;keys=topologyKey,whenUnsatisfiable;patch=merge;by=topologyKey setHostnameAsFQDN?:*bool os?:*PodOS hostUsers?:*bool schedulingGates?:[]PodSchedulingGate;as=map;keys=name;patch=merge;by=name resourceClaims?:[]PodResourceClaim;as=map;keys=name;patch=merge,retainKeys;by=name resources?:*ResourceRequirements hostnameOverride?:*string
+core/v1.PodStatus struct observedGeneration?:int64 phase?:PodPhase;enum=Failed,Pending,Running,Succeeded,Unknown conditions?:[]PodCondition;as=map;keys=type;patch=merge;by=type message?:string reason?:string nominatedNodeName?:string hostIP?:string hostIPs?:[]HostIP;patch=merge;by=ip podIP?:string podIPs?:[]PodIP;as=map;keys=ip;patch=merge;by=ip startTime?:*meta/v1.Time initContainerStatuses?:[]ContainerStatus containerStatuses?:[]ContainerStatus qosClass?:PodQOSClass;enum=BestEffort,Burstable,Guaranteed ephemeralContainerStatuses?:[]ContainerStatus resize?:PodResizeStatus resourceClaimStatuses?:[]PodResourceClaimStatus;as=map;keys=name;patch=merge,retainKeys;by=name extendedResourceClaimStatus?:*PodExtendedResourceClaimStatus
 core/v1.PodTemplate struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta template?:PodTemplateSpec
 core/v1.PodTemplateSpec struct metadata?:meta/v1.ObjectMeta spec?:PodSpec
-core/v1.PortStatus struct port:int32 protocol:Protocol error?:*string
-core/v1.PortworxVolumeSource struct volumeID:string fsType?:string readOnly?:bool
+core/v1.PortStatus struct port:int32;required= protocol:Protocol;required=;enum=SCTP,TCP,UDP error?:*string
+core/v1.PortworxVolumeSource struct volumeID:string;required= fsType?:string readOnly?:bool
 core/v1.PreemptionPolicy string
-core/v1.PreferredSchedulingTerm struct weight:int32 preference:NodeSelectorTerm
+core/v1.PreferredSchedulingTerm struct weight:int32;required= preference:NodeSelectorTerm;required=
 core/v1.Probe struct exec?:*ExecAction httpGet?:*HTTPGetAction tcpSocket?:*TCPSocketAction grpc?:*GRPCAction initialDelaySeconds?:int32 timeoutSeconds?:int32 periodSeconds?:int32 successThreshold?:int32 failureThreshold?:int32 terminationGracePeriodSeconds?:*int64
 core/v1.ProcMountType string
 core/v1.ProjectedVolumeSource struct sources:[]VolumeProjection defaultMode?:*int32
 core/v1.Protocol string
 core/v1.PullPolicy string
-core/v1.QuobyteVolumeSource struct registry:string volume:string readOnly?:bool user?:string group?:string tenant?:string
-core/v1.RBDPersistentVolumeSource struct monitors:[]string image:string fsType?:string pool?:string;default="rbd" user?:string;default="admin" keyring?:string;default="/etc/ceph/keyring" secretRef?:*SecretReference readOnly?:bool
-core/v1.RBDVolumeSource struct monitors:[]string image:string fsType?:string pool?:string;default="rbd" user?:string;default="admin" keyring?:string;default="/etc/ceph/keyring" secretRef?:*LocalObjectReference readOnly?:bool
+core/v1.QuobyteVolumeSource struct registry:string;required= volume:string;required= readOnly?:bool user?:string group?:string tenant?:string
+core/v1.RBDPersistentVolumeSource struct monitors:[]string;required= image:string;required= fsType?:string pool?:string;default="rbd" user?:string;default="admin" keyring?:string;default="/etc/ceph/keyring" secretRef?:*SecretReference readOnly?:bool
+core/v1.RBDVolumeSource struct monitors:[]string;required= image:string;required= fsType?:string pool?:string;default="rbd" user?:string;default="admin" keyring?:string;default="/etc/ceph/keyring" secretRef?:*LocalObjectReference readOnly?:bool
 core/v1.RecursiveReadOnlyMode string
 core/v1.ReplicationController struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:ReplicationControllerSpec status?:ReplicationControllerStatus
-core/v1.ReplicationControllerCondition struct type:ReplicationControllerConditionType status:ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
+core/v1.ReplicationControllerCondition struct type:ReplicationControllerConditionType;required= status:ConditionStatus;required= lastTransitionTime?:meta/v1.Time reason?:string message?:string
 core/v1.ReplicationControllerConditionType string
 core/v1.ReplicationControllerSpec struct replicas?:*int32;default=1 minReadySeconds?:int32;default=0 selector?:map[string]string;as=atomic template?:*PodTemplateSpec
-core/v1.ReplicationControllerStatus struct replicas:int32 fullyLabeledReplicas?:int32 readyReplicas?:int32 availableReplicas?:int32 observedGeneration?:int64 conditions?:[]ReplicationControllerCondition;as=map;keys=type;patch=merge;by=type
-core/v1.ResourceClaim struct name:string request?:string
-core/v1.ResourceFieldSelector atomic-struct containerName?:string resource:string divisor?:resource.Quantity
-core/v1.ResourceHealth struct resourceID:ResourceID health?:ResourceHealthStatus
+core/v1.ReplicationControllerStatus struct replicas:int32;required= fullyLabeledReplicas?:int32 readyReplicas?:int32 availableReplicas?:int32 observedGeneration?:int64 conditions?:[]ReplicationControllerCondition;as=map;keys=type;patch=merge;by=type
+core/v1.ResourceClaim struct name:string;required= request?:string
+core/v1.ResourceFieldSelector atomic-struct containerName?:string resource:string;required= divisor?:resource.Quantity
+core/v1.ResourceHealth struct resourceID:ResourceID;required= health?:ResourceHealthStatus
 core/v1.ResourceHealthStatus string
 core/v1.ResourceID string
 core/v1.ResourceList map[ResourceName]resource.Quantity
 core/v1.ResourceName string
 core/v1.ResourceQuota struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:ResourceQuotaSpec status?:ResourceQuotaStatus
 core/v1.ResourceQuotaScope string
-core/v1.ResourceQuotaSpec struct hard?:ResourceList scopes?:[]ResourceQuotaScope scopeSelector?:*ScopeSelector
+core/v1.ResourceQuotaSpec struct hard?:ResourceList scopes?:[]ResourceQuotaScope;enum=BestEffort,CrossNamespacePodAffinity,NotBestEffort,NotTerminating,PriorityClass,Terminating,VolumeAttributesClass scopeSelector?:*ScopeSelector
 core/v1.ResourceQuotaStatus struct hard?:ResourceList used?:ResourceList
 core/v1.ResourceRequirements struct limits?:ResourceList requests?:ResourceList claims?:[]ResourceClaim;as=map;keys=name
 core/v1.ResourceResizeRestartPolicy string
-core/v1.ResourceStatus struct name:ResourceName resources?:[]ResourceHealth;as=map;keys=resourceID
+core/v1.ResourceStatus struct name:ResourceName;required= resources?:[]ResourceHealth;as=map;keys=resourceID
 core/v1.RestartPolicy string
 core/v1.SELinuxOptions struct user?:string role?:string type?:string level?:string
-core/v1.ScaleIOPersistentVolumeSource struct gateway:string system:string secretRef:*SecretReference sslEnabled?:bool protectionDomain?:string storagePool?:string storageMode?:string;default="ThinProvisioned" volumeName?:string fsType?:string;default="xfs" readOnly?:bool
-core/v1.ScaleIOVolumeSource struct gateway:string system:string secretRef:*LocalObjectReference sslEnabled?:bool protectionDomain?:string storagePool?:string storageMode?:string;default="ThinProvisioned" volumeName?:string fsType?:string;default="xfs" readOnly?:bool
+core/v1.ScaleIOPersistentVolumeSource struct gateway:string;required= system:string;required= secretRef:*SecretReference;required= sslEnabled?:bool protectionDomain?:string storagePool?:string storageMode?:string;default="ThinProvisioned" volumeName?:string fsType?:string;default="xfs" readOnly?:bool
+core/v1.ScaleIOVolumeSource struct gateway:string;required= system:string;required= secretRef:*LocalObjectReference;required= sslEnabled?:bool protectionDomain?:string storagePool?:string storageMode?:string;default="ThinProvisioned" volumeName?:string fsType?:string;default="xfs" readOnly?:bool
 core/v1.ScopeSelector atomic-struct matchExpressions?:[]ScopedResourceSelectorRequirement
 core/v1.ScopeSelectorOperator string
-core/v1.ScopedResourceSelectorRequirement struct scopeName:ResourceQuotaScope operator:ScopeSelectorOperator values?:[]string
-core/v1.SeccompProfile struct type:SeccompProfileType localhostProfile?:*string
+core/v1.ScopedResourceSelectorRequirement struct scopeName:ResourceQuotaScope;required=;enum=BestEffort,CrossNamespacePodAffinity,NotBestEffort,NotTerminating,PriorityClass,Terminating,VolumeAttributesClass operator:ScopeSelectorOperator;required=;enum=DoesNotExist,Exists,In,NotIn values?:[]string
+core/v1.SeccompProfile struct type:SeccompProfileType;required=;enum=Localhost,RuntimeDefault,Unconfined localhostProfile?:*string
 core/v1.SeccompProfileType string
 core/v1.Secret struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta immutable?:*bool data?:map[string][]byte stringData?:map[string]string type?:SecretType
 core/v1.SecretEnvSource struct name?:string;default="" optional?:*bool
-core/v1.SecretKeySelector atomic-struct name?:string;default="" key:string optional?:*bool
+core/v1.SecretKeySelector atomic-struct name?:string;default="" key:string;required= optional?:*bool
 core/v1.SecretProjection struct name?:string;default="" items?:[]KeyToPath optional?:*bool
 core/v1.SecretReference atomic-struct name?:string namespace?:string
 core/v1.SecretType string
 core/v1.SecretVolumeSource struct secretName?:string items?:[]KeyToPath defaultMode?:*int32 optional?:*bool
-core/v1.SecurityContext struct capabilities?:*Capabilities privileged?:*bool seLinuxOptions?:*SELinuxOptions windowsOptions?:*WindowsSecurityContextOptions runAsUser?:*int64 runAsGroup?:*int64 runAsNonRoot?:*bool readOnlyRootFilesystem?:*bool allowPrivilegeEscalation?:*bool procMount?:*ProcMountType seccompProfile?:*SeccompProfile appArmorProfile?:*AppArmorProfile
+core/v1.SecurityContext struct capabilities?:*Capabilities privileged?:*bool seLinuxOptions?:*SELinuxOptions windowsOptions?:*WindowsSecurityContextOptions runAsUser?:*int64 runAsGroup?:*int64 runAsNonRoot?:*bool readOnlyRootFilesystem?:*bool allowPrivilegeEscalation?:*bool procMount?:*ProcMountType;enum=Default,Unmasked seccompProfile?:*SeccompProfile appArmorProfile?:*AppArmorProfile
 core/v1.Service struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:ServiceSpec status?:ServiceStatus
 core/v1.ServiceAccount struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta secrets?:[]ObjectReference;as=map;keys=name;patch=merge;by=name imagePullSecrets?:[]LocalObjectReference automountServiceAccountToken?:*bool
-core/v1.ServiceAccountTokenProjection struct audience?:string expirationSeconds?:*int64 path:string
+core/v1.ServiceAccountTokenProjection struct audience?:string expirationSeconds?:*int64 path:string;required=
 core/v1.ServiceAffinity string
 core/v1.ServiceExternalTrafficPolicy string
 core/v1.ServiceInternalTrafficPolicy string
-core/v1.ServicePort struct name?:string protocol?:Protocol;default="TCP" appProtocol?:*string port:int32 targetPort?:intstr.IntOrString nodePort?:int32
+core/v1.ServicePort struct name?:string protocol?:Protocol;default="TCP";enum=SCTP,TCP,UDP appProtocol?:*string port:int32;required= targetPort?:intstr.IntOrString nodePort?:int32
 core/v1.ServiceProxyOptions struct kind?:string apiVersion?:string path?:string
-core/v1.ServiceSpec struct ports?:[]ServicePort;as=map;keys=port,protocol;patch=merge;by=port selector?:map[string]string;as=atomic clusterIP?:string clusterIPs?:[]string type?:ServiceType externalIPs?:[]string sessionAffinity?:ServiceAffinity loadBalancerIP?:string loadBalancerSourceRanges?:[]string externalName?:string externalTrafficPolicy?:ServiceExternalTrafficPolicy healthCheckNodePort?:int32 publishNotReadyAddresses?:bool sessionAffinityConfig?:*SessionAffinityConfig ipFamilies?:[]IPFamily ipFamilyPolicy?:*IPFamilyPolicy allocateLoadBalancerNodePorts?:*bool loadBalancerClass?:*string internalTrafficPolicy?:*ServiceInternalTrafficPolicy trafficDistribution?:*string
+core/v1.ServiceSpec struct ports?:[]ServicePort;as=map;keys=port,protocol;patch=merge;by=port selector?:map[string]string;as=atomic clusterIP?:string clusterIPs?:[]string type?:ServiceType;enum=ClusterIP,ExternalName,LoadBalancer,NodePort externalIPs?:[]string sessionAffinity?:ServiceAffinity;enum=ClientIP,None loadBalancerIP?:string loadBalancerSourceRanges?:[]string externalName?:string externalTrafficPolicy?:ServiceExternalTrafficPolicy;enum=Cluster,Local healthCheckNodePort?:int32 publishNotReadyAddresses?:bool sessionAffinityConfig?:*SessionAffinityConfig ipFamilies?:[]IPFamily;enum=,IPv4,IPv6 ipFamilyPolicy?:*IPFamilyPolicy;enum=PreferDualStack,RequireDualStack,SingleStack allocateLoadBalancerNodePorts?:*bool loadBalancerClass?:*string internalTrafficPolicy?:*ServiceInternalTrafficPolicy;enum=Cluster,Local trafficDistribution?:*string
 core/v1.ServiceStatus struct loadBalancer?:LoadBalancerStatus conditions?:[]meta/v1.Condition;as=map;keys=type;patch=merge;by=type
 core/v1.ServiceType string
 core/v1.SessionAffinityConfig struct clientIP?:*ClientIPConfig
 core/v1.Signal string
-core/v1.SleepAction struct seconds:int64
+core/v1.SleepAction struct seconds:int64;required=
 core/v1.StorageMedium string
 core/v1.StorageOSPersistentVolumeSource struct volumeName?:string volumeNamespace?:string fsType?:string readOnly?:bool secretRef?:*ObjectReference
 core/v1.StorageOSVolumeSource struct volumeName?:string volumeNamespace?:string fsType?:string readOnly?:bool secretRef?:*LocalObjectReference
 core/v1.SupplementalGroupsPolicy string
-core/v1.Sysctl struct name:string value:string
-core/v1.TCPSocketAction struct port:intstr.IntOrString host?:string
-core/v1.Taint struct key:string value?:string effect:TaintEffect timeAdded?:*meta/v1.Time
+core/v1.Sysctl struct name:string;required= value:string;required=
+core/v1.TCPSocketAction struct port:intstr.IntOrString;required= host?:string
+core/v1.Taint struct key:string;required= value?:string effect:TaintEffect;required=;enum=NoExecute,NoSchedule,PreferNoSchedule timeAdded?:*meta/v1.Time
 core/v1.TaintEffect string
 core/v1.TerminationMessagePolicy string
-core/v1.Toleration struct key?:string operator?:TolerationOperator value?:string effect?:TaintEffect tolerationSeconds?:*int64
+core/v1.Toleration struct key?:string operator?:TolerationOperator;enum=Equal,Exists value?:string effect?:TaintEffect;enum=NoExecute,NoSchedule,PreferNoSchedule tolerationSeconds?:*int64
 core/v1.TolerationOperator string
-core/v1.TopologySelectorLabelRequirement struct key:string values:[]string
+core/v1.TopologySelectorLabelRequirement struct key:string;required= values:[]string;required=
 core/v1.TopologySelectorTerm atomic-struct matchLabelExpressions?:[]TopologySelectorLabelRequirement
-core/v1.TopologySpreadConstraint struct maxSkew:int32 topologyKey:string whenUnsatisfiable:UnsatisfiableConstraintAction labelSelector?:*meta/v1.LabelSelector minDomains?:*int32 nodeAffinityPolicy?:*NodeInclusionPolicy nodeTaintsPolicy?:*NodeInclusionPolicy matchLabelKeys?:[]string
-core/v1.TypedLocalObjectReference atomic-struct apiGroup:*string kind:string name:string
-core/v1.TypedObjectReference struct apiGroup:*string kind:string name:string namespace?:*string
+core/v1.TopologySpreadConstraint struct maxSkew:int32;required= topologyKey:string;required= whenUnsatisfiable:UnsatisfiableConstraintAction;required=;enum=DoNotSchedule,ScheduleAnyway labelSelector?:*meta/v1.LabelSelector minDomains?:*int32 nodeAffinityPolicy?:*NodeInclusionPolicy;enum=Honor,Ignore nodeTaintsPolicy?:*NodeInclusionPolicy;enum=Honor,Ignore matchLabelKeys?:[]string
+core/v1.TypedLocalObjectReference atomic-struct apiGroup:*string kind:string;required= name:string;required=
+core/v1.TypedObjectReference struct apiGroup:*string kind:string;required= name:string;required= namespace?:*string
 core/v1.URIScheme string
 core/v1.UniqueVolumeName string
 core/v1.UnsatisfiableConstraintAction string
-core/v1.Volume struct name:string hostPath?:*HostPathVolumeSource emptyDir?:*EmptyDirVolumeSource gcePersistentDisk?:*GCEPersistentDiskVolumeSource awsElasticBlockStore?:*AWSElasticBlockStoreVolumeSource gitRepo?:*GitRepoVolumeSource secret?:*SecretVolumeSource nfs?:*NFSVolumeSource iscsi?:*ISCSIVolumeSource glusterfs?:*GlusterfsVolumeSource persistentVolumeClaim?:*PersistentVolumeClaimVolumeSource rbd?:*RBDVolumeSource flexVolume?:*FlexVolumeSource cinder?:*CinderVolumeSource cephfs?:*CephFSVolumeSource flocker?:*FlockerVolumeSource downwardAPI?:*DownwardAPIVolumeSource fc?:*FCVolumeSource azureFile?:*AzureFileVolumeSource configMap?:*ConfigMapVolumeSource vsphereVolume?:*VsphereVirtualDiskVolumeSource quobyte?:*QuobyteVolumeSource azureDisk?:*AzureDiskVolumeSource photonPersistentDisk?:*PhotonPersistentDiskVolumeSource projected?:*ProjectedVolumeSource portworxVolume?:*PortworxVolumeSource scaleIO?:*ScaleIOVolumeSource storageos?:*StorageOSVolumeSource csi?:*CSIVolumeSource ephemeral?:*EphemeralVolumeSource image?:*ImageVolumeSource
-core/v1.VolumeDevice struct name:string devicePath:string
-core/v1.VolumeMount struct name:string readOnly?:bool recursiveReadOnly?:*RecursiveReadOnlyMode mountPath:string subPath?:string mountPropagation?:*MountPropagationMode subPathExpr?:string
-core/v1.VolumeMountStatus struct name:string mountPath:string readOnly?:bool recursiveReadOnly?:*RecursiveReadOnlyMode
+core/v1.Volume struct name:string;required= hostPath?:*HostPathVolumeSource emptyDir?:*EmptyDirVolumeSource gcePersistentDisk?:*GCEPersistentDiskVolumeSource awsElasticBlockStore?:*AWSElasticBlockStoreVolumeSource gitRepo?:*GitRepoVolumeSource secret?:*SecretVolumeSource nfs?:*NFSVolumeSource iscsi?:*ISCSIVolumeSource glusterfs?:*GlusterfsVolumeSource persistentVolumeClaim?:*PersistentVolumeClaimVolumeSource rbd?:*RBDVolumeSource flexVolume?:*FlexVolumeSource cinder?:*CinderVolumeSource cephfs?:*CephFSVolumeSource flocker?:*FlockerVolumeSource downwardAPI?:*DownwardAPIVolumeSource fc?:*FCVolumeSource azureFile?:*AzureFileVolumeSource configMap?:*ConfigMapVolumeSource vsphereVolume?:*VsphereVirtualDiskVolumeSource quobyte?:*QuobyteVolumeSource azureDisk?:*AzureDiskVolumeSource photonPersistentDisk?:*PhotonPersistentDiskVolumeSource projected?:*ProjectedVolumeSource portworxVolume?:*PortworxVolumeSource scaleIO?:*ScaleIOVolumeSource storageos?:*StorageOSVolumeSource csi?:*CSIVolumeSource ephemeral?:*EphemeralVolumeSource image?:*ImageVolumeSource
+core/v1.VolumeDevice struct name:string;required= devicePath:string;required=
+core/v1.VolumeMount struct name:string;required= readOnly?:bool recursiveReadOnly?:*RecursiveReadOnlyMode mountPath:string;required= subPath?:string mountPropagation?:*MountPropagationMode;enum=Bidirectional,HostToContainer,None subPathExpr?:string
+core/v1.VolumeMountStatus struct name:string;required= mountPath:string;required= readOnly?:bool recursiveReadOnly?:*RecursiveReadOnlyMode
 core/v1.VolumeNodeAffinity struct required?:*NodeSelector
 core/v1.VolumeProjection struct secret?:*SecretProjection downwardAPI?:*DownwardAPIProjection configMap?:*ConfigMapProjection serviceAccountToken?:*ServiceAccountTokenProjection clusterTrustBundle?:*ClusterTrustBundleProjection podCertificate?:*PodCertificateProjection
 core/v1.VolumeResourceRequirements struct limits?:ResourceList requests?:ResourceList
-core/v1.VsphereVirtualDiskVolumeSource struct volumePath:string fsType?:string storagePolicyName?:string storagePolicyID?:string
-core/v1.WeightedPodAffinityTerm struct weight:int32 podAffinityTerm:PodAffinityTerm
+core/v1.VsphereVirtualDiskVolumeSource struct volumePath:string;required= fsType?:string storagePolicyName?:string storagePolicyID?:string
+core/v1.WeightedPodAffinityTerm struct weight:int32;required= podAffinityTerm:PodAffinityTerm;required=
 core/v1.WindowsSecurityContextOptions struct gmsaCredentialSpecName?:*string gmsaCredentialSpec?:*string runAsUserName?:*string hostProcess?:*bool
 discovery/v1.AddressType string
-discovery/v1.Endpoint struct addresses:[]string;as=set conditions?:EndpointConditions hostname?:*string targetRef?:*core/v1.ObjectReference deprecatedTopology?:map[string]string nodeName?:*string zone?:*string hints?:*EndpointHints
+discovery/v1.Endpoint struct addresses:[]string;as=set;required= conditions?:EndpointConditions hostname?:*string targetRef?:*core/v1.ObjectReference deprecatedTopology?:map[string]string nodeName?:*string zone?:*string hints?:*EndpointHints
 discovery/v1.EndpointConditions struct ready?:*bool serving?:*bool terminating?:*bool
 discovery/v1.EndpointHints struct forZones?:[]ForZone forNodes?:[]ForNode
-discovery/v1.EndpointPort atomic-struct name?:*string protocol?:*core/v1.Protocol port?:*int32 appProtocol?:*string
-discovery/v1.EndpointSlice struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta addressType:AddressType endpoints:[]Endpoint ports:[]EndpointPort
-discovery/v1.ForNode struct name:string
-discovery/v1.ForZone struct name:string
-events/v1.Event struct kind?:string apiVersion?:string metadata:meta/v1.ObjectMeta eventTime:meta/v1.MicroTime series?:*EventSeries reportingController?:string reportingInstance?:string action?:string reason?:string regarding?:core/v1.ObjectReference related?:*core/v1.ObjectReference note?:string type?:string deprecatedSource?:core/v1.EventSource deprecatedFirstTimestamp?:meta/v1.Time deprecatedLastTimestamp?:meta/v1.Time deprecatedCount?:int32
-events/v1.EventSeries struct count:int32 lastObservedTime:meta/v1.MicroTime
+discovery/v1.EndpointPort atomic-struct name?:*string protocol?:*core/v1.Protocol;enum=SCTP,TCP,UDP port?:*int32 appProtocol?:*string
+discovery/v1.EndpointSlice struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta addressType:AddressType;required=;enum=FQDN,IPv4,IPv6 endpoints:[]Endpoint;required= ports:[]EndpointPort
+discovery/v1.ForNode struct name:string;required=
+discovery/v1.ForZone struct name:string;required=
+events/v1.Event struct kind?:string apiVersion?:string metadata:meta/v1.ObjectMeta eventTime:meta/v1.MicroTime;required= series?:*EventSeries reportingController?:string reportingInstance?:string action?:string reason?:string regarding?:core/v1.ObjectReference related?:*core/v1.ObjectReference note?:string type?:string deprecatedSource?:core/v1.EventSource deprecatedFirstTimestamp?:meta/v1.Time deprecatedLastTimestamp?:meta/v1.Time deprecatedCount?:int32
+events/v1.EventSeries struct count:int32;required= lastObservedTime:meta/v1.MicroTime;required=
 flowcontrol/v1.ConditionStatus string
 flowcontrol/v1.ExemptPriorityLevelConfiguration struct nominalConcurrencyShares?:*int32 lendablePercent?:*int32
-flowcontrol/v1.FlowDistinguisherMethod struct type:FlowDistinguisherMethodType
+flowcontrol/v1.FlowDistinguisherMethod struct type:FlowDistinguisherMethodType;required=
 flowcontrol/v1.FlowDistinguisherMethodType string
 flowcontrol/v1.FlowSchema struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:FlowSchemaSpec status?:FlowSchemaStatus
 flowcontrol/v1.FlowSchemaCondition struct type?:FlowSchemaConditionType status?:ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
 flowcontrol/v1.FlowSchemaConditionType string
-flowcontrol/v1.FlowSchemaSpec struct priorityLevelConfiguration:PriorityLevelConfigurationReference matchingPrecedence:int32 distinguisherMethod?:*FlowDistinguisherMethod rules?:[]PolicyRulesWithSubjects
+flowcontrol/v1.FlowSchemaSpec struct priorityLevelConfiguration:PriorityLevelConfigurationReference;required= matchingPrecedence:int32 distinguisherMethod?:*FlowDistinguisherMethod rules?:[]PolicyRulesWithSubjects
 flowcontrol/v1.FlowSchemaStatus struct conditions?:[]FlowSchemaCondition;as=map;keys=type;patch=merge;by=type
-flowcontrol/v1.GroupSubject struct name:string
-flowcontrol/v1.LimitResponse struct type:LimitResponseType queuing?:*QueuingConfiguration
+flowcontrol/v1.GroupSubject struct name:string;required=
+flowcontrol/v1.LimitResponse struct type:LimitResponseType;required= queuing?:*QueuingConfiguration
 flowcontrol/v1.LimitResponseType string
 flowcontrol/v1.LimitedPriorityLevelConfiguration struct nominalConcurrencyShares:*int32 limitResponse?:LimitResponse lendablePercent?:*int32 borrowingLimitPercent?:*int32
-flowcontrol/v1.NonResourcePolicyRule struct verbs:[]string;as=set nonResourceURLs:[]string;as=set
-flowcontrol/v1.PolicyRulesWithSubjects struct subjects:[]Subject resourceRules?:[]ResourcePolicyRule nonResourceRules?:[]NonResourcePolicyRule
+flowcontrol/v1.NonResourcePolicyRule struct verbs:[]string;as=set;required= nonResourceURLs:[]string;as=set;required=
+flowcontrol/v1.PolicyRulesWithSubjects struct subjects:[]Subject;required= resourceRules?:[]ResourcePolicyRule nonResourceRules?:[]NonResourcePolicyRule
 flowcontrol/v1.PriorityLevelConfiguration struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:PriorityLevelConfigurationSpec status?:PriorityLevelConfigurationStatus
 flowcontrol/v1.PriorityLevelConfigurationCondition struct type?:PriorityLevelConfigurationConditionType status?:ConditionStatus lastTransitionTime?:meta/v1.Time reason?:string message?:string
 flowcontrol/v1.PriorityLevelConfigurationConditionType string
-flowcontrol/v1.PriorityLevelConfigurationReference struct name:string
-flowcontrol/v1.PriorityLevelConfigurationSpec struct type:PriorityLevelEnablement limited?:*LimitedPriorityLevelConfiguration exempt?:*ExemptPriorityLevelConfiguration
+flowcontrol/v1.PriorityLevelConfigurationReference struct name:string;required=
+flowcontrol/v1.PriorityLevelConfigurationSpec struct type:PriorityLevelEnablement;required= limited?:*LimitedPriorityLevelConfiguration exempt?:*ExemptPriorityLevelConfiguration
 flowcontrol/v1.PriorityLevelConfigurationStatus struct conditions?:[]PriorityLevelConfigurationCondition;as=map;keys=type;patch=merge;by=type
 flowcontrol/v1.PriorityLevelEnablement string
 flowcontrol/v1.QueuingConfiguration struct queues:int32 handSize:int32 queueLengthLimit:int32
-flowcontrol/v1.ResourcePolicyRule struct verbs:[]string;as=set apiGroups:[]string;as=set resources:[]string;as=set clusterScope?:bool namespaces:[]string;as=set
-flowcontrol/v1.ServiceAccountSubject struct namespace:string name:string
-flowcontrol/v1.Subject struct kind:SubjectKind user?:*UserSubject group?:*GroupSubject serviceAccount?:*ServiceAccountSubject
+flowcontrol/v1.ResourcePolicyRule struct verbs:[]string;as=set;required= apiGroups:[]string;as=set;required= resources:[]string;as=set;required= clusterScope?:bool namespaces:[]string;as=set
+flowcontrol/v1.ServiceAccountSubject struct namespace:string;required= name:string;required=
+flowcontrol/v1.Subject struct kind:SubjectKind;required= user?:*UserSubject group?:*GroupSubject serviceAccount?:*ServiceAccountSubject
 flowcontrol/v1.SubjectKind string
-flowcontrol/v1.UserSubject struct name:string
-meta/v1.Condition struct type:string status:ConditionStatus observedGeneration?:int64 lastTransitionTime:Time reason:string message:string
+flowcontrol/v1.UserSubject struct name:string;required=
+meta/v1.Condition struct type:string;required= status:ConditionStatus;required= observedGeneration?:int64 lastTransitionTime:Time;required= reason:string;required= message:string;required=
 meta/v1.ConditionStatus string
 meta/v1.DeleteOptions struct kind?:string apiVersion?:string gracePeriodSeconds?:*int64 preconditions?:*Preconditions orphanDependents?:*bool propagationPolicy?:*DeletionPropagation dryRun?:[]string ignoreStoreReadErrorWithClusterBreakingPotential?:*bool
 meta/v1.DeletionPropagation string
 meta/v1.FieldSelectorOperator string
-meta/v1.FieldSelectorRequirement struct key:string operator:FieldSelectorOperator values?:[]string
+meta/v1.FieldSelectorRequirement struct key:string;required= operator:FieldSelectorOperator;required= values?:[]string
 meta/v1.LabelSelector atomic-struct matchLabels?:map[string]string matchExpressions?:[]LabelSelectorRequirement
 meta/v1.LabelSelectorOperator string
-meta/v1.LabelSelectorRequirement struct key:string operator:LabelSelectorOperator values?:[]string
+meta/v1.LabelSelectorRequirement struct key:string;required= operator:LabelSelectorOperator;required= values?:[]string
 meta/v1.ManagedFieldsEntry struct manager?:string operation?:ManagedFieldsOperationType apiVersion?:string time?:*Time fieldsType?:string fieldsV1?:*FieldsV1 subresource?:string
 meta/v1.ManagedFieldsOperationType string
 meta/v1.ObjectMeta struct name?:string generateName?:string namespace?:string selfLink?:string uid?:types.UID resourceVersion?:string generation?:int64 creationTimestamp?:*Time deletionTimestamp?:*Time deletionGracePeriodSeconds?:*int64 labels?:map[string]string annotations?:map[string]string ownerReferences?:[]OwnerReference;as=map;keys=uid;patch=merge;by=uid finalizers?:[]string;as=set;patch=merge managedFields?:[]ManagedFieldsEntry
-meta/v1.OwnerReference atomic-struct apiVersion:string kind:string name:string uid:types.UID controller?:*bool blockOwnerDeletion?:*bool
+meta/v1.OwnerReference atomic-struct apiVersion:string;required= kind:string;required= name:string;required= uid:types.UID;required= controller?:*bool blockOwnerDeletion?:*bool
 meta/v1.Preconditions struct uid?:*types.UID resourceVersion?:*string
 meta/v1.StatusReason string
-networking/v1.HTTPIngressPath struct path?:string pathType:*PathType backend:IngressBackend
-networking/v1.HTTPIngressRuleValue struct paths:[]HTTPIngressPath
+networking/v1.HTTPIngressPath struct path?:string pathType:*PathType;required=;enum=Exact,ImplementationSpecific,Prefix backend:IngressBackend;required=
+networking/v1.HTTPIngressRuleValue struct paths:[]HTTPIngressPath;required=
 networking/v1.IPAddress struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:IPAddressSpec
-networking/v1.IPAddressSpec struct parentRef?:*ParentReference
-networking/v1.IPBlock struct cidr:string except?:[]string
+networking/v1.IPAddressSpec struct parentRef?:*ParentReference;required=
+networking/v1.IPBlock struct cidr:string;required= except?:[]string
 networking/v1.Ingress struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:IngressSpec status?:IngressStatus
 networking/v1.IngressBackend struct service?:*IngressServiceBackend resource?:*core/v1.TypedLocalObjectReference
 networking/v1.IngressClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:IngressClassSpec
-networking/v1.IngressClassParametersReference struct apiGroup?:*string kind:string name:string scope:*string namespace?:*string
+networking/v1.IngressClassParametersReference struct apiGroup?:*string kind:string;required= name:string;required= scope:*string namespace?:*string
 networking/v1.IngressClassSpec struct controller?:string parameters?:*IngressClassParametersReference
 networking/v1.IngressLoadBalancerIngress struct ip?:string hostname?:string ports?:[]IngressPortStatus
 networking/v1.IngressLoadBalancerStatus struct ingress?:[]IngressLoadBalancerIngress
-networking/v1.IngressPortStatus struct port:int32 protocol:core/v1.Protocol error?:*string
+networking/v1.IngressPortStatus struct port:int32;required= protocol:core/v1.Protocol;required=;enum=SCTP,TCP,UDP error?:*string
 networking/v1.IngressRule struct host?:string http?:*HTTPIngressRuleValue
-networking/v1.IngressServiceBackend struct name:string port?:ServiceBackendPort
+networking/v1.IngressServiceBackend struct name:string;required= port?:ServiceBackendPort
 networking/v1.IngressSpec struct ingressClassName?:*string defaultBackend?:*IngressBackend tls?:[]IngressTLS rules?:[]IngressRule
 networking/v1.IngressStatus struct loadBalancer?:IngressLoadBalancerStatus
 networking/v1.IngressTLS struct hosts?:[]string secretName?:string
@@ -713,9 +713,9 @@ networking/v1.NetworkPolicy struct kind?:string apiVersion?:string metadata?:met
 networking/v1.NetworkPolicyEgressRule struct ports?:[]NetworkPolicyPort to?:[]NetworkPolicyPeer
 networking/v1.NetworkPolicyIngressRule struct ports?:[]NetworkPolicyPort from?:[]NetworkPolicyPeer
 networking/v1.NetworkPolicyPeer struct podSelector?:*meta/v1.LabelSelector namespaceSelector?:*meta/v1.LabelSelector ipBlock?:*IPBlock
-networking/v1.NetworkPolicyPort struct protocol?:*core/v1.Protocol port?:*intstr.IntOrString endPort?:*int32
-networking/v1.NetworkPolicySpec struct podSelector:meta/v1.LabelSelector ingress?:[]NetworkPolicyIngressRule egress?:[]NetworkPolicyEgressRule policyTypes?:[]PolicyType
-networking/v1.ParentReference struct group?:string resource?:string namespace?:string name?:string
+networking/v1.NetworkPolicyPort struct protocol?:*core/v1.Protocol;enum=SCTP,TCP,UDP port?:*intstr.IntOrString endPort?:*int32
+networking/v1.NetworkPolicySpec struct podSelector:meta/v1.LabelSelector ingress?:[]NetworkPolicyIngressRule egress?:[]NetworkPolicyEgressRule policyTypes?:[]PolicyType;enum=Egress,Ingress
+networking/v1.ParentReference struct group?:string resource?:string;required= namespace?:string name?:string;required=
 networking/v1.PathType string
 networking/v1.PolicyType string
 networking/v1.ServiceBackendPort atomic-struct name?:string number?:int32
@@ -723,80 +723,80 @@ networking/v1.ServiceCIDR struct kind?:string apiVersion?:string metadata?:meta/
 networking/v1.ServiceCIDRSpec struct cidrs?:[]string
 networking/v1.ServiceCIDRStatus struct conditions?:[]meta/v1.Condition;as=map;keys=type;patch=merge;by=type
 node/v1.Overhead struct podFixed?:core/v1.ResourceList
-node/v1.RuntimeClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta handler:string overhead?:*Overhead scheduling?:*Scheduling
+node/v1.RuntimeClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta handler:string;required= overhead?:*Overhead scheduling?:*Scheduling
 node/v1.Scheduling struct nodeSelector?:map[string]string;as=atomic tolerations?:[]core/v1.Toleration
 policy/v1.Eviction struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta deleteOptions?:*meta/v1.DeleteOptions
 policy/v1.PodDisruptionBudget struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec?:PodDisruptionBudgetSpec status?:PodDisruptionBudgetStatus
-policy/v1.PodDisruptionBudgetSpec struct minAvailable?:*intstr.IntOrString selector?:*meta/v1.LabelSelector;patch=replace maxUnavailable?:*intstr.IntOrString unhealthyPodEvictionPolicy?:*UnhealthyPodEvictionPolicyType
-policy/v1.PodDisruptionBudgetStatus struct observedGeneration?:int64 disruptedPods?:map[string]meta/v1.Time disruptionsAllowed:int32 currentHealthy:int32 desiredHealthy:int32 expectedPods:int32 conditions?:[]meta/v1.Condition;as=map;keys=type;patch=merge;by=type
+policy/v1.PodDisruptionBudgetSpec struct minAvailable?:*intstr.IntOrString selector?:*meta/v1.LabelSelector;patch=replace maxUnavailable?:*intstr.IntOrString unhealthyPodEvictionPolicy?:*UnhealthyPodEvictionPolicyType;enum=AlwaysAllow,IfHealthyBudget
+policy/v1.PodDisruptionBudgetStatus struct observedGeneration?:int64 disruptedPods?:map[string]meta/v1.Time disruptionsAllowed:int32;required= currentHealthy:int32;required= desiredHealthy:int32;required= expectedPods:int32;required= conditions?:[]meta/v1.Condition;as=map;keys=type;patch=merge;by=type
 policy/v1.UnhealthyPodEvictionPolicyType string
 rbac/v1.AggregationRule struct clusterRoleSelectors?:[]meta/v1.LabelSelector
 rbac/v1.ClusterRole struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta rules:[]PolicyRule aggregationRule?:*AggregationRule
-rbac/v1.ClusterRoleBinding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta subjects?:[]Subject roleRef:RoleRef
-rbac/v1.PolicyRule struct verbs:[]string apiGroups?:[]string resources?:[]string resourceNames?:[]string nonResourceURLs?:[]string
+rbac/v1.ClusterRoleBinding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta subjects?:[]Subject roleRef:RoleRef;required=
+rbac/v1.PolicyRule struct verbs:[]string;required= apiGroups?:[]string resources?:[]string resourceNames?:[]string nonResourceURLs?:[]string
 rbac/v1.Role struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta rules:[]PolicyRule
-rbac/v1.RoleBinding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta subjects?:[]Subject roleRef:RoleRef
-rbac/v1.RoleRef atomic-struct apiGroup:string kind:string name:string
-rbac/v1.Subject atomic-struct kind:string apiGroup?:string name:string namespace?:string
-resource/v1.AllocatedDeviceStatus struct driver:string pool:string device:string shareID?:*string conditions:[]meta/v1.Condition;as=map;keys=type data?:*runtime.RawExtension networkData?:*NetworkDeviceData
+rbac/v1.RoleBinding struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta subjects?:[]Subject roleRef:RoleRef;required=
+rbac/v1.RoleRef atomic-struct apiGroup:string;required= kind:string;required= name:string;required=
+rbac/v1.Subject atomic-struct kind:string;required= apiGroup?:string name:string;required= namespace?:string
+resource/v1.AllocatedDeviceStatus struct driver:string;required= pool:string;required= device:string;required= shareID?:*string conditions:[]meta/v1.Condition;as=map;keys=type data?:*runtime.RawExtension networkData?:*NetworkDeviceData
 resource/v1.AllocationConfigSource string
 resource/v1.AllocationResult struct devices?:DeviceAllocationResult nodeSelector?:*core/v1.NodeSelector allocationTimestamp?:*meta/v1.Time
-resource/v1.CELDeviceSelector struct expression:string
+resource/v1.CELDeviceSelector struct expression:string;required=
 resource/v1.CapacityRequestPolicy struct default:*resource.Quantity validValues?:[]resource.Quantity validRange?:*CapacityRequestPolicyRange
-resource/v1.CapacityRequestPolicyRange struct min?:*resource.Quantity max?:*resource.Quantity step?:*resource.Quantity
+resource/v1.CapacityRequestPolicyRange struct min?:*resource.Quantity;required= max?:*resource.Quantity step?:*resource.Quantity
 resource/v1.CapacityRequirements struct requests?:map[QualifiedName]resource.Quantity
-resource/v1.Counter struct value:resource.Quantity
-resource/v1.CounterSet struct name:string counters?:map[string]Counter
-resource/v1.Device struct name:string attributes?:map[QualifiedName]DeviceAttribute capacity?:map[QualifiedName]DeviceCapacity consumesCounters?:[]DeviceCounterConsumption nodeName?:*string nodeSelector?:*core/v1.NodeSelector allNodes?:*bool taints?:[]DeviceTaint bindsToNode?:*bool bindingConditions?:[]string bindingFailureConditions?:[]string allowMultipleAllocations?:*bool
-resource/v1.DeviceAllocationConfiguration struct source:AllocationConfigSource requests?:[]string opaque?:*OpaqueDeviceConfiguration
+resource/v1.Counter struct value:resource.Quantity;required=
+resource/v1.CounterSet struct name:string;required= counters?:map[string]Counter;required=
+resource/v1.Device struct name:string;required= attributes?:map[QualifiedName]DeviceAttribute capacity?:map[QualifiedName]DeviceCapacity consumesCounters?:[]DeviceCounterConsumption nodeName?:*string nodeSelector?:*core/v1.NodeSelector allNodes?:*bool taints?:[]DeviceTaint bindsToNode?:*bool bindingConditions?:[]string bindingFailureConditions?:[]string allowMultipleAllocations?:*bool
+resource/v1.DeviceAllocationConfiguration struct source:AllocationConfigSource;required= requests?:[]string opaque?:*OpaqueDeviceConfiguration
 resource/v1.DeviceAllocationMode string
 resource/v1.DeviceAllocationResult struct results?:[]DeviceRequestAllocationResult config?:[]DeviceAllocationConfiguration
 resource/v1.DeviceAttribute struct int?:*int64 bool?:*bool string?:*string version?:*string
-resource/v1.DeviceCapacity struct value:resource.Quantity requestPolicy?:*CapacityRequestPolicy
+resource/v1.DeviceCapacity struct value:resource.Quantity;required= requestPolicy?:*CapacityRequestPolicy
 resource/v1.DeviceClaim struct requests:[]DeviceRequest constraints?:[]DeviceConstraint config?:[]DeviceClaimConfiguration
 resource/v1.DeviceClaimConfiguration struct requests?:[]string opaque?:*OpaqueDeviceConfiguration
-resource/v1.DeviceClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:DeviceClassSpec
+resource/v1.DeviceClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:DeviceClassSpec;required=
 resource/v1.DeviceClassConfiguration struct opaque?:*OpaqueDeviceConfiguration
 resource/v1.DeviceClassSpec struct selectors?:[]DeviceSelector config?:[]DeviceClassConfiguration extendedResourceName?:*string
 resource/v1.DeviceConstraint struct requests?:[]string matchAttribute?:*FullyQualifiedName distinctAttribute?:*FullyQualifiedName
-resource/v1.DeviceCounterConsumption struct counterSet:string counters?:map[string]Counter
-resource/v1.DeviceRequest struct name:string exactly?:*ExactDeviceRequest firstAvailable?:[]DeviceSubRequest
-resource/v1.DeviceRequestAllocationResult struct request:string driver:string pool:string device:string adminAccess?:*bool tolerations?:[]DeviceToleration bindingConditions?:[]string bindingFailureConditions?:[]string shareID?:*types.UID consumedCapacity?:map[QualifiedName]resource.Quantity
+resource/v1.DeviceCounterConsumption struct counterSet:string;required= counters?:map[string]Counter;required=
+resource/v1.DeviceRequest struct name:string;required= exactly?:*ExactDeviceRequest firstAvailable?:[]DeviceSubRequest
+resource/v1.DeviceRequestAllocationResult struct request:string;required= driver:string;required= pool:string;required= device:string;required= adminAccess?:*bool tolerations?:[]DeviceToleration bindingConditions?:[]string bindingFailureConditions?:[]string shareID?:*types.UID consumedCapacity?:map[QualifiedName]resource.Quantity
 resource/v1.DeviceSelector struct cel?:*CELDeviceSelector
-resource/v1.DeviceSubRequest struct name:string deviceClassName:string selectors?:[]DeviceSelector allocationMode?:DeviceAllocationMode count?:int64 tolerations?:[]DeviceToleration capacity?:*CapacityRequirements
-resource/v1.DeviceTaint struct key:string value?:string effect:DeviceTaintEffect timeAdded?:*meta/v1.Time
+resource/v1.DeviceSubRequest struct name:string;required= deviceClassName:string;required= selectors?:[]DeviceSelector allocationMode?:DeviceAllocationMode count?:int64 tolerations?:[]DeviceToleration capacity?:*CapacityRequirements
+resource/v1.DeviceTaint struct key:string;required= value?:string effect:DeviceTaintEffect;required=;enum=NoExecute,NoSchedule timeAdded?:*meta/v1.Time
 resource/v1.DeviceTaintEffect string
-resource/v1.DeviceToleration struct key?:string operator?:DeviceTolerationOperator;default="Equal" value?:string effect?:DeviceTaintEffect tolerationSeconds?:*int64
+resource/v1.DeviceToleration struct key?:string operator?:DeviceTolerationOperator;default="Equal";enum=Equal,Exists value?:string effect?:DeviceTaintEffect;enum=NoExecute,NoSchedule tolerationSeconds?:*int64
 resource/v1.DeviceTolerationOperator string
-resource/v1.ExactDeviceRequest struct deviceClassName:string selectors?:[]DeviceSelector allocationMode?:DeviceAllocationMode count?:int64 adminAccess?:*bool tolerations?:[]DeviceToleration capacity?:*CapacityRequirements
+resource/v1.ExactDeviceRequest struct deviceClassName:string;required= selectors?:[]DeviceSelector allocationMode?:DeviceAllocationMode count?:int64 adminAccess?:*bool tolerations?:[]DeviceToleration capacity?:*CapacityRequirements
 resource/v1.FullyQualifiedName string
 resource/v1.NetworkDeviceData struct interfaceName?:string ips?:[]string hardwareAddress?:string
-resource/v1.OpaqueDeviceConfiguration struct driver:string parameters:runtime.RawExtension
+resource/v1.OpaqueDeviceConfiguration struct driver:string;required= parameters:runtime.RawExtension;required=
 resource/v1.QualifiedName string
-resource/v1.ResourceClaim struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:ResourceClaimSpec status?:ResourceClaimStatus
-resource/v1.ResourceClaimConsumerReference struct apiGroup?:string resource:string name:string uid:types.UID
+resource/v1.ResourceClaim struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:ResourceClaimSpec;required= status?:ResourceClaimStatus
+resource/v1.ResourceClaimConsumerReference struct apiGroup?:string resource:string;required= name:string;required= uid:types.UID;required=
 resource/v1.ResourceClaimSpec struct devices:DeviceClaim
 resource/v1.ResourceClaimStatus struct allocation?:*AllocationResult reservedFor?:[]ResourceClaimConsumerReference;as=map;keys=uid;patch=merge;by=uid devices?:[]AllocatedDeviceStatus;as=map;keys=driver,device,pool,shareID
-resource/v1.ResourceClaimTemplate struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:ResourceClaimTemplateSpec
-resource/v1.ResourceClaimTemplateSpec struct metadata?:meta/v1.ObjectMeta spec:ResourceClaimSpec
-resource/v1.ResourcePool struct name:string generation:int64 resourceSliceCount:int64
-resource/v1.ResourceSlice struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:ResourceSliceSpec
-resource/v1.ResourceSliceSpec struct driver:string pool:ResourcePool nodeName?:*string nodeSelector?:*core/v1.NodeSelector allNodes?:*bool devices:[]Device perDeviceNodeSelection?:*bool sharedCounters?:[]CounterSet
-scheduling/v1.PriorityClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta value:int32 globalDefault?:bool description?:string preemptionPolicy?:*core/v1.PreemptionPolicy
-storage/v1.CSIDriver struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CSIDriverSpec
+resource/v1.ResourceClaimTemplate struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:ResourceClaimTemplateSpec;required=
+resource/v1.ResourceClaimTemplateSpec struct metadata?:meta/v1.ObjectMeta spec:ResourceClaimSpec;required=
+resource/v1.ResourcePool struct name:string;required= generation:int64;required= resourceSliceCount:int64;required=
+resource/v1.ResourceSlice struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:ResourceSliceSpec;required=
+resource/v1.ResourceSliceSpec struct driver:string;required= pool:ResourcePool;required= nodeName?:*string nodeSelector?:*core/v1.NodeSelector allNodes?:*bool devices:[]Device perDeviceNodeSelection?:*bool sharedCounters?:[]CounterSet
+scheduling/v1.PriorityClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta value:int32;required= globalDefault?:bool description?:string preemptionPolicy?:*core/v1.PreemptionPolicy;enum=Never,PreemptLowerPriority
+storage/v1.CSIDriver struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CSIDriverSpec;required=
 storage/v1.CSIDriverSpec struct attachRequired?:*bool podInfoOnMount?:*bool volumeLifecycleModes?:[]VolumeLifecycleMode;as=set storageCapacity?:*bool fsGroupPolicy?:*FSGroupPolicy tokenRequests?:[]TokenRequest requiresRepublish?:*bool seLinuxMount?:*bool nodeAllocatableUpdatePeriodSeconds?:*int64
-storage/v1.CSINode struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CSINodeSpec
-storage/v1.CSINodeDriver struct name:string nodeID:string topologyKeys:[]string allocatable?:*VolumeNodeResources
-storage/v1.CSINodeSpec struct drivers:[]CSINodeDriver;as=map;keys=name;patch=merge;by=name
-storage/v1.CSIStorageCapacity struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta nodeTopology?:*meta/v1.LabelSelector storageClassName:string capacity?:*resource.Quantity maximumVolumeSize?:*resource.Quantity
+storage/v1.CSINode struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:CSINodeSpec;required=
+storage/v1.CSINodeDriver struct name:string;required= nodeID:string;required= topologyKeys:[]string allocatable?:*VolumeNodeResources
+storage/v1.CSINodeSpec struct drivers:[]CSINodeDriver;as=map;keys=name;patch=merge;by=name;required=
+storage/v1.CSIStorageCapacity struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta nodeTopology?:*meta/v1.LabelSelector storageClassName:string;required= capacity?:*resource.Quantity maximumVolumeSize?:*resource.Quantity
 storage/v1.FSGroupPolicy string
-storage/v1.StorageClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta provisioner:string parameters?:map[string]string reclaimPolicy?:*core/v1.PersistentVolumeReclaimPolicy mountOptions?:[]string allowVolumeExpansion?:*bool volumeBindingMode?:*VolumeBindingMode allowedTopologies?:[]core/v1.TopologySelectorTerm
-storage/v1.TokenRequest struct audience:string expirationSeconds?:*int64
-storage/v1.VolumeAttachment struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:VolumeAttachmentSpec status?:VolumeAttachmentStatus
+storage/v1.StorageClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta provisioner:string;required= parameters?:map[string]string reclaimPolicy?:*core/v1.PersistentVolumeReclaimPolicy;enum=Delete,Recycle,Retain mountOptions?:[]string allowVolumeExpansion?:*bool volumeBindingMode?:*VolumeBindingMode;enum=Immediate,WaitForFirstConsumer allowedTopologies?:[]core/v1.TopologySelectorTerm
+storage/v1.TokenRequest struct audience:string;required= expirationSeconds?:*int64
+storage/v1.VolumeAttachment struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta spec:VolumeAttachmentSpec;required= status?:VolumeAttachmentStatus
 storage/v1.VolumeAttachmentSource struct persistentVolumeName?:*string inlineVolumeSpec?:*core/v1.PersistentVolumeSpec
-storage/v1.VolumeAttachmentSpec struct attacher:string source:VolumeAttachmentSource nodeName:string
-storage/v1.VolumeAttachmentStatus struct attached:bool attachmentMetadata?:map[string]string attachError?:*VolumeError detachError?:*VolumeError
-storage/v1.VolumeAttributesClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta driverName:string parameters?:map[string]string
+storage/v1.VolumeAttachmentSpec struct attacher:string;required= source:VolumeAttachmentSource;required= nodeName:string;required=
+storage/v1.VolumeAttachmentStatus struct attached:bool;required= attachmentMetadata?:map[string]string attachError?:*VolumeError detachError?:*VolumeError
+storage/v1.VolumeAttributesClass struct kind?:string apiVersion?:string metadata?:meta/v1.ObjectMeta driverName:string;required= parameters?:map[string]string
 storage/v1.VolumeBindingMode string
 storage/v1.VolumeError struct time?:meta/v1.Time message?:string errorCode?:*int32
 storage/v1.VolumeLifecycleMode string

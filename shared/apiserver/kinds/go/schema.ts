@@ -39,7 +39,7 @@ export function schemaOfType(type: GoType, marks: Partial<TypeSchema> = {}): Typ
 }
 
 function memberEntry(field: GoField): [string, TypeSchema] {
-  const { as, keys, patch, by } = field.marks
+  const { as, keys, patch, by, required, enum: words } = field.marks
   const value = field.default ?? impliedDefault(field)
   const schema = schemaOfType(field.type, {
     ...getTopology(as),
@@ -47,7 +47,9 @@ function memberEntry(field: GoField): [string, TypeSchema] {
     ...(patch && { patchStrategy: patch }),
     ...(by && { patchMergeKey: by }),
     ...(value !== undefined && { default: value }),
+    ...(required !== undefined && { isRequired: true }),
   })
+  if (words) (schema.items ?? schema).values = words.split(',').map(decodeURIComponent)
   return [field.name, schema]
 }
 

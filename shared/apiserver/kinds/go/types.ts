@@ -29,7 +29,7 @@ export interface GoField {
   /** Left out when it is empty: it has omitempty and is not a struct, on which that has no effect. */
   mayBeAbsent: boolean
   default: JsonValue | undefined
-  /** List or map type (`as`), list map `keys`, `patch` strategy and merge key (`by`). */
+  /** List or map type (`as`), list map `keys`, `patch` strategy and merge key (`by`), `required`, `enum`. */
   marks: Readonly<Record<string, string>>
 }
 

@@ -18,6 +18,7 @@ import { checkEphemeralUpdate, checkPod, checkResize } from './pod/pod.ts'
 import { checkTemplate } from './pod/spec.ts'
 import { checkQuota } from './quota.ts'
 import { checkRole, checkRoleBinding } from './rbac.ts'
+import { checkBySchema } from './schema.ts'
 import { checkService } from './service.ts'
 import { findWarnings } from './warnings.ts'
 import {
@@ -111,7 +112,16 @@ function checkOf(resource: ServedResource): KindCheck | undefined {
   const key = resourceText(gvr, subresource)
   // A ServiceAccount has no rules of its own, and `validateConfiguration` has those of this group.
   if (key === 'serviceaccounts' || gvr.group === 'admissionregistration.k8s.io') return undefined
-  const what = `${resource.kind.gvk.kind}${subresource && `'s ${subresource}`}`
-  const assumption = `the ${what} is valid: only its metadata and the types of its fields are checked`
-  return KIND_CHECKS[key] ?? ((_object, _old, context) => context.assumeValid(assumption))
+  return KIND_CHECKS[key] ?? partialCheck(resource)
+}
+
+/** For what has no check of its own. */
+function partialCheck({ kind: { gvk, schema }, subresource }: ServedResource): KindCheck {
+  return (object, old, context) => {
+    // An update may keep what a new object could not have.
+    if (!old.isSet && subresource === '') checkBySchema(object, gvk.kind, schema)
+    const what = `${gvk.kind}${subresource && `'s ${subresource}`}`
+    const fields = old.isSet ? 'the types of its fields' : 'its OpenAPI schema'
+    context.assumeValid(`the ${what} is valid: only its metadata and ${fields} are checked`)
+  }
 }
