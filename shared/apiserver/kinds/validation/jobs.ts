@@ -213,11 +213,14 @@ const COLUMNS: readonly Column[] = [
   { least: 1, most: 12, names: 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ') },
   { least: 0, most: 6, names: 'sun mon tue wed thu fri sat'.split(' ') },
 ]
-const DESCRIPTOR = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly|every .*)$/
+const DESCRIPTOR = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/
+const INTERVAL = /^@every [+-]?(0|((\d+(\.\d*)?|\.\d+)([nuµμm]?s|m|h))+)$/
 
 /** The first thing that is wrong with a cron schedule. */
 function scheduleErrors(written: string): string[] {
   const schedule = written.replace(/^(CRON_)?TZ=\S*\s+/, '')
+  if (schedule.startsWith('@every '))
+    return INTERVAL.test(schedule) ? [] : [`failed to parse duration ${schedule}`]
   if (schedule.startsWith('@'))
     return DESCRIPTOR.test(schedule) ? [] : [`unrecognized descriptor: ${schedule}`]
   const fields = schedule.match(/\S+/g) ?? []

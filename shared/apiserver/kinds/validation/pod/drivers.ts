@@ -81,7 +81,7 @@ function checkDisk(disk: ObjectField, nameField: string): void {
 }
 
 const ISCSI_NAMES = new Map([
-  ['iqn', /iqn\.\d{4}-\d{2}\.[a-zA-Z\d.-]+:[^,;*&$|\s]+$/],
+  ['iqn', /^iqn\.\d{4}-\d{2}\.[a-zA-Z\d.-]+:[^,;*&$|\s]+$/],
   ['eui', /^eui.[a-zA-Z\d]{16}$/],
   ['naa', /^naa.[a-zA-Z\d]{32}$/],
 ])

@@ -40,6 +40,14 @@ function update(stored: JsonObject, edits: Edits, subresource?: string) {
 describe('what depends on the cluster', () => {
   const gated = { 'spec.hostnameOverride': 'shop' }
 
+  test.each([
+    ['@every 1h30m', ''],
+    ['@every 1d', 'failed to parse duration'],
+  ])('a schedule %s takes a duration of Go', async (schedule, message) => {
+    const { status } = await outcomeOf({ of: 'cronJob', with: { 'spec.schedule': schedule } })
+    expect(status.message).toEqual(message && expect.stringContaining(message))
+  })
+
   const volume = (source: JsonObject) => ({ 'spec.volumes': [{ name: 'a', ...source }] })
   const fileKeyRef = { volumeName: 'a', path: 'env', key: 'A' }
   const fromFile = { 'spec.containers.0.env': [{ name: 'A', valueFrom: { fileKeyRef } }] }
