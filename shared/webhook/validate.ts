@@ -1,5 +1,5 @@
-import { checkUrl } from '../apiserver/configuration/client-config.ts'
 import { checkWebhookConfiguration } from '../apiserver/configuration/webhooks.ts'
+import { checkUrl } from '../apiserver/kinds/validation/client-config.ts'
 import { ObjectField } from '../apiserver/kinds/validation/field.ts'
 import { checkObjectMeta } from '../apiserver/kinds/validation/metadata.ts'
 import { dnsSubdomainErrors } from '../apiserver/kinds/validation/names.ts'

@@ -26,6 +26,8 @@ const MAX_HIDDEN_SHARE = 0.05
 const AT_ONCE = 8
 /** These say that the server is busy, and nothing about the object. */
 const BUSY_CODES = [429, 503, 504]
+/** The scan is right to refuse these: a dry run takes any node port, and kubectl needs a name. */
+const BEYOND_DRY_RUN = /provided port is not in the valid range|name or generateName is required/
 
 const ROWS = VALID_OBJECTS.map(({ file, object }) => ({
   title: `${file}: ${object.kind} ${getName(object)}`,
@@ -88,7 +90,10 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
     async (title, valid) => {
       // Admission plugins learn of the stored objects from a cache.
       await expect.poll(() => askServer(valid)).toEqual({ verdict: 'admitted', message: '' })
-      expect(await askScan(valid)).toEqual({ verdict: 'admitted', message: '' })
+      const isModelled = !title.startsWith('not-modelled.yaml')
+      expect(await askScan(valid)).toMatchObject({
+        verdict: isModelled ? 'admitted' : 'not modelled',
+      })
 
       const random = new Random(
         [...title].reduce((sum, each) => sum + each.charCodeAt(0), SEED * 1e5),
@@ -104,11 +109,11 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
           const [server, scan] = await Promise.all([askServer(object), askScan(object)])
           if (LOG) appendFileSync(LOG, `${JSON.stringify({ title, text, server, scan, object })}\n`)
           if (server.verdict === 'refused') refused++
-          if (scan.verdict === server.verdict) continue
+          if (scan.verdict === server.verdict || BEYOND_DRY_RUN.test(scan.message)) continue
           const reason = (server.message || scan.message).slice(0, 300)
           if (scan.verdict !== 'not modelled')
             wrong.push(`${text}: wrongly ${scan.verdict}: ${reason}`)
-          else if (server.verdict === 'refused') hidden.push(`${text}: ${reason}`)
+          else if (isModelled && server.verdict === 'refused') hidden.push(`${text}: ${reason}`)
         }
       }
       await Promise.all(Array.from({ length: AT_ONCE }, work))

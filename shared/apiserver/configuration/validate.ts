@@ -3,7 +3,7 @@ import type { JsonObject } from '../../json.ts'
 import { objectAt, stringAt } from '../fields.ts'
 import { ObjectField } from '../kinds/validation/field.ts'
 import { pathSegmentErrors } from '../kinds/validation/metadata.ts'
-import { dnsSubdomainErrors } from '../kinds/validation/names.ts'
+import { dnsSubdomainErrors, kindErrors } from '../kinds/validation/names.ts'
 import { checkSelector } from '../kinds/validation/selector.ts'
 import { policyExpressionErrors } from '../policies/compile.ts'
 import type { FieldError } from '../status.ts'
@@ -103,9 +103,7 @@ function checkExpressions(policy: ObjectField, minor: number): void {
 function checkParamKind(paramKind: ObjectField): void {
   const apiVersion = paramKind.at('apiVersion').require()
   if (apiVersion) checkApiVersion(apiVersion)
-  const kind = paramKind.at('kind').require()
-  const errors = kind ? dns1035Label(kind.text.toLowerCase()).join(',') : ''
-  if (errors) kind?.invalid(`may have mixed case, but should otherwise match: ${errors}`)
+  paramKind.at('kind').require()?.satisfies(kindErrors)
 }
 
 function checkApiVersion(apiVersion: ObjectField): void {

@@ -1,14 +1,16 @@
-import { dns1035Label } from '../../cel/library/named-formats.ts'
 import { MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import { compileConditions } from '../expressions/conditions.ts'
 import { objectsAt } from '../fields.ts'
+import {
+  checkClientConfig,
+  checkReviewVersions,
+  REVIEW_VERSIONS,
+} from '../kinds/validation/client-config.ts'
 import type { ObjectField } from '../kinds/validation/field.ts'
 import { dnsSubdomainErrors } from '../kinds/validation/names.ts'
 import { checkSelector } from '../kinds/validation/selector.ts'
-import { checkClientConfig } from './client-config.ts'
 import { checkRule } from './rules.ts'
 
-const REVIEW_VERSIONS = ['v1', 'v1beta1']
 const SIDE_EFFECTS = ['None', 'NoneOnDryRun']
 
 export function checkWebhookConfiguration(configuration: ObjectField, minor: number): void {
@@ -19,7 +21,9 @@ export function checkWebhookConfiguration(configuration: ObjectField, minor: num
     checkSettings(webhook)
     checkClientConfig(webhook.at('clientConfig'))
     checkConditions(webhook, minor)
-    checkReviewVersions(webhook.at('admissionReviewVersions'))
+    const versions = webhook.at('admissionReviewVersions')
+    if (versions.require(`must specify one of ${REVIEW_VERSIONS.join(', ')}`))
+      checkReviewVersions(versions)
     webhook.at('name').ifFilled?.uniqueIn(names)
   }
 }
@@ -52,19 +56,5 @@ function checkConditions(webhook: ObjectField, minor: number): void {
   const { path } = webhook.at('matchConditions')
   for (const error of compileConditions(conditions, { minor, path }).errors) {
     webhook.errors.push(error)
-  }
-}
-
-function checkReviewVersions(versions: ObjectField): void {
-  const known = REVIEW_VERSIONS.join(', ')
-  if (!versions.require(`must specify one of ${known}`)) return
-  const seen = new Set<string>()
-  for (const version of versions.items) {
-    if (seen.has(version.text)) version.invalid('duplicate version')
-    else version.satisfies(dns1035Label)
-    seen.add(version.text)
-  }
-  if (!REVIEW_VERSIONS.some((version) => seen.has(version))) {
-    versions.invalid(`must include at least one of ${known}`)
   }
 }

@@ -49,8 +49,10 @@ import { update } from './update.ts'
 import { objectErrors } from './validation.ts'
 
 /** Settings that v1beta1 allowed, which an old cluster may still have. */
-const LEGACY =
-  /^webhooks\[\d+\]\.(name: Duplicate value|sideEffects: Unsupported value: "(Some|Unknown)")/
+const LEGACY = [
+  /^webhooks\[\d+\]\.(name: Duplicate value|sideEffects: Unsupported value: "(Some|Unknown)")/,
+  /^spec\.(preserveUnknownFields|validation|versions\[\d+\]\.schema)\b/,
+]
 
 export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
   const { chain, errors } = await loadUsable(options)
@@ -99,7 +101,7 @@ function configurationErrors(
 ): InputError[] {
   if (!CONFIGURING_GROUPS.includes(resource.gvr.group)) return []
   return objectErrors(toCreateRequest(object, resource), context)
-    .filter((error) => !(isDumped && LEGACY.test(fieldErrorText(error))))
+    .filter((error) => !(isDumped && LEGACY.some((each) => each.test(fieldErrorText(error)))))
     .map((error) => ({
       message: invalid(resource.kind.gvk, getName(object), [error]).message,
       place: locate?.(error.path, error.offset),

@@ -77,6 +77,7 @@ export function asStored(
     ...(isTerminating && { phase: 'Terminating' }),
   }
   if (Object.keys(status).length > 0) object = withFields(object, { status })
-  if (metadata.generation) object = withMetadata(object, { generation: metadata.generation })
+  if (Number(metadata.generation) > 0)
+    object = withMetadata(object, { generation: metadata.generation })
   return resource.kind.decode(object).object
 }

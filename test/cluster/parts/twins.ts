@@ -24,11 +24,11 @@ const DRAWN = [
 
 /** Where the API server prints its internal Go types or a library's error, and the chain has words of its own. */
 const OWN_WORDS = [
-  /(?<=(previously negative\)|bound claims|may not be changed)\n).*/gs,
+  /(?<=(previously negative\)|bound claims|may not be changed|after creation)\n).*/gs,
   /(?<=spec\.template: Invalid value: ).*?(?=: field is immutable)/g,
   /(?<=spec\.versions: Invalid value: ).*?(?=: must )/g,
   // Go tells a map that was sent empty from a missing one. A decoded object does not.
-  /(?<=(labels|nodeSelector): Invalid value: )(\{\}|null)/g,
+  /(?<=(labels|nodeSelector|capacity): \w+ value: )(\{\}|null)/g,
   /(?<=<secret contents redacted>": ).*/g,
 ]
 

@@ -204,11 +204,15 @@ function insert(members: Member[], member: Member): boolean {
   return at === members.length - 1
 }
 
+/** A missing list of these gets a default, while an empty one is invalid. */
+const KEPT_IF_EMPTY = 'autoscaling/v2.HPAScalingPolicy'
+
 /** True for a zero value. A pointer to one is not empty. */
-export function isEmpty({ isPointer }: GoField, value: JsonValue): boolean {
+export function isEmpty({ isPointer, type }: GoField, value: JsonValue): boolean {
   if (isPointer || value === null) return value === null
   if (typeof value !== 'object') return !value
-  return (Array.isArray(value) ? value : Object.keys(value)).length === 0
+  if (!Array.isArray(value)) return Object.keys(value).length === 0
+  return value.length === 0 && !('items' in type && type.items.name === KEPT_IF_EMPTY)
 }
 
 function getPath(steps: readonly Step[]): string {

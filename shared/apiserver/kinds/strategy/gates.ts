@@ -45,6 +45,13 @@ const POD_SPEC_GATES: readonly Gate[] = [
 
 const OBJECT_GATES: Readonly<Record<string, readonly Gate[]>> = {
   persistentvolumeclaims: [['CrossNamespaceVolumeDataSource', NOT_YET, withoutForeignSource]],
+  'csidrivers.storage.k8s.io': [
+    ['MutableCSINodeAllocatableCount', 35, without('nodeAllocatableUpdatePeriodSeconds', 'spec')],
+  ],
+  'leases.coordination.k8s.io': [
+    ['CoordinatedLeaderElection', NOT_YET, without('strategy', 'spec')],
+    ['CoordinatedLeaderElection', NOT_YET, without('preferredHolder', 'spec')],
+  ],
   'horizontalpodautoscalers.autoscaling': [
     [
       'HPAConfigurableTolerance',

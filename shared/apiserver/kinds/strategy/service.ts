@@ -115,7 +115,7 @@ function withAddresses(spec: JsonObject, old: JsonObject, context: ChainContext)
   const isDual = isManual ? policy !== 'SingleStack' : policy === 'RequireDualStack'
   if (isDual && families.length === 1) families.push(families[0] === 'IPv4' ? 'IPv6' : 'IPv4')
   if (!isManual && families.includes('IPv6'))
-    context.assume('the cluster has a Service range for IPv6')
+    context.assumeValid('the cluster has a Service range for IPv6')
   if (!isHeadless && spec.clusterIP && !old.clusterIP) {
     context.assume(`the cluster IP ${stringAt(spec, 'clusterIP')} is free and in the Service range`)
   }

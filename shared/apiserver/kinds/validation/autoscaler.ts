@@ -4,7 +4,7 @@ import type { KindCheck, ObjectField } from './field.ts'
 import { pathSegmentErrors } from './metadata.ts'
 import { dnsLabelErrors } from './names.ts'
 import { containerResourceErrors } from './pod/resources.ts'
-import type { MemberChecks } from './values.ts'
+import { checkGroupVersion, type MemberChecks } from './values.ts'
 
 const MAX_WINDOW_SECONDS = 3600
 const MAX_PERIOD_SECONDS = 1800
@@ -30,6 +30,8 @@ export const checkAutoscaler: KindCheck = (autoscaler, old, { cluster: { catalog
   if (minor >= 34) checkTargetGroup(target, old.at('spec').at('scaleTargetRef'))
   const metrics = spec.at('metrics')
   metrics.items.forEach(checkMetric)
+  for (const metric of minor >= 34 && !old.isSet ? metrics.items : [])
+    checkGroupVersion(metric.at('object').at('describedObject').at('apiVersion'))
   const types = metrics.column('type')
   if (least.number === 0 && !types.has('Object') && !types.has('External'))
     metrics.forbidden(
@@ -45,9 +47,8 @@ function checkReference(reference: ObjectField): void {
 function checkTargetGroup(target: ObjectField, old: ObjectField): void {
   const [version, kind] = [target.at('apiVersion'), target.at('kind')]
   if (old.isSet && version.equals(old.at('apiVersion')) && kind.equals(old.at('kind'))) return
-  if (version.text.split('/').length > 2)
-    version.invalid(`unexpected GroupVersion string: ${version.text}`)
-  else if (version.text.indexOf('/') < 1 && kind.text !== 'ReplicationController')
+  if (!version.passes(() => checkGroupVersion(version))) return
+  if (version.text.indexOf('/') < 1 && kind.text !== 'ReplicationController')
     version.invalid('apiVersion must specify API group', version.text)
 }
 

@@ -1,14 +1,22 @@
 import type { ServedResource } from '../../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../../context.ts'
 import { type FieldError, resourceText } from '../../status.ts'
+import { checkApiService } from './api-service.ts'
 import { checkAutoscaler } from './autoscaler.ts'
 import { checkClaim } from './claim.ts'
-import { checkPriorityClass, checkStorageClass } from './classes.ts'
+import {
+  checkAttributesClass,
+  checkPriorityClass,
+  checkRuntimeClass,
+  checkStorageClass,
+} from './classes.ts'
 import { checkDefinition } from './custom/definition.ts'
 import { customCheck } from './custom/resource.ts'
 import { checkConfigMap, checkSecret } from './data.ts'
+import { checkEndpointSlice, checkEndpoints } from './endpoints.ts'
 import { type KindCheck, ObjectField } from './field.ts'
-import { checkIngress } from './ingress.ts'
+import { checkFlowSchema, checkPriorityLevel } from './flow-control.ts'
+import { checkIngress, checkIngressClass } from './ingress.ts'
 import { checkCronJob, checkJob } from './jobs.ts'
 import { checkLimitRange } from './limit-range.ts'
 import { checkFinalizerDomain, checkMetadata } from './metadata.ts'
@@ -20,6 +28,7 @@ import { checkQuota } from './quota.ts'
 import { checkRole, checkRoleBinding } from './rbac.ts'
 import { checkBySchema } from './schema.ts'
 import { checkService } from './service.ts'
+import { checkCsiDriver, checkPersistentVolume } from './storage.ts'
 import { findWarnings } from './warnings.ts'
 import {
   checkControllerRevision,
@@ -40,24 +49,22 @@ const checkNamespace: KindCheck = (namespace, old) => {
   }
 }
 
-const checkPriorityLevel: KindCheck = (level) => {
-  const response = level.at('spec').at('limited').at('limitResponse')
-  const [type, queuing] = [response.at('type'), response.at('queuing')]
-  if (response.isSet) type.oneOf('Queue', 'Reject')
-  // The API server does say `Limited` where it means `Queue`.
-  if (type.text === 'Queue')
-    queuing.require('must not be empty if limited.limitResponse.type is Limited')
-  if (type.text === 'Reject')
-    queuing.ifSet?.forbidden('must be nil if limited.limitResponse.type is not Limited')
+const checkLease: KindCheck = (lease) => {
+  const spec = lease.at('spec')
+  const seconds = spec.at('leaseDurationSeconds')
+  if (seconds.number <= 0) seconds.ifSet?.invalid('must be greater than 0')
+  spec.at('leaseTransitions').nonNegative()
 }
 
 /** The built-in resources and subresources that are validated beyond their metadata. */
 export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   configmaps: checkConfigMap,
+  endpoints: checkEndpoints,
   limitranges: checkLimitRange,
   namespaces: checkNamespace,
   'namespaces/finalize': checkNamespace,
   persistentvolumeclaims: checkClaim,
+  persistentvolumes: checkPersistentVolume,
   pods: checkPod,
   'pods/ephemeralcontainers': checkEphemeralUpdate,
   'pods/resize': checkResize,
@@ -66,16 +73,22 @@ export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   resourcequotas: checkQuota,
   secrets: checkSecret,
   services: checkService,
+  'apiservices.apiregistration.k8s.io': checkApiService,
   'clusterrolebindings.rbac.authorization.k8s.io': checkRoleBinding,
   'clusterroles.rbac.authorization.k8s.io': checkRole,
   'controllerrevisions.apps': checkControllerRevision,
   'cronjobs.batch': checkCronJob,
+  'csidrivers.storage.k8s.io': checkCsiDriver,
   'customresourcedefinitions.apiextensions.k8s.io': checkDefinition,
   'daemonsets.apps': checkDaemonSet,
   'deployments.apps': checkDeployment,
+  'endpointslices.discovery.k8s.io': checkEndpointSlice,
+  'flowschemas.flowcontrol.apiserver.k8s.io': checkFlowSchema,
   'horizontalpodautoscalers.autoscaling': checkAutoscaler,
+  'ingressclasses.networking.k8s.io': checkIngressClass,
   'ingresses.networking.k8s.io': checkIngress,
   'jobs.batch': checkJob,
+  'leases.coordination.k8s.io': checkLease,
   'networkpolicies.networking.k8s.io': checkNetworkPolicy,
   'poddisruptionbudgets.policy': checkDisruptionBudget,
   'priorityclasses.scheduling.k8s.io': checkPriorityClass,
@@ -83,8 +96,10 @@ export const KIND_CHECKS: Readonly<Record<string, KindCheck>> = {
   'replicasets.apps': checkReplicaSet,
   'rolebindings.rbac.authorization.k8s.io': checkRoleBinding,
   'roles.rbac.authorization.k8s.io': checkRole,
+  'runtimeclasses.node.k8s.io': checkRuntimeClass,
   'statefulsets.apps': checkStatefulSet,
   'storageclasses.storage.k8s.io': checkStorageClass,
+  'volumeattributesclasses.storage.k8s.io': checkAttributesClass,
 }
 
 /**

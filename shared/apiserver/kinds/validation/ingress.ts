@@ -1,7 +1,8 @@
+import { utf8Length } from '../../../cel/code-points.ts'
 import { dns1035Label } from '../../../cel/library/named-formats.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { pathSegmentErrors } from './metadata.ts'
-import { dnsSubdomainErrors } from './names.ts'
+import { dnsLabelErrors, dnsSubdomainErrors } from './names.ts'
 import { checkPort, isIp, patternRule } from './values.ts'
 
 export const CLASS_ANNOTATION = 'kubernetes.io/ingress.class'
@@ -88,4 +89,32 @@ function checkBackend(backend: ObjectField): void {
   if (port.size > 1) backend.invalid('cannot set both port name & port number', '')
   else if (port.size === 0) backend.missing('port name or number is required')
   else checkPort(port.at('name').ifSet ?? port.at('number'))
+}
+
+const MAX_CONTROLLER_BYTES = 250
+const httpPathErrors = patternRule("[A-Za-z0-9/\\-._~%!$&'()*+,;=:]+", 'Invalid path')
+
+export const checkIngressClass: KindCheck = (object, old) => {
+  const [controller, parameters] = [
+    object.at('spec').at('controller'),
+    object.at('spec').at('parameters'),
+  ]
+  if (old.isSet) controller.immutable(old.at('spec').at('controller'), controller.text)
+  if (utf8Length(controller.text) > MAX_CONTROLLER_BYTES) controller.tooLong(MAX_CONTROLLER_BYTES)
+  const [, host, path] = /^([^/]+)\/(.+)$/s.exec(controller.text) ?? []
+  if (host === undefined)
+    controller.require()?.invalid('must be a domain-prefixed path (such as "acme.io/foo")')
+  else {
+    controller.satisfies(dnsSubdomainErrors, host)
+    controller.satisfies(httpPathErrors, path)
+  }
+  if (parameters.isSet) {
+    checkResource(parameters)
+    const [scope, namespace] = [parameters.at('scope'), parameters.at('namespace')]
+    const reason = `\`parameters.scope\` is set to '${scope.text}'`
+    scope.oneOf('Cluster', 'Namespace')
+    if (scope.text === 'Cluster') namespace.ifSet?.forbidden(reason)
+    else if (scope.text === 'Namespace')
+      namespace.isSet ? namespace.satisfies(dnsLabelErrors) : namespace.missing(reason)
+  }
 }

@@ -1,4 +1,4 @@
-import { labelValue, qualifiedName } from '../../../cel/library/named-formats.ts'
+import { dns1035Label, labelValue, qualifiedName } from '../../../cel/library/named-formats.ts'
 
 export {
   dns1123Label as dnsLabelErrors,
@@ -12,6 +12,11 @@ export function qualifiedNameErrors(text: string): string[] {
 
 export function labelValueErrors(text: string): string[] {
   return labelValue(text).map(inOlderWords)
+}
+
+export function kindErrors(kind: string): string[] {
+  const errors = dns1035Label(kind.toLowerCase()).join(',')
+  return errors ? [`may have mixed case, but should otherwise match: ${errors}`] : []
 }
 
 /** CEL's formats have the wording of a later Kubernetes than the built-in types. */

@@ -57,6 +57,9 @@ function getPorts(spec: ObjectField): ObjectField[] {
 const PORT = { Name: '', Protocol: '', AppProtocol: null, Port: 0, TargetPort: 0, NodePort: 0 }
 const ONLY_BALANCED = "may only be used when `type` is 'LoadBalancer'"
 const NOT_EXTERNAL_NAME = 'may not be set for ExternalName services'
+const TOPOLOGY_MODE = 'service.kubernetes.io/topology-mode'
+const TOPOLOGY_HINTS = 'service.kubernetes.io/topology-aware-hints'
+const SOURCE_RANGES = 'service.beta.kubernetes.io/load-balancer-source-ranges'
 const MAX_AFFINITY_SECONDS = 86_400
 
 const isHeadless = (spec: ObjectField) => spec.at('clusterIP').text === 'None'
@@ -66,11 +69,16 @@ export const checkService: KindCheck = (service, old, context, isDryRun) => {
   const type = spec.at('type')
   // Allocation comes first, and ends the request if it fails.
   if (type.text !== 'ExternalName' && !spec.passes(() => checkAddresses(spec))) return
+  if (!spec.passes(() => checkSingleStack(spec))) return
   if (!spec.passes(() => checkAllocation(service, old, context, isDryRun))) return
   const [address] = spec.at('clusterIPs').items
   const stored = old.at('spec').at('clusterIP')
   if (stored.isFilled && !address?.equals(stored))
     address?.invalid('may not change once set', spec.at('clusterIPs').value)
+  const annotations = service.at('metadata').at('annotations')
+  const [mode, hints] = [annotations.key(TOPOLOGY_MODE), annotations.key(TOPOLOGY_HINTS)]
+  if (hints.isSet && !mode.equals(hints))
+    mode.ifSet?.invalid(`must match annotations[${TOPOLOGY_HINTS}] when both are specified`)
   if (!isHeadless(spec) && type.text !== 'ExternalName') spec.requireAll('ports')
   if (isHeadless(spec) && hasNodePorts(objectAt(spec.value)))
     address?.invalid(`may not be set to 'None' for ${type.text} services`)
@@ -82,7 +90,7 @@ export const checkService: KindCheck = (service, old, context, isDryRun) => {
   type.oneOf('ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort')
   checkNodePorts(spec)
   checkDistinctPorts(spec.at('ports'))
-  checkBalancer(spec)
+  checkBalancer(spec, annotations.key(SOURCE_RANGES))
   checkTraffic(spec, old.at('spec'))
 }
 
@@ -97,7 +105,30 @@ function checkAddresses(spec: ObjectField): void {
     family.uniqueIn(seen)
   }
   spec.at('ipFamilyPolicy').oneOf('PreferDualStack', 'RequireDualStack', 'SingleStack')
-  if (!isHeadless(spec)) for (const address of addresses.items) address.satisfies(ipErrors)
+  if (isHeadless(spec)) {
+    if (addresses.size > 1) addresses.invalid("'None' must be the first and only value")
+  } else if (spec.passes(() => addresses.items.forEach((each) => void each.satisfies(ipErrors))))
+    checkFamilies(addresses, spec.at('ipFamilies').texts)
+}
+
+function checkFamilies(addresses: ObjectField, families: readonly string[]): void {
+  const found = addresses.texts.map((text) => (text.includes(':') ? 'IPv6' : 'IPv4'))
+  if (found.length > 2) addresses.invalid('may only hold up to 2 values')
+  if (found.length > 1 && new Set(found).size === 1)
+    addresses.invalid('may specify no more than one IP for each IP family')
+  for (const [at, address] of addresses.items.entries()) {
+    const family = families[at] ?? ''
+    if (/^IPv[46]$/.test(family) && family !== found[at])
+      address.invalid(`expected an ${family} value as indicated by \`ipFamilies[${at}]\``)
+  }
+}
+
+function checkSingleStack(spec: ObjectField): void {
+  const policy = spec.at('ipFamilyPolicy')
+  if (policy.text !== 'SingleStack' || spec.at('ipFamilies').size !== 2) return
+  policy.invalid(
+    "must be 'RequireDualStack' or 'PreferDualStack' when multiple IP families are specified",
+  )
 }
 
 function checkExternalName(spec: ObjectField): void {
@@ -148,10 +179,12 @@ function checkDistinctPorts(ports: ObjectField): void {
   }
 }
 
-function checkBalancer(spec: ObjectField): void {
+function checkBalancer(spec: ObjectField, annotated: ObjectField): void {
   const isBalanced = spec.at('type').text === 'LoadBalancer'
   const ranges = spec.at('loadBalancerSourceRanges', 'LoadBalancerSourceRanges')
-  if (!isBalanced) ranges.ifSet?.forbidden(ONLY_BALANCED)
+  if (!isBalanced) (ranges.ifSet ?? annotated.ifSet)?.forbidden(ONLY_BALANCED)
+  if (!ranges.isSet && annotated.text.trim())
+    for (const range of annotated.text.split(',')) annotated.satisfies(cidrErrors, range.trim())
   for (const range of ranges.items) range.satisfies(cidrErrors, range.text.trim())
   if (isBalanced) spec.at('loadBalancerClass').ifSet?.satisfies(qualifiedNameErrors)
   else

@@ -15,6 +15,11 @@ export function patternRule(pattern: string, message: string, ...examples: strin
   return (text) => (regex.test(text) ? [] : [mismatch(message, pattern, ...examples)])
 }
 
+/** A rule whose messages the API server reports as one. */
+export function joined(rule: TextRule): TextRule {
+  return (text) => [rule(text).join(',')].filter(Boolean)
+}
+
 /** The messages whose condition holds. */
 export function messagesIf(...rows: (readonly [boolean, string])[]): string[] {
   return rows.filter(([holds]) => holds).map(([, message]) => message)
@@ -52,6 +57,11 @@ export function portNameErrors(name: string): string[] {
     [name.includes('--'), 'must not contain consecutive hyphens'],
     [/^-|-$/.test(name), 'must not begin or end with a hyphen'],
   )
+}
+
+export function checkGroupVersion(version: ObjectField): void {
+  if (version.text.split('/').length > 2)
+    version.invalid(`unexpected GroupVersion string: ${version.text}`)
 }
 
 export const MAX_PORT = 65_535

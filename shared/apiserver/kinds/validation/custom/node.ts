@@ -11,6 +11,7 @@ import type { ObjectField } from '../field.ts'
 
 export const LIST_TYPE = 'x-kubernetes-list-type'
 export const MAP_KEYS = 'x-kubernetes-list-map-keys'
+export const MAP_TYPE = 'x-kubernetes-map-type'
 export const EMBEDDED = 'x-kubernetes-embedded-resource'
 export const INT_OR_STRING = 'x-kubernetes-int-or-string'
 export const RULES = 'x-kubernetes-validations'
@@ -31,6 +32,23 @@ export function isUnchanged({ field, old }: SchemaNode): boolean {
 export function memberSchema(schema: JsonObject, name: string): JsonObject | undefined {
   const found = fieldAt(schema, 'properties', name) ?? schema.additionalProperties
   return isJsonObject(found) ? found : undefined
+}
+
+/** The schema at a path such as `.limits['example.com/gpu']`, or why there is none. */
+export function followPath(root: JsonObject, path: string): JsonObject | string {
+  let schema = root
+  for (const [step, plain, bracketed] of path.matchAll(
+    /\.([^.[\]]*)|\['((?:\\.|[^'\\])*)'\]|[^.[]+|\[/g,
+  )) {
+    const name = plain ?? bracketed?.replace(/\\(.)/g, '$1')
+    if (name === undefined) return `expected [ or . but got: ${step}`
+    const member = schema.properties
+      ? fieldAt(schema, 'properties', name)
+      : schema.additionalProperties
+    if (member === undefined || name === '') return 'does not refer to a valid field'
+    schema = objectAt(member)
+  }
+  return schema
 }
 
 /** What tells an item of a set or a map list from the others. */

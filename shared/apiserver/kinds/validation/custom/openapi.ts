@@ -37,6 +37,19 @@ export function checkOpenApi(node: SchemaNode): void {
   }
 }
 
+/** Validates a value as a document of its own, so that the details of errors name its fields from there. */
+export function checkOpenApiAlone(node: SchemaNode): void {
+  const { path, value } = node.field
+  const field = new ObjectField(value)
+  checkOpenApi({ ...node, field })
+  node.field.adopt(
+    field.errors.map((error) => ({
+      ...error,
+      path: error.path === '<nil>' ? path : `${path}.${error.path}`,
+    })),
+  )
+}
+
 /** NaN for anything but a number, so that every comparison with a missing bound is false. */
 function getNumber(value: JsonValue | undefined): number {
   if (value instanceof JsonDouble) return value.value

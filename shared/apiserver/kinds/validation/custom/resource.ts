@@ -4,9 +4,10 @@ import type { ServedResource } from '../../../catalog.ts'
 import { objectAt, stringAt } from '../../../fields.ts'
 import type { FieldError } from '../../../status.ts'
 import { valueAt } from '../../strategy/edit.ts'
-import { type KindCheck, ObjectField } from '../field.ts'
+import type { KindCheck, ObjectField } from '../field.ts'
 import { checkObjectMeta, pathSegmentErrors } from '../metadata.ts'
-import { kindErrors } from './definition.ts'
+import { kindErrors } from '../names.ts'
+import { checkGroupVersion } from '../values.ts'
 import {
   childNodes,
   EMBEDDED,
@@ -17,8 +18,9 @@ import {
   type SchemaNode,
   visitNodes,
 } from './node.ts'
-import { checkOpenApi, WRONG_TYPE } from './openapi.ts'
+import { checkOpenApi, checkOpenApiAlone, WRONG_TYPE } from './openapi.ts'
 import { RuleRun } from './rules.ts'
+import { isFormatModelled } from './strings.ts'
 
 const UNCHECKED =
   'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation'
@@ -35,7 +37,13 @@ export function customCheck({ kind, subresource }: ServedResource): KindCheck {
     if (subresource === 'status') checkStatus(root)
     else checkOpenApi(root)
     checkReplicas(object, objectAt(kind.custom?.version, 'subresources', 'scale'))
-    visitNodes(root, checkEmbedded)
+    visitNodes(root, (node) => {
+      checkEmbedded(node)
+      if (node.schema.format && !isFormatModelled(node.schema, node.field.text))
+        context.assumeValid(
+          `texts of the format ${node.schema.format} are valid: it is not checked`,
+        )
+    })
     // If the stored object already has a duplicate, all duplicates are accepted.
     if (old.passes(() => visitNodes({ field: old, schema }, checkDistinct)))
       visitNodes(root, checkDistinct)
@@ -44,18 +52,9 @@ export function customCheck({ kind, subresource }: ServedResource): KindCheck {
   }
 }
 
-/** The status is validated as a document of its own, so that messages name its fields without it. */
 function checkStatus(root: SchemaNode): void {
   const status = childNodes(root).find(({ field }) => field.path === 'status')
-  if (status === undefined) return
-  const field = new ObjectField(status.field.value)
-  checkOpenApi({ ...status, field })
-  root.field.adopt(
-    field.errors.map((error) => ({
-      ...error,
-      path: error.path === '<nil>' ? 'status' : `status.${error.path}`,
-    })),
-  )
+  if (status) checkOpenApiAlone(status)
 }
 
 /** Rules rely on types and sizes, so they do not run if those are wrong. */
@@ -82,21 +81,24 @@ function checkReplicas(object: ObjectField, scale: JsonObject): void {
   }
 }
 
-function checkEmbedded({ field, schema }: SchemaNode): void {
+export function checkEmbedded({ field, schema }: SchemaNode): void {
   if (!schema[EMBEDDED] || !isJsonObject(field.value)) return
   for (const member of [field.at('apiVersion'), field.at('kind')]) {
     if (!member.isSet) member.missing()
     else if (member.value === '') member.invalid('must not be empty')
   }
-  const version = field.at('apiVersion')
-  if (version.text.split('/').length > 2)
-    version.invalid(`unexpected GroupVersion string: ${version.text}`)
+  checkGroupVersion(field.at('apiVersion'))
   field.at('kind').ifFilled?.satisfies(kindErrors)
   // An embedded object needs no name.
   checkObjectMeta(
     field.at('metadata').holding({ name: 'any', ...objectAt(field.value, 'metadata') }),
     pathSegmentErrors,
   )
+  for (const entry of field.at('metadata').at('managedFields').items) {
+    const operation = entry.at('operation')
+    if (!['Apply', 'Update'].includes(operation.text))
+      operation.invalid('must be `Apply` or `Update`', operation.text)
+  }
 }
 
 function checkDistinct({ field, schema }: SchemaNode): void {

@@ -43,6 +43,12 @@ function getIdentifiers(name: string): string[] {
     : [name.replace(/__|[./-]/g, (found) => `__${ESCAPES[found]}__`)]
 }
 
+/** A value without a `type` is hidden from rules, and so is a list or map of such values. */
+export function hasCelType(schema: JsonObject): boolean {
+  const inner = schema.type === 'array' ? schema.items : schema.additionalProperties
+  return isJsonObject(inner) ? hasCelType(inner) : Boolean(schema.type || schema[INT_OR_STRING])
+}
+
 /** The CEL type of a schema. The object types that it needs are added to `objects`. */
 export function selfType(
   schema: JsonObject,
@@ -54,6 +60,7 @@ export function selfType(
   if (isJsonObject(schema.additionalProperties))
     return `map(string, ${selfType(schema.additionalProperties, objects)})`
   const fields = Object.entries(getProperties(schema)).flatMap(([name, member]) => {
+    if (!hasCelType(objectAt(member))) return []
     const memberType = selfType(objectAt(member), objects)
     return getIdentifiers(name).map((identifier) => [identifier, memberType])
   })

@@ -1,3 +1,4 @@
+import { utf8Length } from '../../../../cel/code-points.ts'
 import { NAMED_FORMATS } from '../../../../cel/library/named-formats.ts'
 import { parseDuration } from '../../../../cel/library/time.ts'
 import { compileRegex } from '../../../../cel/regex/engine.ts'
@@ -15,16 +16,53 @@ const named = (name: string): [string, Format] => [
   (text) => !NAMED_FORMATS.get(name)?.validate(text).length,
 ]
 
-/** The checks of `email` and `hostname` are looser than the API server's. */
+const MAX_HOST_BYTES = 255
+
+/** Formats that the API server checks, and that are rare enough to be left to it. */
+const UNCHECKED = [
+  'bsonobjectid',
+  'creditcard',
+  'hexcolor',
+  'isbn',
+  'isbn10',
+  'isbn13',
+  'mac',
+  'rgbcolor',
+  'ssn',
+  'uuid3',
+  'uuid4',
+  'uuid5',
+]
+
+function isHostname(text: string): boolean {
+  const labels = text.split('.')
+  if (utf8Length(text) > MAX_HOST_BYTES || labels.some((label) => utf8Length(label) > 63))
+    return false
+  const last = labels.pop() ?? ''
+  if (labels.length === 0) return /^[\d\p{S}\p{L}]-?[\d\p{S}\p{L}]*$/u.test(last)
+  return (
+    /^\p{L}{2,}$/u.test(last) &&
+    labels.every((label) => /^(?!-)[-\d\p{S}\p{L}]+(?<!-)$/u.test(label))
+  )
+}
+
 const FORMATS = new Map<string, Format>([
   ...['byte', 'date', 'datetime', 'uri', 'uuid'].map(named),
   ['cidr', isCidr],
   ['duration', (text) => parseDurationText(text) !== undefined],
   ['email', (text) => /.@./.test(text)],
-  ['hostname', (text) => /^[^\s_/:@!]+$/.test(text)],
+  ['hostname', isHostname],
   ['ipv4', (text) => isIp(text) && text.includes('.')],
   ['ipv6', (text) => isIp(text) && text.includes(':')],
 ])
+
+/** False if the API server may refuse a text that `getFormat` takes. */
+export function isFormatModelled(schema: JsonObject, text: string): boolean {
+  const format = stringAt(schema, 'format').replaceAll('-', '')
+  // Only a plain address is sure to pass Go's parser, which also knows names, quotes and comments.
+  if (format === 'email') return /^[-+\w]+(\.[-+\w]+)*@[-\w]+(\.[-\w]+)*$/.test(text)
+  return !UNCHECKED.includes(format)
+}
 
 /** Undefined for a format that is not checked. */
 export function getFormat(schema: JsonObject): Format | undefined {

@@ -70,7 +70,7 @@ export const DRIVERS = {
 } satisfies MemberChecks
 
 export function checkDriverName(name: ObjectField): void {
-  if (!name.require()) return
+  name.require()
   if (utf8Length(name.text) > MAX_DRIVER_NAME_BYTES) name.tooLong(MAX_DRIVER_NAME_BYTES)
   name.satisfies((text) => dnsSubdomainErrors(text.toLowerCase()))
 }

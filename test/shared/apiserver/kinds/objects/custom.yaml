@@ -186,3 +186,62 @@ nothing passes an integer schema with a fractional factor:
   of: oven
   with: { spec.eggs: 1 }
   refused: must be positive
+a default fits its schema:
+  of: definition
+  with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.default: [1] }
+  refused: must be of type string
+a default passes the rules:
+  of: definition
+  with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.default: [] }
+  refused: failed rule
+a default has no unknown fields:
+  of: definition
+  with: { spec.versions.0.schema.openAPIV3Schema.properties.tin: { type: object, default: { a: 1 } } }
+  refused: must not have unknown fields
+a branch gives no type:
+  of: definition
+  with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.anyOf: [{ type: array }] }
+  refused: must be empty to be structural
+metadata is not described:
+  of: definition
+  with: { spec.versions.0.schema.openAPIV3Schema.properties.metadata: { type: object, description: about } }
+  refused: metadata is implicitly specified
+the key of a map list is required or has a default:
+  of: definition
+  with:
+    spec.versions.0.schema.openAPIV3Schema.properties.tins:
+      type: array
+      x-kubernetes-list-type: map
+      x-kubernetes-list-map-keys: [name]
+      items: { type: object, properties: { name: { type: string } } }
+  refused: must have a default or be a required property
+the items of a set have no oldSelf:
+  of: definition
+  with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.items.x-kubernetes-validations: [{ rule: oldSelf.size() > 0 }] }
+  refused: uncorrelatable portion
+a rule needs a type:
+  of: definition
+  with:
+    spec.versions.0.schema.openAPIV3Schema.properties.any:
+      { x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{ rule: 'true' }] }
+  refused: failed to construct type information
+the path of a rule exists:
+  of: definition
+  with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.x-kubernetes-validations.0.fieldPath: .size }
+  refused: must be a valid path
+a column has a path:
+  of: definition
+  with: { spec.versions.0.additionalPrinterColumns: [{ name: a, type: string, jsonPath: a }] }
+  refused: must be a simple json path
+a list is not selectable:
+  of: definition
+  with: { spec.versions.0.selectableFields: [{ jsonPath: .rolls }] }
+  refused: must point to a field of type string
+conversion by webhook names one:
+  of: definition
+  with: { spec.conversion.strategy: Webhook }
+  refused: required when strategy is set to Webhook
+pruning is not turned off:
+  of: definition
+  with: { spec.preserveUnknownFields: true }
+  refused: cannot set to true

@@ -141,12 +141,44 @@ describe('what depends on the cluster', () => {
   })
 
   test.each([
-    ['endpoints', true],
+    ['signingRequest', true],
+    ['endpoints', false],
     ['serviceAccount', false],
     ['autoscaler', false],
   ])('that the sample %s is valid is an assumption: %s', async (of, isAssumed) => {
     const { assumptions } = await outcomeOf({ of })
     expect(assumptions.join().includes('is valid: only its metadata')).toBe(isAssumed)
+  })
+
+  const FORMAT = 'spec.versions.0.schema.openAPIV3Schema.properties.rolls.items.format'
+
+  test.each([
+    ['mac', 'a', true],
+    ['email', 'Ada <ada@example.com>', true],
+    ['email', 'ada@example.com', false],
+  ])('that the %s %s is valid is an assumption: %s', async (format, text, isAssumed) => {
+    const object = {
+      apiVersion: 'bakery.example/v1',
+      kind: 'Tray',
+      metadata: { name: 'a' },
+      rolls: [text],
+    }
+    const { assumptions } = await play([edited(sample('definition', ''), { [FORMAT]: format })], {
+      object,
+    })
+    expect(assumptions.join().includes(`of the format ${format}`)).toBe(isAssumed)
+  })
+
+  test('a dumped CRD may be older than structural schemas', async () => {
+    const legacy = {
+      'metadata.uid': 'one',
+      'spec.preserveUnknownFields': true,
+      'spec.versions.0.schema': null,
+    }
+    const object = { apiVersion: 'bakery.example/v1', kind: 'Tray', metadata: { name: 'a' } }
+    expect((await play([edited(sample('definition', ''), legacy)], { object })).verdict).toBe(
+      'admitted',
+    )
   })
 
   test('an object that is being deleted takes no new finalizer', async () => {

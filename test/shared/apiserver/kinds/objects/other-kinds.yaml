@@ -238,3 +238,55 @@ a StorageClass keeps its parameters:
   of: storageClass
   update: { parameters.type: slow }
   refused: updates to parameters are forbidden
+an endpoint is not on the loopback:
+  of: endpoints
+  with: { subsets.0.addresses.0.ip: 127.0.0.1 }
+  refused: may not be in the loopback range
+  warns: [v1 Endpoints is deprecated]
+an address of a slice has the slice's family:
+  of: endpointSlice
+  with: { addressType: IPv6 }
+  refused: must be an IPv6 address
+an IPv6 address of a slice is canonical:
+  of: endpointSlice
+  with: { addressType: IPv6, endpoints.0.addresses: ["2001:DB8::1"] }
+  refused: must be in canonical form
+the controller of an IngressClass has a domain:
+  of: ingressClass
+  with: { spec.controller: nginx }
+  refused: must be a domain-prefixed path
+the controller of an IngressClass stays:
+  of: ingressClass
+  update: { spec.controller: example.com/other }
+  refused: field is immutable
+a local volume has node affinity:
+  of: volume
+  with: { spec.csi: null, spec.local.path: /mnt }
+  refused: Local volume requires node affinity
+the source of a volume stays:
+  of: volume
+  update: { spec.csi.volumeHandle: two }
+  refused: is immutable after creation
+a volume may gain a Secret for expansion:
+  of: volume
+  update: { spec.csi.controllerExpandSecretRef: { name: key, namespace: shop } }
+a token for a CSI driver lasts ten minutes:
+  of: csiDriver
+  with: { spec.tokenRequests: [{ audience: a, expirationSeconds: 60 }] }
+  refused: less than 10 minutes
+the handler of a RuntimeClass stays:
+  of: runtimeClass
+  update: { handler: runc }
+  refused: field is immutable
+only the exempt FlowSchema comes first:
+  of: flowSchema
+  with: { spec.matchingPrecedence: 1 }
+  refused: only the schema named
+a single-stack Service has one family:
+  of: service
+  with: { spec.ipFamilyPolicy: SingleStack, spec.ipFamilies: [IPv4, IPv6] }
+  refused: when multiple IP families are specified
+an empty list of scaling policies gets no default:
+  of: autoscaler
+  with: { spec.behavior.scaleDown.policies: [] }
+  refused: must specify at least one Policy

@@ -328,7 +328,30 @@ signingRequest:
     signerName: example.com/shop
     usages: [client auth]
     request: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlHT01FSUNBUUF3RHpFTk1Bc0dBMVVFQXd3RWMyaHZjREFxTUFVR0F5dGxjQU1oQURlc2J4U2VlUjJ3VXRtVwpNUVZzVFhFdENlOVUyRzBiOW1PcjJxUllKRXNYb0FBd0JRWURLMlZ3QTBFQVFPOGx1RjVCMkp3SXFVSHVoSFg1CnZLbVZMN0RydmZVcEdPeFhQWTB1VCs5UEF0Ukp4MGUwMGpZZzRWL29PeDlieStnTUJ1M1BtNkc2ZjN0eUZVY3UKQmc9PQotLS0tLUVORCBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0K
-endpoints: { apiVersion: v1, kind: Endpoints }
+endpoints:
+  apiVersion: v1
+  kind: Endpoints
+  subsets: [{ addresses: [{ ip: 192.0.2.1 }], ports: [{ port: 80 }] }]
+endpointSlice:
+  apiVersion: discovery.k8s.io/v1
+  kind: EndpointSlice
+  addressType: IPv4
+  endpoints: [{ addresses: [192.0.2.1] }]
+ingressClass:
+  { apiVersion: networking.k8s.io/v1, kind: IngressClass, spec: { controller: example.com/edge } }
+volume:
+  apiVersion: v1
+  kind: PersistentVolume
+  spec:
+    accessModes: [ReadWriteOnce]
+    capacity: { storage: 1Gi }
+    csi: { driver: csi.example.com, volumeHandle: one }
+csiDriver: { apiVersion: storage.k8s.io/v1, kind: CSIDriver, spec: { attachRequired: false } }
+runtimeClass: { apiVersion: node.k8s.io/v1, kind: RuntimeClass, handler: runsc }
+flowSchema:
+  apiVersion: flowcontrol.apiserver.k8s.io/v1
+  kind: FlowSchema
+  spec: { priorityLevelConfiguration: { name: shop } }
 clusterRole:
   apiVersion: rbac.authorization.k8s.io/v1
   kind: ClusterRole

@@ -1,7 +1,9 @@
-import { urlParts } from '../../cel/library/url.ts'
-import type { ObjectField } from '../kinds/validation/field.ts'
-import { dnsSubdomainErrors } from '../kinds/validation/names.ts'
+import { dns1035Label } from '../../../cel/library/named-formats.ts'
+import { urlParts } from '../../../cel/library/url.ts'
+import type { ObjectField } from './field.ts'
+import { dnsSubdomainErrors } from './names.ts'
 
+export const REVIEW_VERSIONS = ['v1', 'v1beta1']
 const FORMAT = 'desired format: https://host[/path]'
 
 /** `caBundle` is not among the checks: the API server stores any, and then fails on every call. */
@@ -31,11 +33,14 @@ function checkService(service: ObjectField): void {
   // The API server mixes these two up in its message.
   service.at('namespace', 'name').require()
   service.at('name', 'namespace').require()
-  const port = service.at('port')
+  checkServicePort(service.at('port'))
+  service.at('path').satisfies(servicePathErrors)
+}
+
+export function checkServicePort(port: ObjectField): void {
   if (port.isSet && (port.number < 1 || port.number > 65_535)) {
     port.invalid('port is not valid: must be between 1 and 65535, inclusive')
   }
-  service.at('path').satisfies(servicePathErrors)
 }
 
 function servicePathErrors(path: string): string[] {
@@ -48,4 +53,16 @@ function servicePathErrors(path: string): string[] {
       : dnsSubdomainErrors(segment).map((message) => `segment[${index}]: ${message}`),
   )
   return path.startsWith('/') ? errors : ["must start with a '/'", ...errors]
+}
+
+export function checkReviewVersions(versions: ObjectField): void {
+  const seen = new Set<string>()
+  for (const version of versions.items) {
+    if (seen.has(version.text)) version.invalid('duplicate version')
+    else version.satisfies(dns1035Label)
+    seen.add(version.text)
+  }
+  if (!REVIEW_VERSIONS.some((version) => seen.has(version))) {
+    versions.invalid(`must include at least one of ${REVIEW_VERSIONS.join(', ')}`)
+  }
 }
