@@ -21,6 +21,10 @@ import { hasMatched, ScanTally } from './tally.ts'
 /** How many objects are checked concurrently: enough to hide latency, too few to be throttled. */
 const OBJECTS_AT_ONCE = 8
 
+/** It would otherwise pass as a custom resource, and so would the files that it changes. */
+const UNBUILT_KUSTOMIZATION =
+  'a kustomization is not a manifest: scan its folder with --render, or the output of kustomize build'
+
 /** Checks every manifest of the files. Bad input is part of the report, and is never thrown. */
 export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<ScanReport> {
   const { now } = ports
@@ -125,6 +129,8 @@ function* getManifests(input: ScanInput, diagnostics: ScanDiagnostics) {
       if (!('object' in each)) diagnostics.addError(each.message, each.place)
       else if (isOfKinds(each.input, input.skipKinds))
         skipped.set(getKind(each.input), (skipped.get(getKind(each.input)) ?? 0) + 1)
+      else if (stringAt(each.object, 'apiVersion').startsWith('kustomize.config.k8s.io/'))
+        diagnostics.addError(UNBUILT_KUSTOMIZATION, each.locate([]))
       else if (!isRule(each.input))
         yield { manifest: each, files, isFromHelm, applyName: getApply(file) }
     }

@@ -6,6 +6,7 @@ import type { Source } from '../../policy/document/places.ts'
 import { endOfMatch } from '../../yaml/parts.ts'
 import { descend, getChild, type SourceNode } from '../../yaml/source-node.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
+import { placeInFile } from '../rendered.ts'
 import type { FieldSteps, ScanRegion } from '../report.ts'
 
 const BEFORE_DIRECTIVE = /#[ \t]*(?=countersign)/y
@@ -25,8 +26,9 @@ export function* readManifests(
   let template: string | undefined
   for (const each of kinds ? eachObjectOfKinds(name, text, kinds) : eachObject(name, text)) {
     if ('message' in each) {
+      // Nobody can open a line of what a tool printed.
       const place = each.place && rendered?.tracePlace?.(each.place)
-      yield place ? { ...each, place } : each
+      yield rendered ? { ...each, place: place ?? placeInFile(rendered.from.file) } : each
       continue
     }
     // The comments of a List are read once for all its items.

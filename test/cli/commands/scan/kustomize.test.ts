@@ -2,6 +2,7 @@ import { chmodSync, existsSync, readdirSync, symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { ToolRunner } from '#cli/commands/scan/render/tools.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
+import { piped } from './folder.ts'
 import { fluxKustomization, listLoaders, repositoryWith } from './kustomizations.ts'
 import { bad, good } from './samples.ts'
 
@@ -104,6 +105,14 @@ describe('without --render', () => {
     const { said } = await repositoryWith(PATCHED).judge('app')
     expect(said).toMatch(/--render.*"kustomize build app \| countersign scan -"/)
     expect(said).toMatch(/app\/edit\.yaml \(patches.*app\/map\.yaml \(changed by/)
+  })
+
+  test('a kustomization in a pipe is an error', async () => {
+    const text = 'apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n---\n'
+    expect(await repositoryWith({}).report('-', piped(text + good()))).toMatchObject({
+      code: 2,
+      faults: [expect.stringContaining('a kustomization is not a manifest')],
+    })
   })
 
   test('--fix leaves a patch alone', async () => {
