@@ -23,6 +23,7 @@ function pathWith(name: string): string {
 }
 
 const IGNORE = '# countersign-ignore immutable until=2999-01-01 It is edited by hand\n'
+const variable = (name: string) => `\${${name}}`
 const pod = (containers: string) =>
   `apiVersion: v1\nkind: Pod\nmetadata: { name: web }\nspec:\n  containers:\n${containers}`
 
@@ -131,6 +132,29 @@ describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () =>
         'part/a.yaml': good(),
       },
       ['app pass app/deep/map.yaml:2:1'],
+    ],
+    [
+      'Flux fills in the variables that it has values for, unless an object opts out',
+      {
+        'flux.yaml': fluxKustomization({ path: 'app', postBuild: { substitute: { A: 'a' } } }),
+        'app/a.yaml': bad(variable('A')),
+        'app/b.yaml': good(variable('B:=b')),
+        'app/c.yaml': good(
+          `c\n  labels: { a: '${variable('A')}', kustomize.toolkit.fluxcd.io/substitute: disabled }`,
+        ),
+      },
+      ['a fail app/a.yaml:5:1', 'b pass app/b.yaml:2:1', 'c fail app/c.yaml:5:3'],
+    ],
+    [
+      'a variable that the cluster may define stays unknown',
+      {
+        'flux.yaml': fluxKustomization({
+          path: 'app',
+          postBuild: { substitute: { A: 'a' }, substituteFrom: [{ kind: 'Secret', name: 's' }] },
+        }),
+        'app/b.yaml': good(variable('B:=b')),
+      },
+      [`${variable('B:=b')} unknown app/b.yaml:4:3`],
     ],
     [
       'a Flux Kustomization counts as it is rendered',

@@ -78,3 +78,9 @@ test('neither its own reports nor unrelated files start a scan', async () => {
   expect(read('report.json')).toContain('edited')
   expect(await after(() => write('notes.txt', ''))).toBe('')
 })
+
+test('it follows a kustomization to a base outside the scanned folder', async () => {
+  const { after, write } = await watching({ 'app/kustomization.yaml': 'bases: [../base]' }, 'app')
+  expect(await after(() => write('base/kustomization.yaml', 'first: 1'))).toContain('"first"')
+  expect(await after(() => write('base/kustomization.yaml', 'second: 1'))).toContain('"second"')
+})

@@ -22,6 +22,7 @@ const CHANGING_FIELDS = [
   'patchesJson6902',
   'images',
   'commonMetadata',
+  'postBuild',
 ]
 
 /** A Kustomization of Flux: it builds a path of a source, with changes of its own. */

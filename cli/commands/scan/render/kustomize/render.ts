@@ -139,7 +139,7 @@ class Renderer {
     const { tools } = this.#settings
     const refused = root.parts.find(({ refusals }) => refusals.length > 0)
     if (refused) return { failure: `${this.#tree.nameOf(refused.file)} ${refused.refusals[0]}` }
-    if (!tools) return { failure: 'scan with --render' }
+    if (!tools) return { failure: 'the scan runs without --render' }
     const kustomize = findKustomize(tools)
     if (!kustomize) return { failure: NO_KUSTOMIZE }
     const result = await build(root, tools, kustomize)
