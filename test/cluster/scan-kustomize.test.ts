@@ -115,6 +115,16 @@ describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () =>
       ['app pass map.yaml:2:1', 'a unknown a/kustomization.yaml'],
     ],
     [
+      'a refused part does not hide the parts that are listed beside it',
+      {
+        'kustomization.yaml': 'resources: [a, b]',
+        'a/kustomization.yaml': 'resources: [/elsewhere]',
+        'b/kustomization.yaml': 'resources: [map.yaml]\nnamePrefix: b-',
+        'b/map.yaml': bad(),
+      },
+      ['b-app fail b/map.yaml:5:1', '. unknown kustomization.yaml'],
+    ],
+    [
       'Flux adds its namespace, metadata and components to a plain folder',
       {
         'rules/policy.yaml': policyOf(

@@ -14,7 +14,7 @@ import { build, findKustomize, NO_KUSTOMIZE } from './build.ts'
 import { type FluxKustomization, listFluxKustomizations } from './flux.ts'
 import type { Kustomization } from './guard.ts'
 import { Tracer } from './trace.ts'
-import { type FoundSources, KustomizationTree, listFiles, type Root } from './tree.ts'
+import { type FoundSources, isRefused, KustomizationTree, listFiles, type Root } from './tree.ts'
 
 /** How deeply Flux Kustomizations may patch each other. Real repositories need three rounds. */
 const MAX_FLUX_ROUNDS = 8
@@ -69,7 +69,7 @@ class Renderer {
     const changed = new Set(roots.filter(isChanging).flatMap(({ parts }) => listFiles(parts)))
     const isLeftPlain = (root: Root) =>
       !isChanging(root) &&
-      root.parts.every(({ refusals }) => refusals.length === 0) &&
+      !isRefused(root) &&
       listFiles(root.parts).every(isSeen) &&
       (!tools || (isFixing && !listFiles(root.parts).some((real) => changed.has(real))))
     const results = await Promise.all(
@@ -103,7 +103,7 @@ class Renderer {
     for (const file of this.#files)
       if (file.real && !patches.has(file.real) && file.text.includes(FLUX_GROUP))
         written.set(file.real, listFluxKustomizations(file))
-    let found = this.#tree.findRoots([...written.values()].flat())
+    let found = this.#findRoots([...written.values()].flat())
     if (!this.#settings.tools || written.size === 0) return found
     const toKeys = ({ roots }: typeof found) => JSON.stringify(roots.map(({ key }) => key).sort())
     for (let round = 0; round < MAX_FLUX_ROUNDS; round++) {
@@ -119,7 +119,7 @@ class Renderer {
           return listFluxKustomizations({ name: root.from.name, text: result.output })
         }),
       )
-      const next = this.#tree.findRoots([...left.values(), ...rendered].flat())
+      const next = this.#findRoots([...left.values(), ...rendered].flat())
       if (toKeys(next) === toKeys(found)) return next
       found = next
     }
@@ -127,6 +127,11 @@ class Renderer {
       `the Flux Kustomizations still change each other after ${MAX_FLUX_ROUNDS} builds; scan their paths one by one`,
     )
     return found
+  }
+
+  #findRoots(flux: readonly FluxKustomization[]) {
+    const { roots, elsewhere } = this.#tree.findRoots(flux)
+    return { roots: this.#settings.tools ? this.#tree.withSoundParts(roots) : roots, elsewhere }
   }
 
   #build(root: Root): Promise<ToolResult> {

@@ -116,6 +116,21 @@ export class KustomizationTree {
     return { roots, elsewhere }
   }
 
+  /** A refused kustomization that only lists others does not keep those from being built. */
+  withSoundParts(roots: readonly Root[]): Root[] {
+    const all = new Map(roots.map((root) => [root.key, root]))
+    for (const { top } of roots.filter(isRefused)) {
+      const listing = this.listParts([top], ({ isChanging }) => !isChanging)
+      for (const folder of listing.flatMap(({ includes }) => includes)) {
+        const part = this.#get(folder)
+        if (all.has(folder) || !part.isChanging || part.isComponent) continue
+        const root = this.#toRoot(part, folder)
+        if (!isRefused(root)) all.set(folder, root)
+      }
+    }
+    return [...all.values()]
+  }
+
   #findFolder(flux: FluxKustomization): string | undefined {
     return this.#repositories
       .map((repository) => resolveRealPath(path.join(repository, flux.path)))
@@ -193,6 +208,10 @@ export class KustomizationTree {
       this.#children.set(path.dirname(child), new Set([child]))
     }
   }
+}
+
+export function isRefused({ parts }: Root): boolean {
+  return parts.some(({ refusals }) => refusals.length > 0)
 }
 
 /** The real paths of the files that kustomizations name, in any role or in one. */
