@@ -245,5 +245,5 @@ function explain({ from, parts, flux }: Root, why: string): string {
   const command = flux
     ? `flux build kustomization ${flux.name.replaceAll(/[^\w.-]/g, '_')} --path ${folder}`
     : `kustomize build${helm} ${folder}`
-  return `the kustomization is not built, so what it applies is unknown: ${why}. To build it yourself, run "${command} | countersign scan -"`
+  return `the kustomization is not built because ${why}. What it applies is unknown. To build it yourself, run "${command} | countersign scan -"`
 }
