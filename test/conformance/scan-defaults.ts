@@ -8,6 +8,14 @@ import { agreement, comparedWith, jsonList, listOf } from './scan-play.ts'
 
 const user = { username: 'recorder', groups: ['system:masters', 'system:authenticated'] }
 const BYSTANDER = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'bystander' } }
+/** With `--complete`, a valid object of these kinds is unknown, as their validation is not modelled. */
+const NOT_MODELLED = [
+  'CertificateSigningRequest',
+  'CSIStorageCapacity',
+  'Event',
+  'Node',
+  'VolumeAttachment',
+]
 
 /** The object that a scan shows its policies is the one that the API server shows them. */
 export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
@@ -36,9 +44,10 @@ export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
     )
     const answer = { allowed: refused === undefined, warnings, ...refused }
     const object = (value: JsonValue) => (refused || isApplied ? '' : canonicalJson(value))
+    const isUnknown = answer.allowed && NOT_MODELLED.includes(kind)
     tally.record(
       `${kind}: ${name}`,
-      agreement(answer) + object(seen),
+      (isUnknown ? 'exit 2' : agreement(answer)) + object(seen),
       comparedWith(answer, report) + object(masked(shown, manifest)),
     )
   }
