@@ -1,4 +1,11 @@
-import { getName, objectAt, stringAt, withFields, withMetadata } from '../../apiserver/fields.ts'
+import {
+  fieldAt,
+  getName,
+  objectAt,
+  stringAt,
+  withFields,
+  withMetadata,
+} from '../../apiserver/fields.ts'
 import { describeLostLabels } from '../../apiserver/input/client-side.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { updateQuotaStatus } from '../../apiserver/input/quota-ledger.ts'
@@ -173,7 +180,13 @@ function reapplyManifests(
 ): GivenObject {
   const isManifest = old && stringAt(old, 'metadata', 'uid') === '' && !hasLastApplied(old)
   const earlier = isManifest ? old : lastApplied(old ?? held)
+  // kubectl removes the whole map, with the labels of others, once a manifest no longer has one.
+  const labels = fieldAt(written.object, 'metadata', 'labels')
+  const dropsLabels =
+    labels === null ||
+    (labels === undefined && fieldAt(earlier, 'metadata', 'labels') !== undefined)
   const ofOthers = (field: string) => {
+    if (field === 'labels' && dropsLabels) return []
     const own = {
       ...objectAt(earlier, 'metadata', field),
       ...objectAt(written.object, 'metadata', field),

@@ -30,7 +30,7 @@ async function withScan({ cluster, old = [], apply }: Input) {
   return { errors: faults, refused, notes: notices.map(({ message }) => message) }
 }
 
-const namespace = (labels: object, more: object = {}) => ({
+const namespace = (labels: object | undefined, more: object = {}) => ({
   ...manifest('v1', 'Namespace', 'default'),
   metadata: { name: 'default', labels, ...more },
 })
@@ -82,10 +82,11 @@ describe.each([
     expect([refused.length, isTold]).toEqual([starts ? 1 : 0, !starts])
   })
 
-  test.each<[string, Omit<Input, 'apply'>, object, boolean]>([
+  test.each<[string, Omit<Input, 'apply'>, object | undefined, boolean]>([
     ['kubectl applied before', { cluster: [dumpedAfter(namespace(GUARDED))] }, {}, true],
     ['the old manifest had', { cluster: [], old: [namespace(GUARDED)] }, {}, true],
     ['somebody else set', { cluster: [dumpedAfter(namespace({}))] }, {}, false],
+    ['goes with the whole map', { cluster: [dumpedAfter(namespace({ a: 'b' }))] }, undefined, true],
     ['only the old dump has', { cluster: [], old: [dumpedAfter(namespace({}))] }, {}, false],
     [
       'the manifest sets to null',
