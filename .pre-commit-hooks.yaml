@@ -1,5 +1,6 @@
 # A verdict depends on files that a commit does not touch, and on those that it deletes, which
-# pre-commit never lists. So the hooks always run, on the paths in `args`. See docs/guides/scan-in-ci.md.
+# pre-commit never lists. So the hooks always run, on the paths in `args`. With `--render` there,
+# a changed template, values file, patch or base counts too. See docs/guides/scan-in-ci.md.
 - id: countersign-scan
   name: countersign scan
   description: Check Kubernetes manifests against admission policies.

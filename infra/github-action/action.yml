@@ -11,6 +11,11 @@ inputs:
     description: Policy libraries, as builtin:NAME, files or OCI references, one per line.
   kubernetes:
     description: The version of the API server, in quotes, such as "1.33".
+  render:
+    description: Build kustomizations and render Helm charts, with the runner's own tools.
+    default: "false"
+  values:
+    description: With render, values files for Helm charts as FILE or CHART=FILE, one per line.
   baseline:
     description: A baseline file. Only findings that are not in it fail.
   strict:
@@ -52,6 +57,8 @@ runs:
         INPUT_POLICIES: ${{ inputs.policies }}
         INPUT_LIBRARY: ${{ inputs.library }}
         INPUT_KUBERNETES: ${{ inputs.kubernetes }}
+        INPUT_RENDER: ${{ inputs.render }}
+        INPUT_VALUES: ${{ inputs.values }}
         INPUT_BASELINE: ${{ inputs.baseline }}
         INPUT_STRICT: ${{ inputs.strict }}
         INPUT_FAIL_ON_WARN: ${{ inputs.fail-on-warn }}

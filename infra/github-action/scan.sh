@@ -37,6 +37,8 @@ add_switch() {
 add_lines --policies= "$INPUT_POLICIES"
 add_lines --library= "$INPUT_LIBRARY"
 add_lines --kubernetes= "$INPUT_KUBERNETES"
+add_switch render "$INPUT_RENDER"
+add_lines --values= "$INPUT_VALUES"
 add_lines --baseline= "$INPUT_BASELINE"
 add_switch strict "$INPUT_STRICT"
 add_switch fail-on-warn "$INPUT_FAIL_ON_WARN"

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { readAction, runAction } from './composite.ts'
-import { BREACH, PASSING, settings, WILDCARD_ROLE } from './manifests.ts'
+import { BREACH, PASSING, settings, TO_RENDER, WILDCARD_ROLE } from './manifests.ts'
 import { copySources, recipe, Scratch, scratch } from './scratch.ts'
 
 type Texts = Record<string, string>
@@ -55,6 +55,16 @@ test('a finding is in the log, an annotation, the summary and the SARIF file', (
   expect(ended.report('sarif-file').runs[0].results).toHaveLength(1)
 })
 
+test('render and values lead to an annotation in the template, or to a pass', () => {
+  const inputs = { ...DOCUMENTED, render: 'true' }
+  expect(job(TO_RENDER, inputs)).toMatchObject({
+    code: 1,
+    errors: [expect.stringContaining('file=deploy/web/templates/map.yaml,line=4')],
+  })
+  const { code, log } = job(TO_RENDER, { ...inputs, values: 'deploy/web=envs/prod values.yaml\n' })
+  expect(code, log).toBe(0)
+})
+
 const ODD = `-it's "$HOME" & more.yaml`
 
 test.each<[string, Texts, Texts, number]>([
@@ -93,6 +103,7 @@ test.each<[string, Texts, Texts, number]>([
 
 test.each<[string, Texts, Texts, string]>([
   ['broken YAML', { 'deploy/broken.yaml': `${settings(true)}data: [` }, {}, 'broken'],
+  ['a chart without render', TO_RENDER, {}, '--render'],
   ['a missing path', {}, { paths: 'nowhere' }, 'nowhere'],
   ['a missing baseline', {}, { baseline: 'nowhere' }, 'nowhere'],
   ['a version without its zero', {}, { kubernetes: '1.3' }, '1.3'],

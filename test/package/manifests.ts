@@ -34,3 +34,17 @@ metadata: {name: all}
 rules: [{apiGroups: [""], resources: [pods], verbs: ["*"]}]
 `,
 }
+
+/** A chart that passes only with `envs/prod values.yaml`, and an overlay that passes. */
+export const TO_RENDER = {
+  'deploy/web/Chart.yaml': 'apiVersion: v2\nname: web\nversion: 1.0.0\n',
+  'deploy/web/values.yaml': 'frozen: false\n',
+  'deploy/web/templates/map.yaml': settings(true)
+    .replace('settings', 'web')
+    .replace('true', '{{ .Values.frozen }}'),
+  'envs/prod values.yaml': 'frozen: true\n',
+  'deploy/base/kustomization.yaml': 'resources: [map.yaml]\n',
+  'deploy/base/map.yaml': settings(false).replace('settings', 'base'),
+  'deploy/prod/kustomization.yaml': 'resources: [../base]\npatches: [{path: patch.yaml}]\n',
+  'deploy/prod/patch.yaml': settings(true).replace('settings', 'base'),
+}

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
-import { BREACH, PASSING, policy, settings, WILDCARD_ROLE } from './manifests.ts'
+import { BREACH, PASSING, policy, settings, TO_RENDER, WILDCARD_ROLE } from './manifests.ts'
 import { copySources, recipe, Scratch, scratch } from './scratch.ts'
 
 type Changes = Record<string, string | null>
@@ -79,6 +79,33 @@ test('it scans with a built-in library', () => {
     code: 1,
     stderr: expect.stringContaining('GP-11'),
   })
+})
+
+test.each([
+  ['the paths in args', 'deploy, --policies, policies', ''],
+  ['changed files', '-p, policies, -p, deploy/namespace.yaml', 'pass_filenames: true'],
+])('with --render and %s, a changed part leads to what it is rendered in', (_, args, more) => {
+  const config = documented.replace(
+    /( +)args:.*/,
+    `$1args: [--render, ${args}]\n$1require_serial: true\n$1files: ^deploy/\n$1${more}`,
+  )
+  const [values, template] = ['deploy/web/values.yaml', 'deploy/web/templates/map.yaml'] as const
+  const [base, patch] = ['deploy/base/map.yaml', 'deploy/prod/patch.yaml'] as const
+  const repository = hooked(config)
+  succeeded(commit(repository, { ...TO_RENDER, [values]: 'frozen: true\n' }))
+  const breaches: [Changes, string][] = [
+    [{ [values]: TO_RENDER[values] }, `${template}:4`],
+    [{ [template]: TO_RENDER[template].replace('.Values', 'not .Values') }, `${template}:4`],
+    [{ [patch]: TO_RENDER[base] }, 'settings must be frozen'],
+    [{ [base]: `${TO_RENDER[base]}data: {"no key": ""}\n` }, 'no key'],
+  ]
+  for (const [changes, said] of breaches) {
+    expect(commit(repository, changes)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(said),
+    })
+    repository.output('git', 'reset', '--hard')
+  }
 })
 
 test('a fix that is not staged does not count', () => {
