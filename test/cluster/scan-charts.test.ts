@@ -28,7 +28,8 @@ spec:
 const IGNORED = `# countersign-ignore immutable until=2999-01-01 It is edited by hand\n`
 
 function hook(name: string, event: string): string {
-  return bad(name).replace('metadata:', `metadata:\n  annotations: { helm.sh/hook: ${event} }`)
+  const annotations = `annotations:\n    helm.sh/hook: ${event}\n    name: other`
+  return bad(name).replace('metadata:', `metadata:\n  ${annotations}`)
 }
 
 /** A repository, and a PATH on which `helm` is the given program. */
@@ -92,11 +93,11 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
     const failures = [
       'web/charts/cache-1.0.0.tgz web-cache fail',
       'web/charts/db/templates/map.yaml:8:1 web-store fail',
-      'web/templates/hook.yaml:6:1 hook-xxxxxxxx fail',
+      'web/templates/hook.yaml:8:1 hook-xxxxxxxx fail',
       'web/templates/ignored.yaml:9:1 web-ignored by comment',
       'web/templates/map.yaml:8:1 web-web fail',
       'web/templates/printed.yaml printed fail',
-      'web/templates/tests/test.yaml:6:1 test fail',
+      'web/templates/tests/test.yaml:8:1 test fail',
       'web/templates/widget.yaml:4:1 w fail',
     ]
     const first = await scan('. --fix')

@@ -3,7 +3,9 @@ import type { OutputPart } from './output.ts'
 /** The template functions that return something else at each call. */
 export const RANDOM_FUNCTION = /\b(rand(Alpha|AlphaNum|Numeric|Ascii|Bytes|Int)|uuidv4|shuffle)\b/
 
-const NAME = /^metadata:\s*\n(?:(?: .*|#.*|)\r?\n)*? {1,4}name: *["']?([a-z0-9.-]+)["']?\s*$/m
+/** The name in `metadata`, at the indentation of its first key. A label may be called `name` too. */
+const NAME =
+  /^metadata: *\r?\n(?=( +))(?:(?:[ #].*)?\r?\n)*?\1name: +["']?([a-z0-9.-]+)["']? *(?:#.*)?$/m
 
 /**
  * Baselines and SARIF know an object by its name, and hooks often have a random one. This compares
@@ -17,7 +19,7 @@ export function replaceRandomNames(
   const taken = new Set<string>()
   for (const [index, { source, text }] of first.entries()) {
     const twin = second[index]
-    const [name, other] = [text, twin?.text ?? ''].map((each) => NAME.exec(each)?.[1])
+    const [name, other] = [text, twin?.text ?? ''].map((each) => NAME.exec(each)?.[2])
     if (!name || !other || name === other || source !== twin?.source || replaced.has(name)) continue
     const stable = findFreeName(name, other, taken)
     if (stable === undefined) continue
