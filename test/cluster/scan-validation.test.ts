@@ -17,7 +17,7 @@ import { Workspace } from './parts/workspace.ts'
 
 const SEED = Number(process.env.CHANGES_SEED ?? 1)
 /** The part of all changes that is tried, which keeps the file near a minute. */
-const SHARE = Number(process.env.CHANGES_SHARE ?? 0.1)
+const SHARE = Number(process.env.CHANGES_SHARE ?? 0.3)
 const LOG = process.env.CHANGES_LOG
 
 /** The most of an object's refused changes that the scan may call not modelled. */
@@ -84,6 +84,16 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
     }, patiently)
   })
   afterAll(() => workspace.close())
+
+  test('have a valid object of every kind that the server stores', () => {
+    const tried = new Set(ROWS.map(({ object }) => object.kind))
+    const stored = documents
+      .flatMap(({ discovery }) => discovery.resources)
+      .filter(({ name, verbs }) => !name.includes('/') && verbs.includes('create'))
+      // Reviews and bindings are requests, which no repository holds.
+      .filter(({ verbs }) => verbs.includes('get'))
+    expect(stored.map(({ kind }) => kind).filter((kind) => !tried.has(kind))).toEqual([])
+  })
 
   test.each(ROWS.map(({ title, object }) => [title, object] as const))(
     'agree on changes to %s',
