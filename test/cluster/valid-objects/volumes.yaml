@@ -111,3 +111,51 @@ spec:
   accessModes: [ReadWriteOncePod]
   resources: { requests: { storage: 1Gi } }
   dataSourceRef: { kind: PersistentVolumeClaim, name: restored }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: glusterfs }
+spec:
+  accessModes: [ReadWriteMany]
+  capacity: { storage: 1Gi }
+  glusterfs: { endpoints: gluster, path: data }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: rbd }
+spec:
+  accessModes: [ReadWriteMany]
+  capacity: { storage: 1Gi }
+  rbd: { monitors: ["192.0.2.1:6789"], image: data, secretRef: { name: key, namespace: default } }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: cinder }
+spec:
+  accessModes: [ReadWriteMany]
+  capacity: { storage: 1Gi }
+  cinder: { volumeID: vol-1, secretRef: { name: key, namespace: default } }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: cephfs }
+spec:
+  accessModes: [ReadWriteMany]
+  capacity: { storage: 1Gi }
+  cephfs: { monitors: ["192.0.2.1:6789"], secretRef: { name: key, namespace: default } }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: flexvolume }
+spec:
+  accessModes: [ReadWriteMany]
+  capacity: { storage: 1Gi }
+  flexVolume: { driver: example.com/lvm, options: { size: 1g } }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: storageos }
+spec:
+  accessModes: [ReadWriteMany]
+  capacity: { storage: 1Gi }
+  storageos: { volumeName: data, secretRef: { name: key, namespace: default } }
