@@ -21,8 +21,8 @@ export const checkAutoscaler: KindCheck = (autoscaler, old, { cluster: { catalog
     spec.at('maxReplicas'),
     spec.at('scaleTargetRef'),
   ]
-  // Only a cluster with the feature gate HPAScaleToZero can have stored a zero.
-  const floor = old.at('spec').at('minReplicas').value === 0 ? 0 : 1
+  // The feature gate HPAScaleToZero is on from 1.37. Before, only a stored zero shows that it is.
+  const floor = minor >= 37 || old.at('spec').at('minReplicas').value === 0 ? 0 : 1
   if (least.number < floor) least.invalid(`must be greater than or equal to ${floor}`)
   if (most.number < 1) most.invalid('must be greater than 0')
   if (most.number < least.number) most.invalid('must be greater than or equal to `minReplicas`')
