@@ -24,6 +24,12 @@ function toolWith(script: string) {
 describe('without --render', () => {
   test.each<[string, Files, string, string[]]>([
     ['what a patch changes is unknown', PATCHED, 'app', [UNKNOWN]],
+    [
+      'a patch in the syntax that kustomize 5 dropped is not judged',
+      { ...PATCHED, [K]: 'resources: [map.yaml]\npatches: [edit.yaml]' },
+      'app',
+      [UNKNOWN],
+    ],
     ['a patch that is named by itself is not judged', PATCHED, 'app/edit.yaml', [UNKNOWN]],
     ['a patched file that is named by itself is unknown', PATCHED, 'app/map.yaml', [UNKNOWN]],
     [

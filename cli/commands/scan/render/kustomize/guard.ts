@@ -162,8 +162,10 @@ class Guard {
       )
     }
     if (typeof shape === 'string') return this.#checkReference(asText(name, value), shape)
-    if (!isJsonObject(value)) throw new Refusal(`needs a mapping in ${name}`)
-    return this.#checkFields(value, shape)
+    if (isJsonObject(value)) return this.#checkFields(value, shape)
+    // Old kustomizations list bare file names under `patches`. Those files are still patches.
+    if (typeof value === 'string' && shape.path === 'patch') this.#checkReference(value, 'patch')
+    throw new Refusal(`needs a mapping in ${name}`)
   }
 
   #checkReference(written: string, reference: Reference): string {
