@@ -150,3 +150,70 @@ export interface VaultPort {
   getPublicKey(key: VaultKey, signal: AbortSignal): Promise<VaultPublicKey>
   verify(key: VaultKey, call: VaultVerification, signal: AbortSignal): Promise<boolean>
 }
+
+/** An `azurekms://` key. */
+export interface AzureKey {
+  service: 'azure'
+  /** `https://shop.vault.azure.net`: a host of Azure Key Vault, or one of `kms.endpoints`. */
+  origin: string
+  name: string
+  version?: string
+}
+
+/** A `gcpkms://` key. */
+export interface GoogleKey {
+  service: 'google'
+  /** `projects/P/locations/L/keyRings/R/cryptoKeys/K`. */
+  name: string
+  /** A decimal number. */
+  version?: string
+}
+
+export type CloudKey = AzureKey | GoogleKey
+
+/** The salt of PSS is as long as the hash. */
+export interface CloudAlgorithm {
+  scheme: 'ECDSA' | 'RSASSA_PKCS1_V1_5' | 'RSASSA_PSS'
+  hash: 'sha256' | 'sha384' | 'sha512'
+}
+
+/** A version of a key that is enabled and valid now. */
+export interface CloudPublicKey {
+  version: string
+  /** SubjectPublicKeyInfo, DER. */
+  spki: Bytes
+  /** What the version verifies with. The first is the one that cosign, and `sign`, signs with. */
+  algorithms: readonly CloudAlgorithm[]
+  /** Epoch milliseconds. From then on the version verifies nothing, even if it is cached. */
+  expiresAt?: number
+}
+
+export interface CloudDigest {
+  algorithm: CloudAlgorithm
+  digest: Bytes
+}
+
+/**
+ * Azure Key Vault or Google Cloud KMS. Signatures are in cosign's format, which for ECDSA is DER.
+ * Throws as KmsPort does, `KEY_INVALID` for a key of an unsupported kind, and `CONFIG_INVALID` if
+ * there is no login.
+ */
+export interface CloudKeyPort<Key extends CloudKey = CloudKey> {
+  /**
+   * The named version, or else the one that cosign would take. Throws `KMS_REFUSED` if it is
+   * disabled, expired or not yet valid.
+   */
+  getPublicKey(key: Key, signal: AbortSignal): Promise<CloudPublicKey>
+  /**
+   * The versions that are enabled and valid now, newest first. It may stop once it has found more
+   * than `limit`, but throws rather than return any other incomplete list.
+   */
+  listVersions(key: Key, limit: number, signal: AbortSignal): Promise<string[]>
+  sign(key: Key & { version: string }, call: CloudDigest, signal: AbortSignal): Promise<Bytes>
+  /** Absent, or resolves to undefined, if the service has no call that verifies. */
+  verify?(
+    key: Key & { version: string },
+    call: CloudDigest & { signature: Bytes },
+    signal: AbortSignal,
+  ): Promise<boolean | undefined>
+}

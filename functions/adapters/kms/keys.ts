@@ -3,14 +3,16 @@ import { fromBase64 } from '#shared/bytes.ts'
 import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys, type KmsKeys } from '#shared/signature/keys/kms.ts'
 import { createLazyVault, type Platform } from '../ports.ts'
+import { createCloudKeys } from './cloud.ts'
 
 /**
- * Access to keys in AWS KMS and, if configured, Vault. Throws `CONFIG_INVALID` for bad settings.
+ * Access to keys in every key service. Throws `CONFIG_INVALID` for bad settings.
  */
 export function kmsKeysFrom({ kms }: Config, platform: Platform, port: KmsPort): KmsKeys {
   const { now = Date.now } = platform
   const vaultPort = kms.vault && createLazyVault(platform, kms.vault.tokenEnv)
-  return createKmsKeys({ port, now, ...kms, ...(vaultPort && { vaultPort }) })
+  const cloudPort = createCloudKeys(kms, platform)
+  return createKmsKeys({ port, cloudPort, now, ...kms, ...(vaultPort && { vaultPort }) })
 }
 
 /** A KmsPort that serves pinned public keys and delegates everything else, such as sealing. */

@@ -1,5 +1,11 @@
 import { AdmissionError } from '../../errors.ts'
-import type { KmsKey, VaultKey } from '../../ports.ts'
+import type { AzureKey, CloudKey, GoogleKey, KmsKey, VaultKey } from '../../ports.ts'
+import {
+  type AzureReference,
+  isAzureHost,
+  parseAzureReference,
+  parseGoogleReference,
+} from './cloud-reference.ts'
 
 /** A KMS reference, characters: the longest ARN KMS documents, plus scheme and endpoint. */
 const MAX_KMS_REFERENCE_CHARS = 2400
@@ -58,8 +64,6 @@ const VAULT_PATH = new RegExp(`^${VAULT_SEGMENT}(?:/${VAULT_SEGMENT})*$`)
 
 /** Why each of these key reference schemes is unsupported. */
 const REFUSALS: Readonly<Record<string, string>> = {
-  gcpkms: 'keys in Google Cloud KMS are not supported yet',
-  azurekms: 'keys in Azure Key Vault are not supported yet',
   k8s: 'keys in Kubernetes Secrets are not read, functions have no access to the cluster',
   gitlab: 'keys in variables of a GitLab project are not read',
   pkcs11: 'hardware tokens are not supported',
@@ -72,11 +76,13 @@ const REFUSALS: Readonly<Record<string, string>> = {
 const ADVICE = 'put the public key into cosign.key.data as PEM'
 
 /**
- * The parts of an `awskms://`, `hashivault://` or `openbao://` reference. Throws
+ * The parts of a reference to AWS KMS, Azure Key Vault, Google Cloud KMS or Vault. Throws
  * `KMS_REFERENCE_INVALID` when it is malformed and `POLICY_UNSUPPORTED` when it belongs to another
  * key service.
  */
-export function parseKmsReference(text: string): KmsReference | VaultReference {
+export function parseKmsReference(
+  text: string,
+): KmsReference | VaultReference | AzureReference | GoogleKey {
   if (text.length > MAX_KMS_REFERENCE_CHARS) {
     throw invalid(text, `longer than ${MAX_KMS_REFERENCE_CHARS} characters`)
   }
@@ -86,8 +92,20 @@ export function parseKmsReference(text: string): KmsReference | VaultReference {
     throw new AdmissionError('POLICY_UNSUPPORTED', `KMS reference ${scheme}://…: ${refusal}`)
   }
   if (scheme === 'awskms') return parseAwsReference(text, rest)
+  if (scheme === 'azurekms') {
+    const reference = parseAzureReference(rest)
+    if (reference !== undefined) return { ...reference, host: parseEndpoint(text, reference.host) }
+    throw invalid(text, 'expected azurekms://VAULT.vault.azure.net/KEY[/VERSION]')
+  }
+  if (scheme === 'gcpkms') {
+    const key = parseGoogleReference(rest)
+    if (key !== undefined) return key
+    const form = 'projects/P/locations/L/keyRings/R/cryptoKeys/K[/cryptoKeyVersions/N]'
+    throw invalid(text, `expected gcpkms://${form}`)
+  }
   if (scheme !== 'hashivault' && scheme !== 'openbao') {
-    throw invalid(text, pathRefusal(text) ?? 'does not start with awskms:// or hashivault://')
+    const schemes = 'awskms://, azurekms://, gcpkms:// or hashivault://'
+    throw invalid(text, pathRefusal(text) ?? `does not start with ${schemes}`)
   }
   if (!VAULT_NAME.test(rest)) {
     const place = 'address and mount of Vault are in the config (kms.vault)'
@@ -122,17 +140,23 @@ function parseAwsReference(text: string, rest: string): KmsReference {
  * no Vault is configured: a signed request, or a token, to a host the policy author chose would
  * hand that host our credentials.
  */
-export function resolveKeyReference(text: string, settings: KmsSettings): KmsKey | VaultKey {
+export function resolveKeyReference(
+  text: string,
+  settings: KmsSettings,
+): KmsKey | VaultKey | CloudKey {
   const reference = parseKmsReference(text)
+  if ('service' in reference) {
+    return reference.service === 'azure' ? resolveAzureKey(text, reference, settings) : reference
+  }
   return 'vaultKey' in reference
     ? resolveVaultKey(text, reference, settings)
     : resolveAwsKey(text, reference, settings)
 }
 
-/** Like `resolveKeyReference`, for AWS KMS only: a Vault reference is `KMS_REFERENCE_INVALID`. */
+/** Like `resolveKeyReference`, for AWS KMS only: any other reference is `KMS_REFERENCE_INVALID`. */
 export function resolveKmsKey(text: string, settings: KmsSettings): KmsKey {
   const reference = parseKmsReference(text)
-  if ('vaultKey' in reference) throw invalid(text, 'expected a key in AWS KMS')
+  if (!('keyId' in reference)) throw invalid(text, 'expected a key in AWS KMS')
   return resolveAwsKey(text, reference, settings)
 }
 
@@ -156,13 +180,38 @@ function resolveAwsKey(text: string, reference: KmsReference, settings: KmsSetti
   }
   checkRegion(region)
   if (named === undefined) return localReplica({ keyId, region }, settings.preferRegion)
-  const endpoint = settings.endpoints
-    ?.map((allowed) => parseAllowed(allowed, 'KMS endpoint'))
-    .find((allowed) => allowed.host === named)
+  const endpoint = findEndpoint(named, settings)
   if (endpoint === undefined) {
     throw invalid(text, `endpoint ${named} is not on the list of allowed KMS endpoints`)
   }
-  return { keyId, region, endpoint: endpoint.origin }
+  return { keyId, region, endpoint }
+}
+
+function resolveAzureKey(
+  text: string,
+  { host, ...key }: AzureReference,
+  settings: KmsSettings,
+): AzureKey {
+  const origin = isAzureHost(host) ? `https://${host}` : findEndpoint(host, settings)
+  if (origin !== undefined) return { ...key, origin }
+  const own = 'a host of Azure Key Vault, such as VAULT.vault.azure.net'
+  throw invalid(text, `${host} is neither ${own}, nor on the list of allowed KMS endpoints`)
+}
+
+/** The origin that the operator allows for a host. */
+function findEndpoint(host: string, { endpoints }: KmsSettings): string | undefined {
+  return endpoints
+    ?.map((allowed) => parseAllowed(allowed, 'KMS endpoint'))
+    .find((allowed) => allowed.host === host)?.origin
+}
+
+/** Names a key for messages. No two keys or versions have the same name. */
+export function nameCloudKey(key: CloudKey): string {
+  const name =
+    key.service === 'azure'
+      ? `Azure key ${key.name} in ${new URL(key.origin).host}`
+      : `Google Cloud key ${key.name}`
+  return key.version === undefined ? name : `${name}, version ${key.version}`
 }
 
 /** The ARN of the replica in the preferred region. Aliases are different keys in every region, so theirs stay as they are. */

@@ -8,7 +8,7 @@ export interface ConfirmCall {
   algorithm: SignatureAlgorithm
 }
 
-/** A handle to a key in AWS KMS or Vault. */
+/** A handle to a key in a key service. */
 export interface ServiceKey {
   /** The cache key: the service and everything that identifies the key in it. */
   id: string
@@ -21,6 +21,10 @@ export interface ServiceKey {
 /** A public key, and a call that has its service verify a signature. */
 export interface FetchedKey {
   key: VerifyingKey
+  /** Absent for AWS KMS, whose signing keys have no versions. */
+  version?: string
+  /** Epoch milliseconds. */
+  expiresAt?: number
   /**
    * Verifies remotely. Throws as `fetch` does, and `CONFIG_INVALID` for input that the service
    * cannot take.

@@ -1,8 +1,13 @@
 import { Cache } from '../../cache.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import type { KmsKey, KmsPort, VaultKey, VaultPort } from '../../ports.ts'
+import type { CloudKey, CloudKeyPort, KmsKey, KmsPort, VaultKey, VaultPort } from '../../ports.ts'
 import type { VerifyingKey } from './key.ts'
-import { checkKmsSettings, type KmsSettings, resolveKeyReference } from './kms-reference.ts'
+import {
+  checkKmsSettings,
+  type KmsSettings,
+  nameCloudKey,
+  resolveKeyReference,
+} from './kms-reference.ts'
 import type { ConfirmCall, FetchedKey, ServiceKey } from './kms-service.ts'
 
 /** A KMS public key, milliseconds: key material never changes in place; an alias or a disabled key may. */
@@ -41,6 +46,8 @@ export interface KmsKeysOptions extends KmsSettings {
   port: KmsPort
   /** Needed where `vault` is set. */
   vaultPort?: VaultPort
+  /** Needed for keys in Azure and Google Cloud. */
+  cloudPort?: CloudKeyPort
   /** Epoch milliseconds. */
   now: () => number
   /**
@@ -97,6 +104,7 @@ class CachedKmsKeys implements KmsKeys {
 
   #locate(reference: string): ServiceKey {
     const target = resolveKeyReference(reference, this.#options)
+    if ('service' in target) return this.#cloudKey(target)
     return 'keyId' in target ? this.#awsKey(target) : this.#vaultKey(target)
   }
 
@@ -127,6 +135,21 @@ class CachedKmsKeys implements KmsKeys {
     }
   }
 
+  #cloudKey(target: CloudKey): ServiceKey {
+    const name = nameCloudKey(target)
+    return {
+      id: name,
+      name,
+      fetch: async (signal) => {
+        const { cloudPort } = this.#options
+        if (cloudPort === undefined)
+          throw new AdmissionError('CONFIG_INVALID', `${name}: no client`)
+        const { fetchCloudKey } = await import('./kms-cloud.ts')
+        return fetchCloudKey(target, cloudPort, signal)
+      },
+    }
+  }
+
   async #cachedKey(at: ServiceKey, signal: AbortSignal): Promise<FetchedKey> {
     const now = this.#options.now()
     const known = this.#cache.get(at.id, now)
@@ -153,7 +176,7 @@ class CachedKmsKeys implements KmsKeys {
       this.#calls++
       const fetched = await at.fetch(signal)
       const freshUntil = now() + KMS_KEY_TTL_MS
-      const staleUntil = freshUntil + KMS_STALE_MS
+      const staleUntil = Math.min(freshUntil + KMS_STALE_MS, fetched.expiresAt ?? Infinity)
       this.#cache.set(at.id, { kind: 'key', fetched, freshUntil, staleUntil }, staleUntil)
       return fetched
     } catch (thrown) {

@@ -92,8 +92,8 @@ test.each([
   },
   {
     name: 'a key service that is not supported',
-    args: ['--key', 'azurekms://a/b'],
-    says: 'keys in Azure Key Vault are not supported yet',
+    args: ['--key', 'pkcs11://token'],
+    says: 'hardware tokens are not supported',
   },
 ])('is bad input: $name', async ({ args, says }) => {
   const { code, err } = await verify(args, { VAULT_TOKEN: TOKEN })

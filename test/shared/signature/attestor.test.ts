@@ -65,7 +65,7 @@ describe('createCosignKeyAttestor', () => {
     },
     {
       name: 'another key service',
-      fields: { kms: 'gcpkms://projects/a' },
+      fields: { kms: 'pkcs11://token' },
       code: 'POLICY_UNSUPPORTED',
     },
     { name: 'neither data nor kms', fields: {}, code: 'KEY_INVALID' },

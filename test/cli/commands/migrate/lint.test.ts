@@ -5,7 +5,7 @@ import { clusterPolicy, connaisseur, DIGEST, imagePolicy, keys, migrated } from 
 const lint = (text: string) => scratch({ 'policy.yaml': text }).run('lint @policy.yaml')
 
 describe('lint of a migrated policy', () => {
-  const foreignKey = { keys: { kms: 'gcpkms://projects/p/locations/l/keyRings/r/cryptoKeys/k' } }
+  const foreignKey = { keys: { kms: 'pkcs11://token' } }
   const signedBy = (entries: object[], spec = {}) =>
     clusterPolicy({ attestors: [{ count: 1, entries }] }, {}, spec)
   const UNFINISHED = 'the migration is not finished'

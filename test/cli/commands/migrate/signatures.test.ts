@@ -117,11 +117,11 @@ const conditional = (key: string) =>
       },
     ],
   })
-const gcp = { keys: { kms: 'gcpkms://projects/p/locations/l/keyRings/r/cryptoKeys/k' } }
+const token = { keys: { kms: 'pkcs11://token' } }
 
 test.each<[string, object, string[]]>([
-  ['a key service that is not supported', entries([gcp, keys('a')]), []],
-  ['one of several alternatives', entries([gcp, keys('b')], 1), SIGNED_BY_B],
+  ['a key service that is not supported', entries([token, keys('a')]), []],
+  ['one of several alternatives', entries([token, keys('b')], 1), SIGNED_BY_B],
   ['a missing Secret', entries([fromSecret]), []],
   ['a key from a variable', entries([{ keys: { publicKeys: '{{ keys.data.a }}' } }]), []],
   ['a condition that would see only the newest attestation', conditional('{{ critical }}'), []],

@@ -10,6 +10,7 @@ import {
 
 /** The text `parseKmsReference` reads back into the same parts. */
 function formatKmsReference(reference: ReturnType<typeof parseKmsReference>): string {
+  if ('service' in reference) throw new Error('not a key of AWS or Vault')
   if ('vaultKey' in reference) return `hashivault://${reference.vaultKey}`
   return `awskms://${reference.endpoint ?? ''}/${reference.keyId}`
 }
@@ -82,22 +83,22 @@ describe('parseKmsReference', () => {
     {
       name: 'another word',
       text: 'alias/sign',
-      reason: 'does not start with awskms:// or hashivault://',
+      reason: 'does not start with awskms://, azurekms://, gcpkms:// or hashivault://',
     },
     {
       name: 'an empty reference',
       text: '',
-      reason: 'does not start with awskms:// or hashivault://',
+      reason: 'does not start with awskms://, azurekms://, gcpkms:// or hashivault://',
     },
     {
       name: 'an unknown scheme',
       text: 'awskm:///alias/sign',
-      reason: 'does not start with awskms:// or hashivault://',
+      reason: 'does not start with awskms://, azurekms://, gcpkms:// or hashivault://',
     },
     {
       name: 'a scheme in capitals',
       text: 'AWSKMS:///alias/sign',
-      reason: 'does not start with awskms:// or hashivault://',
+      reason: 'does not start with awskms://, azurekms://, gcpkms:// or hashivault://',
     },
     ...['cosign.pub', './keys/release', '../release', '/etc/keys/release.pem', '~/release'].map(
       (text) => ({
@@ -178,18 +179,6 @@ describe('parseKmsReference', () => {
   })
 
   test.each([
-    {
-      text: 'gcpkms://projects/p/locations/l/keyRings/r/cryptoKeys/k',
-      reason: 'keys in Google Cloud KMS are not supported yet',
-    },
-    {
-      text: 'GCPKMS://projects/p',
-      reason: 'keys in Google Cloud KMS are not supported yet',
-    },
-    {
-      text: 'azurekms://vault.vault.azure.net/key',
-      reason: 'keys in Azure Key Vault are not supported yet',
-    },
     {
       text: 'k8s://cosign-system/cosign-key',
       reason: 'keys in Kubernetes Secrets are not read, functions have no access to the cluster',

@@ -22,10 +22,10 @@ describe('what is not supported is refused, never ignored', () => {
       message: 'sha224 is not supported: WebCrypto does not have it',
     },
     {
-      spec: cosign({ key: { kms: 'gcpkms://projects/p' } }),
+      spec: cosign({ key: { kms: 'pkcs11://token' } }),
       path: at('key.kms'),
       message:
-        'KMS reference gcpkms://…: keys in Google Cloud KMS are not supported yet; put the public key into cosign.key.data as PEM',
+        'KMS reference pkcs11://…: hardware tokens are not supported; put the public key into cosign.key.data as PEM',
     },
     {
       spec: { evaluation: { mode: 'JSON' } },
