@@ -41,6 +41,11 @@ export interface ResolvedImage {
   descriptor: Descriptor
 }
 
+/** An image whose digest is known, although its manifest may not have been read. */
+export interface LocatedImage extends Omit<ResolvedImage, 'descriptor'> {
+  descriptor: Descriptor | Pick<Descriptor, 'digest'>
+}
+
 /**
  * Credentials in the operator's config that replace the default ones. Policies hold their names
  * only, never a secret.

@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import type { Descriptor, Repository, ResolvedImage } from '../registry/types.ts'
+import type { Descriptor, LocatedImage, Repository } from '../registry/types.ts'
 import type { Artifact, OpenedBundle } from './sigstore/types.ts'
 import type { Candidate } from './types.ts'
 
@@ -105,7 +105,7 @@ export interface Omission {
 }
 
 /** The subject of a resolved image. It is a copy: take it before the first await. */
-export function toSubject({ repository, descriptor }: ResolvedImage): Subject {
+export function toSubject({ repository, descriptor }: LocatedImage): Subject {
   const { host, repository: name } = repository
   return { repository: { host, repository: name }, digest: descriptor.digest }
 }

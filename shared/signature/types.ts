@@ -1,7 +1,7 @@
 import type { Bytes } from '../bytes.ts'
 import type { AdmissionError } from '../errors.ts'
 import type { ImageReference } from '../image/types.ts'
-import type { RegistrySession, ResolvedImage } from '../registry/types.ts'
+import type { LocatedImage, RegistrySession } from '../registry/types.ts'
 import type { RevocationMode } from './revocation/types.ts'
 
 export type HashAlgorithm = 'sha256' | 'sha384' | 'sha512'
@@ -190,10 +190,15 @@ export interface VerificationContext {
 /** Verifies signatures and attestations. Never throws: errors become `inconclusive` verdicts. */
 export interface Verifier {
   verifyImage(
-    image: ResolvedImage,
+    image: LocatedImage,
     attestor: Attestor,
     context: VerificationContext,
   ): Promise<Verification>
+  /**
+   * The image, if the attestor can be checked without a call to the image's own repository: the
+   * reference has a digest, and the signatures are elsewhere.
+   */
+  locate(reference: ImageReference, attestor: Attestor): LocatedImage | undefined
   /**
    * The cached verdict for this repository and digest, without network access. Undefined for a
    * reference without a digest, whose tag may have moved.
@@ -201,7 +206,7 @@ export interface Verifier {
   recall(reference: ImageReference, attestor: Attestor, cluster: string): Verification | undefined
   /** Whether the attestor made an attestation of this type about the image. */
   verifyAttestation(
-    image: ResolvedImage,
+    image: LocatedImage,
     attestation: Attestation,
     attestor: Attestor,
     context: VerificationContext,

@@ -3,7 +3,7 @@ import { createInstanceState } from '#shared/engine/instance.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import type { RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
+import type { LocatedImage, RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
 import type { Check, Demands } from './demands.ts'
 import { judgeByAny, judgeByPolicies } from './judge.ts'
 import { type ImageReport, toAttestorReport, toVerdict } from './report.ts'
@@ -32,9 +32,11 @@ export async function examineImage(
   const session = options.live.registry.session(signal)
   const sessionOf = ({ policy }: Check) =>
     policy?.credentials ? session.withCredentials(policy.credentials) : session
-  let image: ResolvedImage
+  const located = checks.map(({ attestor }) => verifier.locate(reference, attestor))
+  let image: LocatedImage
   try {
-    image = await resolve(reference, new Set(checks.map(sessionOf)))
+    const known = located.includes(undefined) ? undefined : located[0]
+    image = known ?? (await resolve(reference, new Set(checks.map(sessionOf))))
   } catch (thrown) {
     const reason = toAdmissionError(thrown, `resolving ${reference.text}`).message
     return { image: reference.text, verdict: 'inconclusive', reason, attestors: [] }

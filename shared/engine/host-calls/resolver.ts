@@ -179,7 +179,7 @@ export class Resolver {
       this.#cached.add(known)
       return known
     }
-    const resolved = await this.resolve(image, policy)
+    const resolved = verifier.locate(reference, attestor) ?? (await this.resolve(image, policy))
     const context = { cluster, registry: await this.#open(policy), signal }
     return attestation === undefined
       ? verifier.verifyImage(resolved, attestor, context)

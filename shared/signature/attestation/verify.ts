@@ -3,7 +3,7 @@ import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { FACT_TTL_MS, MAX_CACHE_ENTRIES, REJECTION_TTL_MS } from '../../limits/cache.ts'
 import { MAX_CACHED_CANDIDATES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits/signature.ts'
 import { toRepository } from '../../registry/session.ts'
-import type { Repository, ResolvedImage } from '../../registry/types.ts'
+import type { LocatedImage, Repository } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'
 import { getStore, toSubject } from '../content.ts'
 import type { Finders } from '../layouts/discover.ts'
@@ -104,7 +104,7 @@ function cacheVerdict(
 }
 
 async function examine(
-  image: ResolvedImage,
+  image: LocatedImage,
   attestation: Attestation,
   attestor: Attestor,
   { registry, signal }: VerificationContext,

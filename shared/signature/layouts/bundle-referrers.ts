@@ -1,4 +1,5 @@
 import { type Bytes, fromBase64 } from '../../bytes.ts'
+import { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { BUNDLE_START_BYTES } from '../../limits/signature.ts'
@@ -184,6 +185,11 @@ function isBundleType(mediaType: JsonValue | undefined): boolean {
 
 async function imageManifestBytes(subject: Subject, registry: RegistrySession): Promise<Bytes> {
   const manifest = await registry.manifest(subject.repository, subject.digest)
+  if (manifest === undefined && subject.store !== undefined) {
+    // The image was not looked up before, and its registry may hide it from this login.
+    const message = `${subject.repository.host}/${subject.repository.repository}: manifest ${subject.digest} was not found, and a message signature cannot be checked without it`
+    throw new AdmissionError('REGISTRY_UNAUTHORIZED', message)
+  }
   // A message signature is only meaningful over the image's own bytes, so check the digest again.
   if (manifest === undefined || !equalsDigest(manifest.descriptor.digest, subject.digest)) {
     throw malformed(`manifest ${subject.digest} no longer exists`)

@@ -1,6 +1,7 @@
 import { parseReference } from '../../image/reference.ts'
+import type { ImageReference } from '../../image/types.ts'
 import { toRepository } from '../../registry/session.ts'
-import type { RegistrySession } from '../../registry/types.ts'
+import type { LocatedImage, RegistrySession } from '../../registry/types.ts'
 import type { Subject } from '../content.ts'
 import type { Attestor } from '../types.ts'
 
@@ -16,6 +17,16 @@ export function withSource(
     ...(repository === undefined ? {} : { store: toRepository(parseReference(repository)) }),
     ...(tagPrefix === undefined ? {} : { tagPrefix }),
   }
+}
+
+/** See `Verifier.locate`. */
+export function locate(reference: ImageReference, attestor: Attestor): LocatedImage | undefined {
+  const { digest } = reference
+  if (digest === undefined) return undefined
+  const repository = toRepository(reference)
+  const { store = repository } = withSource({ repository, digest }, attestor)
+  const isOwn = store.host === repository.host && store.repository === repository.repository
+  return isOwn ? undefined : { reference, repository, descriptor: { digest } }
 }
 
 /** The session for reading the attestor's signatures, using `source.PullSecrets` if set. */

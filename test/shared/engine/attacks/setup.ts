@@ -52,7 +52,8 @@ export function knowing(answerFor: (image: string, attestor: string) => Answer):
     registry: { session: () => session },
     verifier: {
       kmsCalls: 0,
-      recall: () => undefined,
+      locate: () => undefined,
+    recall: () => undefined,
       verifyImage: async ({ reference }, { name }) =>
         verdicts[answerFor(reference.repository, name)],
       recallAttestation: () => undefined,
