@@ -67,7 +67,7 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
   const reference = parseReference(image)
   const settings = await loadSettings(options, io.env)
   const warn = (note: string) => io.err(`countersign verify: ${note}\n`)
-  const demands = await chosenDemands(image, options, settings, warn)
+  const demands = await chosenDemands(image, options, settings, { env: io.env, warn })
   io.err(listErrors(settings.notes()))
   const attestors = demands.checks.map(({ attestor }) => attestor)
   for (const note of new Set(attestors.flatMap(notesOn))) warn(note)
@@ -92,9 +92,9 @@ async function chosenDemands(
   image: string,
   options: VerifyOptions,
   { kms, policies: loading, folder }: Settings,
-  warn: (note: string) => void,
+  { env, warn }: { env: Io['env']; warn(note: string): void },
 ): Promise<Demands> {
-  const attestor = await toAttestor(options, kms, loading)
+  const attestor = await toAttestor(options, kms, loading, env)
   if (options.policy === undefined && attestor !== undefined) {
     return { checks: [{ attestor }], validations: [] }
   }
@@ -104,6 +104,9 @@ async function chosenDemands(
       'give either --policy or a signer: --key, --certificate-identity or --certificate'
     throw new CommandError(reason)
   }
+  // Admission does not read the variable, and this verdict has to be the same.
+  if (env.COSIGN_REPOSITORY)
+    warn('COSIGN_REPOSITORY is ignored with a policy, which names that repository in cosign.source')
   const settings = {
     ...loading,
     kmsEndpoints: kms.endpoints ?? [],

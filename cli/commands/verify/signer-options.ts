@@ -1,6 +1,8 @@
 import { type Command, Option } from 'commander'
+import type { Io } from '#cli/common/io.ts'
 import { readText } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { isReference } from '#shared/image/reference.ts'
 import { cosignAttestor, type TrustSources } from '#shared/policy/compile/cosign.ts'
 import type { CosignSpec } from '#shared/policy/document/attestors.ts'
 import { type KmsSettings, resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
@@ -20,6 +22,7 @@ export interface SignerOptions {
   insecureIgnoreSct?: true
   annotation?: string[]
   annotations?: string[]
+  signatureRepository?: string
 }
 
 /** The command with these options added. */
@@ -48,6 +51,10 @@ export function withSignerOptions(command: Command): Command {
       '--trusted-root <file>',
       "the Sigstore trusted root (default for identities: $COUNTERSIGN_TRUSTED_ROOT, then Sigstore's public-good instance; for keys and certificates: none)",
     )
+    .option(
+      '--signature-repository <repository>',
+      "look for the signer's signatures there (default: $COSIGN_REPOSITORY)",
+    )
     .option('--insecure-ignore-tlog', 'do not require a transparency log entry')
     .option('--insecure-ignore-sct', 'do not require a signed certificate timestamp')
     .option('-a, --annotation <key=value...>', 'annotations that the signature must carry')
@@ -59,6 +66,7 @@ export async function toAttestor(
   options: SignerOptions,
   kms: KmsSettings,
   sources: TrustSources,
+  env: Io['env'],
 ): Promise<Attestor | undefined> {
   const { certificate, certificateChain, trustedRoot } = options
   const kinds = [
@@ -75,13 +83,21 @@ export async function toAttestor(
       throw invalid(
         '--annotation and --insecure-… need a signer: --key, --certificate-identity or --certificate',
       )
+    if (options.signatureRepository !== undefined)
+      throw invalid('--signature-repository needs a signer; in a policy, set cosign.source')
     return undefined
+  }
+  const repository = options.signatureRepository ?? env.COSIGN_REPOSITORY
+  if (repository && (!isReference(repository) || /@|:[^/]*$/.test(repository))) {
+    const from = options.signatureRepository ? '--signature-repository' : 'COSIGN_REPOSITORY'
+    throw invalid(`${from}: expected a repository without tag or digest`)
   }
   const isUnwitnessed = name !== 'identity' && trustedRoot === undefined
   const annotations = annotationsOf([...(options.annotation ?? []), ...(options.annotations ?? [])])
   const cosign: CosignSpec = {
     ...(await signerOf(options, kms)),
     annotations,
+    ...(repository && { source: { repository } }),
     ctlog: {
       insecureIgnoreTlog: isUnwitnessed || options.insecureIgnoreTlog === true,
       insecureIgnoreSCT: isUnwitnessed || options.insecureIgnoreSct === true,
