@@ -63,10 +63,10 @@ kms:
 #     - provider: amazon # ECR, with the role of the function: ecr:GetAuthorizationToken
 #     - provider: google # Artifact and Container Registry, with a service account key
 #       serviceAccountKeyEnv: GOOGLE_KEY
-#     - provider: azure # Container Registry, with an application secret
+#     - provider: azure # Container Registry, with an application
 #       tenantEnv: AZURE_TENANT_ID
 #       clientIdEnv: AZURE_CLIENT_ID
-#       clientSecretEnv: AZURE_CLIENT_SECRET
+#       clientSecretEnv: AZURE_CLIENT_SECRET # or tokenFileEnv, or awsRole: true
 #       hosts: [shop.azurecr.io]
 #     - provider: github # ghcr.io, with a token
 #       tokenEnv: GITHUB_TOKEN

@@ -84,6 +84,7 @@ export function listAdmissionVariables(config: Config, { seals = true } = {}): s
   const { vault } = config.kms
   return [
     ...(vault === undefined ? [] : [vault.tokenEnv]),
+    ...getVariables(config.kms.azure ?? {}),
     ...config.clusters.flatMap(({ api = {}, events = {} }) => [api, events].flatMap(getVariables)),
     ...(seals && key.kind === 'secrets' ? key.secrets.map((secret) => secret.env) : []),
     ...[...config.registries.credentials, ...(config.registries.secrets ?? [])].flatMap(

@@ -27,6 +27,7 @@ export interface Config {
     verifyRemotely: boolean
     /** Keys that the functions' roles may read although no built policy names them. */
     additionalKeys?: readonly string[]
+    azure?: AzureLogin
     vault?: { address: string; tokenEnv: string; mount: string; namespace?: string }
     /** Added by `--pin-keys`. Never present in the config file. */
     pinned?: PinnedKeys
@@ -204,8 +205,21 @@ export type CredentialSource =
   | { kind: 'docker-config'; dockerConfigEnv: string }
   | ({ kind: 'amazon'; pullThroughCaches?: readonly string[] } & OwnHosts)
   | ({ kind: 'google'; serviceAccountKeyEnv: string } & OwnHosts)
-  | ({ kind: 'azure'; tenantEnv: string; clientIdEnv: string; clientSecretEnv: string } & OwnHosts)
+  | ({ kind: 'azure' } & AzureLogin & OwnHosts)
   | ({ kind: 'github'; tokenEnv: string } & OwnHosts)
+
+export type AzureCloudName = 'AzurePublicCloud' | 'AzureUSGovernmentCloud' | 'AzureChinaCloud'
+
+/** An application in Entra ID. It has one of `clientSecretEnv`, `tokenFileEnv` and `awsRole`. */
+export interface AzureLogin {
+  tenantEnv: string
+  clientIdEnv: string
+  clientSecretEnv?: string
+  tokenFileEnv?: string
+  awsRole?: true
+  /** The public cloud when absent. */
+  cloud?: AzureCloudName
+}
 
 /** Restricts a provider to these registries. Absent means all that it operates. */
 interface OwnHosts {

@@ -56,6 +56,7 @@ const PURPOSES = {
     isFor: verifies,
   },
   'registry-pull-through': { policy: ['Registry', 'registry'], toggle: 'registries' },
+  'azure-login': { policy: ['AzureLogin', 'azure-login'] },
   events: {
     policy: ['Events', 'events'],
     toggle: 'eventBusArn',

@@ -4,13 +4,15 @@ import { InjectedFailures } from '#cli/emulators/registry/failures.ts'
 import { answer, type RegistryReply } from '#cli/emulators/registry/routes.ts'
 import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
+import { type AzureAccount, FakeEntra } from './azure/entra.ts'
+import { FakeKeyVault } from './azure/key-vault.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 
 /** The accounts that the fake providers accept. */
 export interface CloudAccounts {
   aws: SigningCaller
   google: { email: string; keyId: string; publicKey: KeyObject }
-  azure: { tenant: string; clientId: string; clientSecret: string }
+  azure: AzureAccount
 }
 
 /** The credentials that the providers issue; test registries must accept them. */
@@ -19,7 +21,7 @@ export interface CloudLogins {
   ecr: string
   /** Password of the user `oauth2accesstoken`. */
   google: string
-  /** Token of the Azure directory. */
+  /** The start of every token of Entra ID. */
   azure: string
   /** Refresh token of every Azure registry. */
   acr: string
@@ -33,6 +35,8 @@ export interface CloudEmulator {
   /** `http://127.0.0.1:<port>`. Callers name the endpoint they mean as `x-forwarded-host`. */
   readonly url: string
   readonly logins: CloudLogins
+  readonly entra: FakeEntra
+  readonly keyVault: FakeKeyVault
   /** Matched against strings such as `POST oauth2.googleapis.com/token`. */
   readonly failures: InjectedFailures
   readonly requests: RecordedRequest[]
@@ -70,6 +74,8 @@ export async function startClouds(
     azure: secret('azure'),
     acr: secret('acr'),
   }
+  const entra = new FakeEntra(accounts, logins)
+  const keyVault = new FakeKeyVault(entra, accounts.azure.tenant, now)
   const failures = new InjectedFailures()
   const requests: RecordedRequest[] = []
   const server = createServer(async (request, response) => {
@@ -80,12 +86,18 @@ export async function startClouds(
     const { pathname } = new URL(url, 'http://cloud')
     const failure = failures.take(`${method} ${host}${pathname}`)
     const call = { host, pathname, headers, body }
-    const reply = () => toReply(method, handle(call, { accounts, logins, now }))
+    const inAzure = { method, url: new URL(`https://${host}${url}`), headers, body }
+    const reply = () =>
+      entra.answer(inAzure) ??
+      keyVault.answer(inAzure) ??
+      toReply(method, handle(call, { accounts, logins, now }))
     answer(response, method, url, reply, failure)
   })
   return {
     url: `http://127.0.0.1:${await listenLocally(server)}`,
     logins,
+    entra,
+    keyVault,
     failures,
     requests,
     close: () => closeServer(server),
@@ -96,8 +108,6 @@ function handle(call: Call, setup: Setup): Answer {
   const { host, pathname } = call
   if (/^(api\.)?ecr(-public|-fips)?\./.test(host) && pathname === '/') return ecr(call, setup)
   if (host === 'oauth2.googleapis.com' && pathname === '/token') return google(call, setup)
-  if (host === 'login.microsoftonline.com') return directory(call, setup)
-  if (host.endsWith('.azurecr.io') && pathname === '/oauth2/exchange') return exchange(call, setup)
   return { status: 404, body: {} }
 }
 
@@ -147,36 +157,6 @@ function google({ body }: Call, { accounts, logins, now }: Setup): Answer {
     )
   if (!isRight) return refuse
   return { status: 200, body: { access_token: logins.google, expires_in: 3599 } }
-}
-
-/** The client credentials grant of the Microsoft identity platform. */
-function directory({ pathname, body }: Call, { accounts, logins }: Setup): Answer {
-  const { tenant, clientId, clientSecret } = accounts.azure
-  const form = new URLSearchParams(body)
-  if (pathname !== `/${tenant}/oauth2/v2.0/token`) {
-    return { status: 400, body: { error: 'invalid_request' } }
-  }
-  const isRight =
-    form.get('grant_type') === 'client_credentials' &&
-    form.get('client_id') === clientId &&
-    form.get('client_secret') === clientSecret &&
-    form.get('scope') === 'https://containerregistry.azure.net/.default'
-  return isRight
-    ? { status: 200, body: { token_type: 'Bearer', access_token: logins.azure, expires_in: 3599 } }
-    : { status: 401, body: { error: 'invalid_client', error_description: body } }
-}
-
-/** `POST /oauth2/exchange` of an Azure registry. */
-function exchange({ host, body }: Call, { accounts, logins }: Setup): Answer {
-  const form = new URLSearchParams(body)
-  const isRight =
-    form.get('grant_type') === 'access_token' &&
-    form.get('service') === host &&
-    form.get('tenant') === accounts.azure.tenant &&
-    form.get('access_token') === logins.azure
-  return isRight
-    ? { status: 200, body: { refresh_token: logins.acr } }
-    : { status: 401, body: { errors: [{ code: 'UNAUTHORIZED', message: body }] } }
 }
 
 function toReply(method: string, { status, body }: Answer): RegistryReply {

@@ -1,4 +1,5 @@
 import * as z from 'zod'
+import { AZURE_LOGIN } from './azure.ts'
 import { AWS_REGION, ENV_NAME, KMS_KEY, ORIGIN, set, text } from './values.ts'
 
 /** A path segment other than `.` and `..`. */
@@ -39,6 +40,9 @@ export const KMS = z.strictObject({
     .describe(
       "Signing keys that the functions' roles may read although no built policy names them, such as those of later policy bundles.",
     ),
+  azure: AZURE_LOGIN.exactOptional().describe(
+    'The login for azurekms:// keys. It has clientSecretEnv, tokenFileEnv or awsRole.',
+  ),
   vault: VAULT.exactOptional().describe(
     'The HashiCorp Vault or OpenBao server for hashivault:// and openbao:// keys.',
   ),

@@ -1,6 +1,7 @@
 import * as z from 'zod'
 import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
+import { checkAzureProof, describeAzureOptions } from './azure.ts'
 import {
   checkFields,
   checkFieldsOfKind,
@@ -20,6 +21,8 @@ const MAX_TAG_TTL_MS = 60_000
 
 const PROVIDER = z.enum(['amazon', 'azure', 'google', 'github'])
 const OPTIONAL_ENV = ENV_NAME.exactOptional()
+
+const AZURE_OPTIONS = describeAzureOptions('azure: ')
 
 const PULL_THROUGH_CACHE = text(
   /^[a-z0-9.-]+(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*$/,
@@ -43,7 +46,7 @@ const CREDENTIAL = either(
       'Environment variable with a docker config.json (or .dockerconfigjson).',
     ),
     provider: PROVIDER.exactOptional().describe(
-      "Log in through a cloud: amazon (ECR, with the function's role), google (service account key), azure (application secret) or github (token).",
+      "Log in through a cloud: amazon (ECR, with the function's role), google (service account key), azure (an application) or github (token).",
     ),
     hosts: set(HOST)
       .min(1)
@@ -62,7 +65,7 @@ const CREDENTIAL = either(
     ),
     tenantEnv: OPTIONAL_ENV.describe('azure: variable with the directory (tenant) ID.'),
     clientIdEnv: OPTIONAL_ENV.describe('azure: variable with the application ID.'),
-    clientSecretEnv: OPTIONAL_ENV.describe('azure: variable with the application secret.'),
+    ...AZURE_OPTIONS,
     tokenEnv: OPTIONAL_ENV.describe('github: variable with a token that may read packages.'),
   }),
 ).check(checkFields(checkProvider))
@@ -71,7 +74,7 @@ const CREDENTIAL = either(
 const PROVIDER_FIELDS = {
   amazon: [],
   google: ['serviceAccountKeyEnv'],
-  azure: ['tenantEnv', 'clientIdEnv', 'clientSecretEnv'],
+  azure: ['tenantEnv', 'clientIdEnv'],
   github: ['tokenEnv'],
 }
 
@@ -85,16 +88,25 @@ function checkProvider(fields: Record<string, unknown>): Issue[] {
     'hosts',
     ...required,
     ...(provider === 'amazon' ? ['pullThroughCaches'] : []),
+    ...(provider === 'azure' ? Object.keys(AZURE_OPTIONS) : []),
   ]
+  const cloud = AZURE_OPTIONS.cloud.safeParse(fields.cloud).data
+  const inCloud = provider === 'azure' ? ` in ${cloud ?? 'AzurePublicCloud'}` : ''
   const hosts: unknown[] = Array.isArray(fields.hosts) ? fields.hosts : []
   return [
     ...checkFieldsOfKind(`provider: ${provider}`, fields, { known, required }),
     ...hosts.flatMap((host, index) =>
-      typeof host === 'string' && !isHostOf(provider, host)
-        ? [{ path: ['hosts', index], message: `is not a registry of provider: ${provider}` }]
+      typeof host === 'string' && !isHostOf(provider, host, cloud)
+        ? [
+            {
+              path: ['hosts', index],
+              message: `is not a registry of provider: ${provider}${inCloud}`,
+            },
+          ]
         : [],
     ),
     ...(provider === 'amazon' ? checkCaches(fields.pullThroughCaches, hosts) : []),
+    ...(provider === 'azure' ? checkAzureProof(fields) : []),
   ]
 }
 

@@ -114,7 +114,7 @@ function getCredentials(env: EnvVars): AwsCredentials | undefined {
  * The SDK finds these settings in the variables of a process, but not in the bindings of a Worker.
  * What is left out here it looks up itself, also in AWS's config file.
  */
-function endpointConfig(env: EnvVars, id: string, target: AwsTarget): EndpointConfig {
+export function endpointConfig(env: EnvVars, id: string, target: AwsTarget): EndpointConfig {
   if (target.endpoint !== undefined) {
     // The SDK refuses an endpoint together with either setting.
     return { endpoint: target.endpoint, useFipsEndpoint: false, useDualstackEndpoint: false }

@@ -13,7 +13,11 @@ export interface AwsFailure {
 }
 
 /** AWS throttles with status 400 and one of these names. */
-const THROTTLING = ['ThrottlingException', 'TooManyRequestsException', 'RequestLimitExceeded']
+export const THROTTLING = [
+  'ThrottlingException',
+  'TooManyRequestsException',
+  'RequestLimitExceeded',
+]
 
 export const NO_ENDPOINT =
   'AWS has no endpoint for these settings: check the region, AWS_ENDPOINT_URL, AWS_USE_FIPS_ENDPOINT and AWS_USE_DUALSTACK_ENDPOINT'

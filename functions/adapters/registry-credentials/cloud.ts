@@ -43,7 +43,7 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
     const answer = read(body, what)
     if (status === 200 && answer !== undefined) return answer
     const reason = answer === undefined ? '' : getError(answer)
-    const said = `${what}: answered ${status}${reason === '' ? '' : ` ${reason}`}`
+    const said = `${what}: answered ${status}${reason === '' ? '' : ` ${reason}`}${getEntraCode(answer)}`
     if (TRANSIENT.has(reason)) throw new AdmissionError('REGISTRY_THROTTLED', said)
     if (status === 200) throw new AdmissionError('REGISTRY_UNREACHABLE', `${said} without JSON`)
     throw new AdmissionError('REGISTRY_UNAUTHORIZED', said)
@@ -86,4 +86,10 @@ function getError(answer: JsonObject): string {
   const found = getOwn(answer, 'error') ?? first
   const code = typeof found === 'string' ? found : ''
   return /^[A-Za-z_]{1,60}$/.test(code) ? code : ''
+}
+
+/** Entra ID has one `error` for many causes. Its manual lists them by this number. */
+function getEntraCode(answer: JsonObject = {}): string {
+  const codes = getOwn(answer, 'error_codes')
+  return Array.isArray(codes) && typeof codes[0] === 'number' ? ` (AADSTS${codes[0]})` : ''
 }

@@ -92,7 +92,9 @@ function toPort(platform: Platform, make: () => readonly Lookup[]): CredentialsP
 function toLookup(providers: readonly Provider[]): Lookup {
   return async ({ host, signal, read }) => {
     const name = host.toLowerCase()
-    const own = providers.filter(({ source }) => isHostOf(source.kind, name))
+    const own = providers.filter(({ source }) =>
+      isHostOf(source.kind, name, 'cloud' in source ? source.cloud : undefined),
+    )
     const provider =
       own.find(({ source }) => source.hosts?.includes(name)) ??
       own.find(({ source }) => source.hosts === undefined)
@@ -139,18 +141,8 @@ function createProviders(sources: readonly ProviderSource[], platform: Platform)
           return cached(key, () => getGoogleCredentials({ call, now, key, variable }, signal))
         }
         case 'azure': {
-          const { getAzureCredentials, getEntraToken } = await import('./azure.ts')
-          const [tenant, clientId, clientSecret] = await Promise.all([
-            read(source.tenantEnv),
-            read(source.clientIdEnv),
-            read(source.clientSecretEnv),
-          ])
-          const options = { call, now, tenant, clientId, clientSecret }
-          const key = JSON.stringify([tenant, clientId, clientSecret])
-          const directory = () => cached(key, () => getEntraToken(options, signal))
-          return cached(`${host} ${key}`, () =>
-            getAzureCredentials(host, options, directory, signal),
-          )
+          const { getAzureCredentials } = await import('./azure.ts')
+          return getAzureCredentials(host, source, { call, now, platform, signal, read, cached })
         }
       }
     },

@@ -1,3 +1,5 @@
+import type { AzureCloudName } from '#functions/deployment/config.ts'
+
 /** Providers that issue credentials for the registries they operate. */
 export type CloudProvider = 'amazon' | 'azure' | 'google' | 'github'
 
@@ -33,18 +35,31 @@ export function findEcrApi(host: string): EcrApi | undefined {
   return { service: 'ecr', region, fips: fips !== undefined, dualStack }
 }
 
-const HOSTS: Readonly<Record<CloudProvider, (host: string) => boolean>> = {
+/** A registry's global endpoint, or that of a replica: `shop.westeurope.geo.azurecr.io`. */
+const ACR = /^[a-z0-9][a-z0-9-]{0,61}[a-z0-9](?:\.[a-z0-9]{1,63}\.geo)?\.azurecr\.([a-z]{2})$/
+
+const ACR_DOMAINS: Readonly<Record<AzureCloudName, string>> = {
+  AzurePublicCloud: 'io',
+  AzureUSGovernmentCloud: 'us',
+  AzureChinaCloud: 'cn',
+}
+
+const HOSTS: Readonly<Record<CloudProvider, (host: string, cloud: AzureCloudName) => boolean>> = {
   amazon: (host) => findEcrApi(host) !== undefined,
-  // Only the public cloud is matched, so that credentials are never sent to another cloud.
-  azure: (host) => /^[a-z0-9][a-z0-9-]{0,61}[a-z0-9]\.azurecr\.io$/.test(host),
+  // Only the login's own cloud is matched, so that its token is never sent to another.
+  azure: (host, cloud) => ACR.exec(host)?.[1] === ACR_DOMAINS[cloud],
   google: (host) =>
     /^(?:[a-z0-9][a-z0-9-]{0,50}-docker\.pkg\.dev|(?:[a-z0-9-]{1,63}\.)?gcr\.io)$/.test(host),
   github: (host) => host === 'ghcr.io',
 }
 
 /** True for a registry that this provider runs, by its whole name in lower case and without a port. */
-export function isHostOf(provider: CloudProvider, host: string): boolean {
-  return HOSTS[provider](host)
+export function isHostOf(
+  provider: CloudProvider,
+  host: string,
+  azureCloud: AzureCloudName = 'AzurePublicCloud',
+): boolean {
+  return HOSTS[provider](host, azureCloud)
 }
 
 /** The DNS suffixes of a group of AWS regions, as the AWS SDKs' `partitions.json` has them. */
@@ -67,6 +82,6 @@ const PARTITIONS: Readonly<Record<string, AwsPartition>> = {
 }
 
 /** An unknown region counts as commercial, as it does in the SDKs. */
-function getAwsPartition(region: string): AwsPartition {
+export function getAwsPartition(region: string): AwsPartition {
   return Object.entries(PARTITIONS).find(([start]) => region.startsWith(start))?.[1] ?? COMMERCIAL
 }

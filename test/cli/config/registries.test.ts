@@ -89,9 +89,23 @@ describe('registries in the config', () => {
       name: 'a provider without its variables',
       registries: { credentials: [azure, { provider: 'google' }, { provider: 'github' }] },
       errors: [
-        'registries.credentials[0].clientSecretEnv: is required by provider: azure',
+        'registries.credentials[0]: give either clientSecretEnv, or tokenFileEnv, or awsRole',
         'registries.credentials[1].serviceAccountKeyEnv: is required by provider: google',
         'registries.credentials[2].tokenEnv: is required by provider: github',
+      ],
+    },
+    {
+      name: 'two ways to log in to Azure',
+      registries: { credentials: [{ ...azure, tokenFileEnv: 'F', awsRole: true }] },
+      errors: [
+        'registries.credentials[0]: give either clientSecretEnv, or tokenFileEnv, or awsRole',
+      ],
+    },
+    {
+      name: 'a registry in another of Azure’s clouds',
+      registries: { credentials: [{ ...azure, awsRole: true, hosts: ['shop.azurecr.cn'] }] },
+      errors: [
+        'registries.credentials[0].hosts[0]: is not a registry of provider: azure in AzurePublicCloud',
       ],
     },
     {

@@ -3,6 +3,7 @@ import type { Config } from '#functions/deployment/config.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { formatArn, OWN, sortDistinct } from './arns.ts'
+import { allowAzureLogins } from './azure.ts'
 import { allowKeys, findFetchedKeys } from './keys.ts'
 import { allowRegistries } from './registries.ts'
 import type { Permission, Purpose } from './types.ts'
@@ -19,7 +20,11 @@ export function allowSealing({ outcomes: { key } }: Config): Permission[] {
 /** What it takes to verify images by these policies. */
 export function allowVerifying(config: Config, policies: readonly CompiledPolicy[]): Permission[] {
   const references = [...policies.flatMap(listKeyReferences), ...(config.kms.additionalKeys ?? [])]
-  return [...allowPublicKeys('signing-keys', references, config), ...allowRegistries(config)]
+  return [
+    ...allowPublicKeys('signing-keys', references, config),
+    ...allowRegistries(config),
+    ...allowAzureLogins(config),
+  ]
 }
 
 /** Listing the bucket is not allowed, so a missing policy bundle is reported as access denied. */

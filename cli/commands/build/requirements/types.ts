@@ -42,6 +42,7 @@ export type Purpose =
   | 'registry-login'
   | 'registry-read'
   | 'registry-pull-through'
+  | 'azure-login'
   | 'events'
   | 'secrets'
 

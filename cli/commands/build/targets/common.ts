@@ -3,12 +3,26 @@ import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { partitionOf } from '#shared/signature/keys/kms-reference.ts'
+import { listAzureLogins } from '../requirements/azure.ts'
 import { findFetchedKeys } from '../requirements/keys.ts'
 import { listClusters, type Selection } from './selection.ts'
 
 /** What neither Lambda nor Workers can serve. */
 export function findCommonErrors(selection: Selection): Diagnostic[] {
-  return [...findPaths(selection), ...findOtherPartitions(selection)]
+  return [
+    ...findPaths(selection),
+    ...findOtherPartitions(selection),
+    ...findAzureTokenFiles(selection),
+  ]
+}
+
+function findAzureTokenFiles({ whole }: Selection): Diagnostic[] {
+  return listAzureLogins(whole)
+    .filter(({ tokenFileEnv }) => tokenFileEnv !== undefined)
+    .map(({ path }) => ({
+      path: `${path}.tokenFileEnv`,
+      message: 'only a server has a token file: use awsRole or clientSecretEnv',
+    }))
 }
 
 function findPaths(selection: Selection): Diagnostic[] {

@@ -71,6 +71,50 @@ test('a pinned key needs no permission, and the sealing key still does', async (
   ])
 })
 
+const AZURE = { tenantEnv: 'TENANT', clientIdEnv: 'CLIENT' }
+
+test.each([
+  {
+    name: 'a secret',
+    config: kms({ azure: { ...AZURE, clientSecretEnv: 'SECRET' } }),
+    audiences: [],
+  },
+  {
+    name: 'awsRole for keys',
+    config: kms({ azure: { ...AZURE, awsRole: true } }),
+    audiences: ['api://AzureADTokenExchange'],
+  },
+  {
+    name: 'awsRole for registries in China',
+    config: {
+      registries: {
+        credentials: [{ provider: 'azure', ...AZURE, awsRole: true, cloud: 'AzureChinaCloud' }],
+      },
+    },
+    audiences: ['api://AzureADTokenExchangeChina'],
+  },
+])(
+  'a login to Azure with $name may get tokens of STS for $audiences',
+  async ({ config, audiences }) => {
+    const { permissions, variables } = (await describeProject({ config })).functions.validate!
+    expect(variables).toEqual(expect.arrayContaining(['TENANT', 'CLIENT']))
+    expect(permissions.filter(({ purpose }) => purpose === 'azure-login')).toEqual(
+      audiences.map((audience) => ({
+        purpose: 'azure-login',
+        actions: ['sts:GetWebIdentityToken'],
+        resources: ['*'],
+        conditions: [
+          {
+            test: 'ForAllValues:StringEquals',
+            variable: 'sts:IdentityTokenAudience',
+            values: [audience],
+          },
+        ],
+      })),
+    )
+  },
+)
+
 const LOGIN = 'ecr:GetAuthorizationToken *'
 const PUBLIC_LOGIN = 'ecr-public:GetAuthorizationToken sts:GetServiceBearerToken *'
 const READ = 'ecr:BatchGetImage ecr:GetDownloadUrlForLayer'

@@ -53,6 +53,16 @@ async function listReasons(target: TargetName, project: Project): Promise<string
 
 test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?: string[] }>([
   { name: 'the smallest config' },
+  {
+    name: "a file with Azure's workload identity",
+    config: {
+      kms: {
+        region: 'eu-west-1',
+        azure: { tenantEnv: 'TENANT', clientIdEnv: 'CLIENT', tokenFileEnv: 'FILE' },
+      },
+    },
+    both: ['kms.azure.tokenFileEnv: only a server'],
+  },
   { name: 'a policy bundle in R2', config: R2, lambda: ['policyBundle.r2: only a Worker'] },
   {
     name: 'private CAs',

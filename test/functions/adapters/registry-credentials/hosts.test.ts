@@ -19,6 +19,7 @@ const HOSTS = [
   'europe-docker.pkg.dev',
   'eu.gcr.io',
   'shop.azurecr.io',
+  'shop.westeurope.geo.azurecr.io',
   'ghcr.io',
 ]
 

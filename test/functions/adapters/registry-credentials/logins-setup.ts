@@ -65,17 +65,17 @@ export const REGISTRIES = [
         ({ kind: 'bearer', username: 'oauth2accesstoken', password: google }) as const,
     }),
   ),
-  {
-    name: 'Azure Container Registry',
-    host: 'shop.azurecr.io',
+  ...['shop.azurecr.io', 'shop.westeurope.geo.azurecr.io'].map((host) => ({
+    name: host,
+    host,
     entry: AZURE_ENTRY,
     asks: [
       `login.microsoftonline.com/${AZURE.tenant}/oauth2/v2.0/token`,
-      'shop.azurecr.io/oauth2/exchange',
+      `${host}/oauth2/exchange`,
     ],
     auth: ({ acr }: Internet['clouds']['logins']) =>
       ({ kind: 'bearer', username: 'x', password: 'x', identityToken: acr }) as const,
-  },
+  })),
   {
     name: 'GitHub',
     host: 'ghcr.io',

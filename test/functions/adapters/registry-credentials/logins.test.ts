@@ -263,7 +263,7 @@ describe('a provider that gives no credentials', () => {
     await internet.registry(host)
     const client = internet.client({ credentials: [entry] }, { env: { ...ENV, ...env } })
     expect(await pull(client, host)).toMatch(
-      /^REGISTRY_UNAUTHORIZED: .*answered 40[01] [A-Za-z_]+$/,
+      /^REGISTRY_UNAUTHORIZED: .*answered 40[01] [A-Za-z_]+( \(AADSTS\d+\))?$/,
     )
   })
 

@@ -74,6 +74,8 @@ export interface Internet {
   clock: { now: number }
   /** Every request so far as `host/path`, with what it carried. */
   readonly sent: { to: string; carried: string }[]
+  /** Reaches only what is started here. */
+  fetch: FetchPort
   /** A registry under a public name, with one image `app:v1`. */
   registry(host: string, auth?: RegistryAuth): Promise<LocalRegistry>
   /** Lets a registry answer under a second name. */
@@ -110,6 +112,7 @@ export async function startInternet(): Promise<Internet> {
     clouds,
     clock,
     sent,
+    fetch: fetchPort,
     async registry(host, auth) {
       const open = await startRegistry()
       const realm = `https://${host}/token`
@@ -149,8 +152,9 @@ function isCloud({ host, pathname }: URL): boolean {
     /^(?:api\.)?ecr(?:-fips|-public)?\.[a-z0-9-]+\.(?:amazonaws\.com(?:\.cn)?|api\.aws)$/.test(
       host,
     ) ||
-    ['oauth2.googleapis.com', 'login.microsoftonline.com'].includes(host) ||
-    (host.endsWith('.azurecr.io') && pathname === '/oauth2/exchange')
+    host === 'oauth2.googleapis.com' ||
+    /^(?:login|sts|sts-fips)\.|\.(?:vault|managedhsm)\./.test(host) ||
+    (host.includes('.azurecr.') && pathname === '/oauth2/exchange')
   )
 }
 

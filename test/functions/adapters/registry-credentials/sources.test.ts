@@ -215,9 +215,9 @@ describe('a secret', () => {
       case AZURE.clientSecret:
         return /^login\.microsoftonline\.com\//
       case logins.azure:
-        return /^[a-z]+\.azurecr\.io\/oauth2\/exchange$/
+        return /^shop(\.westeurope\.geo)?\.azurecr\.io\/oauth2\/exchange$/
       case logins.acr:
-        return /^[a-z]+\.azurecr\.io\/token$/
+        return /^shop(\.westeurope\.geo)?\.azurecr\.io\/token$/
       case base64(`AWS:${logins.ecr}`):
         return /^((public\.ecr\.aws|ecr-public\.aws\.com)\/token$|\d{12}\.dkr[.-]ecr)/
       case base64(`oauth2accesstoken:${logins.google}`):
@@ -274,6 +274,8 @@ describe('a secret', () => {
     'shop.azurecr.io.evil.example',
     'evilazurecr.io',
     'a.shop.azurecr.io',
+    'shop.geo.azurecr.io',
+    'a.shop.westeurope.geo.azurecr.io',
     'shop.azurecr.cn',
     'shop.azurecr.us',
     'azurecr.io',

@@ -1,0 +1,105 @@
+import { SignatureV4 } from '@smithy/signature-v4'
+import { AdmissionError } from '#shared/errors.ts'
+import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
+import { createAddressPolicy } from '#shared/registry/address.ts'
+import { createGuardedFetch } from '#shared/registry/fetch.ts'
+import { KMS } from '../kms/aws.ts'
+import { getFetch } from '../ports.ts'
+import { getAwsPartition } from '../registry-credentials/hosts.ts'
+import { type AwsPlatform, endpointConfig, getAwsClient, getRegion } from './client.ts'
+import { loadCredentials, THROTTLING } from './errors.ts'
+
+/** What to do about the refusals that a first setup meets. */
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['AccessDenied', '; the role needs sts:GetWebIdentityToken'],
+  [
+    'OutboundWebIdentityFederationDisabledException',
+    '; run `aws iam enable-outbound-web-identity-federation` in the account',
+  ],
+])
+
+/**
+ * A JWT in which STS vouches for the function's role. Throws like a CloudCall, and
+ * `CONFIG_INVALID` without AWS credentials or a region.
+ */
+export async function getWebIdentityToken(
+  audience: string,
+  platform: AwsPlatform,
+  signal: AbortSignal,
+): Promise<string> {
+  const region = getRegion(platform.env ?? {})
+  if (region === undefined) {
+    throw new AdmissionError('CONFIG_INVALID', 'awsRole needs the region of STS: set AWS_REGION')
+  }
+  const url = getStsUrl(region, platform)
+  const body = new URLSearchParams({
+    Action: 'GetWebIdentityToken',
+    Version: '2011-06-15',
+    'Audience.member.1': audience,
+    // Entra ID takes no other algorithm.
+    SigningAlgorithm: 'RS256',
+  }).toString()
+  const headers = await signForm(url, body, region, platform)
+  const fetch = createGuardedFetch({
+    fetch: getFetch(platform),
+    now: Date.now,
+    random: Math.random,
+    // The operator has chosen this host, so it may be private.
+    addresses: createAddressPolicy({
+      allowedHosts: [url.host],
+      plainHttpHosts: url.protocol === 'http:' ? [url.host] : [],
+    }),
+    callTimeoutMs: REGISTRY_CALL_TIMEOUT_MS,
+  })
+  const response = await fetch(
+    { url, post: { headers, body }, maxBytes: MAX_TOKEN_BYTES },
+    { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
+  )
+  return readAnswer(response.status, new TextDecoder().decode(response.body), region)
+}
+
+/** The call does not exist at the global endpoint of STS. */
+function getStsUrl(region: string, { env }: AwsPlatform): URL {
+  // With `process.env` itself, the endpoint would be left for an SDK client to find.
+  const { endpoint, useFipsEndpoint, useDualstackEndpoint } = endpointConfig({ ...env }, 'STS', {
+    region,
+  })
+  const { domain, dualStackDomain } = getAwsPartition(region)
+  // GovCloud's usual endpoints are its FIPS endpoints.
+  const isFips = useFipsEndpoint && (useDualstackEndpoint || !region.startsWith('us-gov-'))
+  const suffix = useDualstackEndpoint ? `api.${dualStackDomain}` : domain
+  const text = endpoint ?? `https://sts${isFips ? '-fips' : ''}.${region}.${suffix}`
+  if (URL.canParse(text)) return new URL(text)
+  throw new AdmissionError(
+    'CONFIG_INVALID',
+    'STS has no URL: check AWS_REGION and AWS_ENDPOINT_URL',
+  )
+}
+
+async function signForm(url: URL, body: string, region: string, platform: AwsPlatform) {
+  // This client only lends its credentials and its SHA-256, which differ by runtime.
+  const client = getAwsClient(platform, KMS, { region })
+  await loadCredentials(client)
+  const { credentials, sha256 } = client.config
+  const { protocol, hostname, host, pathname: path } = url
+  const own = { host, 'content-type': 'application/x-www-form-urlencoded' }
+  const signer = new SignatureV4({ service: 'sts', region, credentials, sha256 })
+  const signed = await signer.sign({ method: 'POST', protocol, hostname, path, headers: own, body })
+  // The fetch sets the host itself.
+  const { host: _, ...headers } = signed.headers
+  return headers
+}
+
+function readAnswer(status: number, xml: string, region: string): string {
+  const token = /<WebIdentityToken>([\w.-]+)<\/WebIdentityToken>/.exec(xml)?.[1]
+  if (status === 200 && token !== undefined) return token
+  const said = `STS GetWebIdentityToken in ${region}: answered ${status}`
+  if (status === 200) throw new AdmissionError('REGISTRY_UNREACHABLE', `${said} without a token`)
+  // The error's text is left out, since it may echo the signed request.
+  const code = /<Code>([A-Za-z]{1,80})<\/Code>/.exec(xml)?.[1] ?? ''
+  const isThrottled = code === 'Throttling' || THROTTLING.includes(code)
+  throw new AdmissionError(
+    isThrottled ? 'REGISTRY_THROTTLED' : 'REGISTRY_UNAUTHORIZED',
+    `${said}${code && ` ${code}`}${ADVICE.get(code) ?? ''}`,
+  )
+}
