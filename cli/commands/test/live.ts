@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises'
+import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { findUnusableVariables } from '#cli/common/stored-variables.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createCloudKeys } from '#functions/adapters/kms/cloud.ts'
 import { createLive } from '#functions/adapters/live.ts'
 import {
   createKms,
@@ -103,7 +103,7 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       kms: createKmsKeys({
         ...kms,
         port: offline ? NO_KMS : createKms(platform),
-        cloudPort: createCloudKeys(config?.kms ?? {}, platform),
+        cloudPort: openCloudKeys(config?.kms ?? {}, platform),
         vaultPort: createLazyVault({ env, fetch }, 'VAULT_TOKEN'),
         now,
       }),

@@ -1,8 +1,8 @@
+import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { loadDockerCredentials } from '#cli/common/credential-helpers.ts'
 import type { Io } from '#cli/common/io.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createCloudKeys } from '#functions/adapters/kms/cloud.ts'
 import {
   createKms,
   createLazyVault,
@@ -74,7 +74,7 @@ export async function openClients(
     settings.kms.vault?.address === config?.kms.vault?.address ? config?.kms.vault : undefined
   const kms = createKmsKeys({
     port: createKms({ env }),
-    cloudPort: createCloudKeys(config?.kms ?? {}, platform),
+    cloudPort: openCloudKeys(config?.kms ?? {}, platform),
     vaultPort:
       vault && (env[vault.tokenEnv] || platform.secrets?.has(vault.tokenEnv))
         ? createLazyVault(platform, vault.tokenEnv)

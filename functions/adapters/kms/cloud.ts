@@ -2,16 +2,20 @@ import type { Config } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CloudKey, CloudKeyPort } from '#shared/ports.ts'
 import type { Platform } from '../ports.ts'
+import type { AzurePlatform } from './azure/login.ts'
 
 /** The config's `kms`. It is empty for a command that runs without a config. */
 export type CloudSettings = Partial<Config['kms']>
 
-export type CloudPlatform = Pick<Platform, 'env' | 'secrets' | 'fetch' | 'now'>
+export type CloudPlatform = Pick<Platform, 'env' | 'secrets' | 'fetch' | 'now'> & AzurePlatform
 
 type Loader = (kms: CloudSettings, platform: CloudPlatform) => Promise<CloudKeyPort>
 
 /** Each adapter is imported on first use, and is given only the keys of its own service. */
-const LOADERS: Partial<Record<CloudKey['service'], Loader>> = {}
+const LOADERS: Partial<Record<CloudKey['service'], Loader>> = {
+  azure: async ({ azure }, platform) =>
+    (await import('./azure/keys.ts')).createAzureKeys(azure, platform),
+}
 
 /** One port for the keys of Azure Key Vault and Google Cloud KMS. */
 export function createCloudKeys(kms: CloudSettings, platform: CloudPlatform): CloudKeyPort {

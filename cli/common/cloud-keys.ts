@@ -1,0 +1,12 @@
+import {
+  type CloudPlatform,
+  type CloudSettings,
+  createCloudKeys,
+} from '#functions/adapters/kms/cloud.ts'
+import type { CloudKeyPort } from '#shared/ports.ts'
+import { findAzureTokens } from './azure-login.ts'
+
+/** The clouds' keys for a command, which may also use the logins of the person who runs it. */
+export function openCloudKeys(kms: CloudSettings, platform: CloudPlatform): CloudKeyPort {
+  return createCloudKeys(kms, { ...platform, azureTokens: findAzureTokens(kms.azure, platform) })
+}
