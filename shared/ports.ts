@@ -133,6 +133,8 @@ export interface VaultPublicKey {
   version: number
   /** PEM, or for Ed25519 the base64 of its 32 bytes. Empty if Vault returns none. */
   publicKey: string
+  /** The earlier versions that `min_decryption_version` allows, newest first. */
+  older?: readonly { version: number; publicKey: string }[]
 }
 
 /** A signature for Vault to verify: of a digest, or of the message if the key hashes itself. */

@@ -55,5 +55,6 @@ function toCheck({ query, settled }: Learned, resolver: Resolver): AppliedCheck 
         : resolver.isCached(settled)
           ? 'cached'
           : 'live',
+    ...('keyVersion' in settled && { keyVersion: settled.keyVersion }),
   }
 }

@@ -6,6 +6,7 @@ import type {
   PolicyScope,
   ValidationAction,
 } from '../policy/types.ts'
+import type { KeyVersion } from '../signature/types.ts'
 
 /** The kind of call: a webhook phase or an image review. */
 export type ReviewPhase = Phase | 'image-review'
@@ -85,6 +86,8 @@ export interface AppliedCheck {
   attestation: string | undefined
   status: 'verified' | 'rejected' | 'inconclusive'
   from: 'sealed' | 'cached' | 'live'
+  /** A seal does not record it. */
+  keyVersion?: KeyVersion | undefined
 }
 
 /** Why an attestor's signature or attestation of an image did not count. */

@@ -11,3 +11,9 @@ export const KMS_CALL_TIMEOUT_MS = 1500
 
 /** An AWS KMS response, bytes: the largest public key takes under 4 KiB. */
 export const MAX_KMS_RESPONSE_BYTES = 64 * KIB
+
+/**
+ * The most versions of one key that an attestor trusts: each costs a call for every instance, and a
+ * verification for every signature by someone else.
+ */
+export const MAX_KEY_VERSIONS = 10

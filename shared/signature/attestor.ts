@@ -16,9 +16,10 @@ export type CosignOptions = Pick<
 export interface CosignKeyFields extends CosignOptions {
   /** PEM public key. */
   data?: string
-  /** A reference of a key service: `awskms://`, `hashivault://`. */
+  /** A reference of a key service, such as `awskms://…`. */
   kms?: string
   hashAlgorithm?: HashAlgorithm
+  allVersions?: true
 }
 
 /**

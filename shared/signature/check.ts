@@ -3,12 +3,13 @@ import { AdmissionError, toAdmissionError } from '../errors.ts'
 import type { SignedContent } from './content.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from './keys/key.ts'
 import type { KmsKeys } from './keys/kms.ts'
+import type { ChosenKey, Signed } from './keys/kms-service.ts'
 import { whyNotVerified } from './keys/mismatch.ts'
 import { publicKeyFromPem } from './keys/pem.ts'
 import type { SignatureVerdict } from './layouts/examine.ts'
 import type { SignerAndTrust } from './sigstore/attestor.ts'
 import type { SigstoreSigner } from './sigstore/types.ts'
-import type { CheckStep, CosignAttestor, CosignKeyAttestor, HashAlgorithm } from './types.ts'
+import type { CheckStep, CosignAttestor, CosignKeyAttestor } from './types.ts'
 import { quote } from './untrusted.ts'
 
 /** Verifies one signature against an attestor. Never rejects. */
@@ -60,24 +61,39 @@ async function checkByKey(
   attestor: CosignKeyAttestor,
   sources: KeySources,
 ): Promise<SignatureVerdict> {
-  const { key: source, hash, hashAlgorithm, trust } = attestor
-  const { kms, signal } = sources
-  const key =
-    'kms' in source
-      ? await kms.publicKey(source.kms, signal)
-      : await importOnce(sources.keys, hash, source.data)
-  const byKey = await checkWith(key, content, hashAlgorithm)
+  const { key: source, hashAlgorithm, trust } = attestor
+  const signed = { message: content.message, signature: content.signature, hashAlgorithm }
+  const chosen = await chooseKey(attestor, signed, sources)
+  const { key, version, untried } = chosen
+  if (untried !== undefined) return { kind: 'inconclusive', error: untried, isPartial: true }
+  const byKey = await checkWith(chosen, signed)
   if (byKey.kind !== 'verified') return byKey
-  const signer = 'kms' in source ? `${source.kms} (${byKey.signer})` : byKey.signer
+  const named = attestor.allVersions && version ? `version ${version.name}, ` : ''
+  const signer = 'kms' in source ? `${source.kms} (${named}${byKey.signer})` : byKey.signer
   const required = { key, ...(hashAlgorithm === undefined ? {} : { hashAlgorithm }) }
   const result: SignatureVerdict =
     trust === undefined ? byKey : await checkBySigstore(content, attestor, required, sources)
   if (result.kind !== 'verified') return result
-  const { algorithm } = byKey
-  if (!('kms' in source) || (await kms.confirm(source.kms, { ...content, algorithm }, signal))) {
-    return { ...result, signer, identity: { signer } }
+  try {
+    if (await chosen.confirm({ ...content, algorithm: byKey.algorithm })) {
+      return { ...result, signer, keyVersion: version, identity: { signer } }
+    }
+  } catch (thrown) {
+    if (!attestor.allVersions) throw thrown
+    // This version may just have been disabled, while another one has signed the image too.
+    return { kind: 'inconclusive', error: toAdmissionError(thrown, signer), isPartial: true }
   }
   return failed(result, 'kms', 'KMS reports that the signature does not match this key')
+}
+
+async function chooseKey(
+  { key, hash, allVersions }: CosignKeyAttestor,
+  signed: Signed,
+  { keys, kms, signal }: KeySources,
+): Promise<ChosenKey> {
+  if ('data' in key)
+    return { key: await importOnce(keys, hash, key.data), confirm: async () => true }
+  return allVersions ? kms.chooseVersion(key.kms, signed, signal) : kms.chooseKey(key.kms, signal)
 }
 
 /** The Sigstore verifier is loaded on first use. */
@@ -169,15 +185,15 @@ function checkAnnotations(
   return { ...result, steps: [...(result.steps ?? []), passed] }
 }
 
-async function checkWith(
-  key: VerifyingKey,
-  { message, signature }: SignedContent,
-  hashAlgorithm: HashAlgorithm | undefined,
-): Promise<KeyVerdict> {
+async function checkWith({ key, explain }: ChosenKey, signed: Signed): Promise<KeyVerdict> {
+  const { message, signature, hashAlgorithm } = signed
   const algorithm = await key.verify(message, signature, hashAlgorithm)
   const step = (passed: boolean, detail: string) => [{ check: 'signature', passed, detail }]
   if (algorithm === undefined) {
-    const why = await whyNotVerified(key, { message, signature }, hashAlgorithm)
+    const general = await whyNotVerified(key, signed, hashAlgorithm)
+    // What is said about Ed25519 is a guess; the rest proves that this version has signed.
+    const isProof = general !== undefined && key.name !== 'Ed25519'
+    const why = isProof ? general : ((await explain?.(signed)) ?? general)
     const detail = why ?? `signature does not match this ${key.name} key`
     return { kind: 'rejected', detail, steps: step(false, detail) }
   }

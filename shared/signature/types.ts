@@ -69,9 +69,18 @@ export interface SigstoreTrust {
 /** `attestors[].cosign.key`: signatures by one key. */
 export interface CosignKeyAttestor extends CosignFields {
   kind: 'cosign-key'
-  /** PEM public key, or a reference of a key service: `awskms://`, `hashivault://`. */
+  /** PEM public key, or a reference of a key service, such as `awskms://…`. */
   key: { data: string } | { kms: string }
   hashAlgorithm?: HashAlgorithm
+  /** Every enabled version of the key is trusted, and not just the latest. */
+  allVersions?: true
+}
+
+/** The version of a key in Vault, Azure or Google Cloud that verified a signature. */
+export interface KeyVersion {
+  name: string
+  /** How many trusted versions are newer. */
+  rank: number
 }
 
 /** `attestors[].cosign.keyless`: signatures by one of these identities. */
@@ -142,7 +151,13 @@ export interface CheckStep {
 
 /** The verdict on an image. `rejected` is definite; `inconclusive` means an error prevented one. */
 export type Verification =
-  | { status: 'verified'; signer: string; candidates: readonly Candidate[] }
+  | {
+      status: 'verified'
+      signer: string
+      /** The newest among the signatures that were examined. */
+      keyVersion?: KeyVersion
+      candidates: readonly Candidate[]
+    }
   | { status: 'rejected'; reason: string; candidates: readonly Candidate[] }
   | { status: 'inconclusive'; error: AdmissionError; candidates: readonly Candidate[] }
 
@@ -170,6 +185,7 @@ export type AttestationVerification =
   | {
       status: 'verified'
       signer: string
+      keyVersion?: KeyVersion
       /** That of the candidate which gave the payload. */
       location: string
       payload: VerifiedPayload
@@ -185,6 +201,8 @@ export interface VerificationContext {
   cluster: string
   registry: RegistrySession
   signal: AbortSignal
+  /** Examine every signature of an image even after one has verified. */
+  thorough?: boolean
 }
 
 /** Verifies signatures and attestations. Never throws: errors become `inconclusive` verdicts. */

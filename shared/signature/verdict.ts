@@ -1,6 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import type { Omission, Subject } from './content.ts'
-import type { LayoutResult } from './layouts/examine.ts'
+import { byVersion, type LayoutResult } from './layouts/examine.ts'
 import type { Candidate, Verification } from './types.ts'
 
 /** How many other types, and how many candidates, a message lists. */
@@ -17,8 +17,11 @@ export function conclude(
   where: string,
 ): Verification {
   const candidates = results.flatMap((result) => result.candidates)
-  const signer = results.find((result) => result.signer !== undefined)?.signer
-  if (signer !== undefined) return { status: 'verified', signer, candidates }
+  const [best] = results.filter((result) => result.signer !== undefined).sort(byVersion)
+  const { signer, keyVersion } = best ?? {}
+  if (signer !== undefined) {
+    return { status: 'verified', signer, ...(keyVersion && { keyVersion }), candidates }
+  }
   const error = results.find((result) => result.error !== undefined)?.error
   if (error !== undefined) return { status: 'inconclusive', error, candidates }
   const omitted = results.flatMap((result) => result.omitted)

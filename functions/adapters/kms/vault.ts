@@ -117,7 +117,7 @@ async function readData(response: FetchResponse, signal: AbortSignal): Promise<D
   throw new VaultResponseError('it has no data')
 }
 
-/** Extracts the latest version of a transit key. */
+/** Extracts the versions of a transit key that may verify. */
 function toPublicKey(data: Data): VaultPublicKey & { deleted: boolean } {
   const type = getOwn(data, 'type')
   const version = getOwn(data, 'latest_version')
@@ -131,7 +131,22 @@ function toPublicKey(data: Data): VaultPublicKey & { deleted: boolean } {
     throw new VaultResponseError('it lacks the latest version of the key')
   }
   // A symmetric key has no public key. The caller rejects it by its type.
-  return { type, version, publicKey, deleted: getOwn(data, 'soft_deleted') === true }
+  const deleted = getOwn(data, 'soft_deleted') === true
+  const older = listOlder(keys, getOwn(data, 'min_decryption_version') ?? 1, version)
+  return { type, version, publicKey, deleted, ...(older.length > 0 && { older }) }
+}
+
+function listOlder(keys: Data, oldest: JsonValue, latest: number) {
+  if (typeof oldest !== 'number') {
+    throw new VaultResponseError('its min_decryption_version is not a number')
+  }
+  return Object.entries(keys)
+    .map(([name, entry]) => {
+      const publicKey = isJsonObject(entry) ? getOwn(entry, 'public_key') : ''
+      return { version: Number(name), publicKey: typeof publicKey === 'string' ? publicKey : '' }
+    })
+    .filter(({ version }) => version >= oldest && version < latest)
+    .sort((a, b) => b.version - a.version)
 }
 
 function verifyBody({ input, hash, signature, version }: VaultVerification): object {

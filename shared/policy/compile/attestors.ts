@@ -23,6 +23,8 @@ const POLICY_HASH_VERSION = 1
 export interface AttestorContext {
   /** From the policy's annotations. */
   predicateTypes: readonly string[]
+  /** The attestors that trust every enabled version of their key. */
+  allKeyVersions: readonly string[]
   revocation: RevocationMode
   /** Checked expressions by path. */
   compiled: ReadonlyMap<string, CheckedExpression>
@@ -89,7 +91,7 @@ function checkPullSecrets(
 async function attestorOf(
   fields: AttestorFields,
   path: Path,
-  { predicateTypes, revocation, compiled }: AttestorContext,
+  { predicateTypes, allKeyVersions, revocation, compiled }: AttestorContext,
   options: LoadOptions,
 ): Promise<PolicyAttestor> {
   const kms = 'cosign' in fields ? fields.cosign.key?.kms : undefined
@@ -98,6 +100,7 @@ async function attestorOf(
     'notary' in fields
       ? notaryDraft(fields, revocation)
       : await cosignDraft(fields, predicateTypes, options)
+  if (draft.kind === 'cosign-key' && allKeyVersions.includes(draft.name)) draft.allVersions = true
   const sources = attestorSources(fields)
   if (sources.length === 0) {
     return draft.kind === 'notary' ? createNotaryAttestor(draft) : checkedCosign(draft)

@@ -6,6 +6,7 @@ import {
 } from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
 import { listExpressions } from '../document/expressions.ts'
+import { readAllKeyVersions } from '../document/key-versions.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
 import { isJsonMode, type PolicyDocument, readPolicy } from '../document/schema.ts'
@@ -66,6 +67,7 @@ export async function compilePolicy(
   }
   const shared: Annotated = {
     predicateTypes: signaturePredicates(value, path, errors),
+    allKeyVersions: readAllKeyVersions(value, spec, path, errors),
     revocation: notaryRevocation(value, path, errors) ?? options.notaryRevocation ?? 'skip',
   }
   const builder = { source, specPath, shared, options, compileOptions, errors }

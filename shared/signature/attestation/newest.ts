@@ -15,6 +15,7 @@ import {
   type SignatureVerdict,
 } from '../layouts/examine.ts'
 import { UnwantedPredicate } from '../statement.ts'
+import type { KeyVersion } from '../types.ts'
 
 /**
  * How much later than its manifest was created an attestation may be dated, milliseconds: the
@@ -39,6 +40,7 @@ export interface Dates {
 export interface Contender<Content> extends Dates {
   content: Content
   signer: string
+  keyVersion?: KeyVersion | undefined
   location: string
   /** Its place in the listing, from the end. */
   rank: number
@@ -215,8 +217,14 @@ class Search<Content> {
   async #check(listed: Listing & { content: Content }): Promise<SignatureVerdict> {
     const verdict = await this.#place.check(listed.content)
     if (verdict.kind !== 'verified') return verdict
-    const { signer, witnessedAt, steps = [] } = verdict
-    const found = { ...listed, signer, witnessedAt, stated: this.#place.statedIn(listed.content) }
+    const { signer, keyVersion, witnessedAt, steps = [] } = verdict
+    const found = {
+      ...listed,
+      signer,
+      keyVersion,
+      witnessedAt,
+      stated: this.#place.statedIn(listed.content),
+    }
     const { newest } = this
     if (newest === undefined || (byAge(found, newest) || found.rank - newest.rank) < 0) {
       this.newest = found

@@ -30,9 +30,17 @@ export async function conclude<Content>(
   })
   const [newest] = examined.flatMap((each) => each.newest ?? []).sort(byAge)
   if (newest !== undefined) {
-    const { signer, location, content } = newest
+    const { signer, keyVersion, location, content } = newest
     const payload = await payloadOf(content)
-    return { status: 'verified', signer, location, payload, candidates, ...(unread && { unread }) }
+    return {
+      status: 'verified',
+      signer,
+      location,
+      payload,
+      candidates,
+      ...(keyVersion && { keyVersion }),
+      ...(unread && { unread }),
+    }
   }
   return unread === undefined
     ? { status: 'rejected', reason: explain(candidates, results, expected), candidates }

@@ -2,7 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import type { CloudKey, CloudKeyPort, CloudPublicKey } from '../../ports.ts'
 import { computeDigest, importVerifyingKey, type VerifyingKey } from './key.ts'
 import { nameCloudKey } from './kms-reference.ts'
-import type { FetchedKey } from './kms-service.ts'
+import { type FetchedKey, TRUST_OLDER } from './kms-service.ts'
 
 /** One version of a key in Azure or Google Cloud. Throws as `ServiceKey.fetch` does. */
 export async function fetchCloudKey(
@@ -17,6 +17,11 @@ export async function fetchCloudKey(
     key: await importCloudKey(answer, target),
     version,
     ...(expiresAt !== undefined && { expiresAt }),
+    async explain() {
+      // Telling whether an older version signed would take calls, and the right to list versions.
+      if (target.version !== undefined || version === '1') return undefined
+      return `signature does not match the latest version (${version}) of this key; ${TRUST_OLDER}`
+    },
     async verify({ message, signature, algorithm: used }, until) {
       const algorithm = answer.algorithms.find(
         ({ scheme, hash }) => scheme === used.scheme && hash === used.hash,

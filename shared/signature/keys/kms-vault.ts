@@ -1,8 +1,9 @@
 import { type Bytes, concat, fromBase64, fromHex, sha256 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
+import { MAX_KEY_VERSIONS } from '../../limits/kms.ts'
 import type { VaultKey, VaultPort, VaultPublicKey, VaultVerification } from '../../ports.ts'
 import { computeDigest, importVerifyingKey, type VerifyingKey } from './key.ts'
-import type { ConfirmCall, FetchedKey } from './kms-service.ts'
+import { type ConfirmCall, type FetchedKey, TRUST_OLDER, type VersionList } from './kms-service.ts'
 import { publicKeyFromPem } from './pem.ts'
 
 /** Transit key types that can sign, each with its expected `VerifyingKey.name`. */
@@ -20,8 +21,8 @@ const TYPES: Readonly<Record<string, string>> = {
 const ED25519_PREFIX = '302a300506032b6570032100'
 
 /**
- * The latest version of a transit key, the only one that cosign verifies with: after a rotation
- * signatures by older versions no longer verify. Throws as `ServiceKey.fetch` does.
+ * The latest version of a transit key, the only one that cosign verifies with. Throws as
+ * `ServiceKey.fetch` does.
  */
 export async function fetchVaultKey(
   target: VaultKey,
@@ -29,10 +30,53 @@ export async function fetchVaultKey(
   signal: AbortSignal,
 ): Promise<FetchedKey> {
   const answer = await port.getPublicKey(target, signal)
+  const older = listOlder(answer, target, port).slice(0, MAX_KEY_VERSIONS - 1)
+  return {
+    ...(await toFetchedKey(answer, target, port)),
+    async explain({ message, signature, hashAlgorithm }) {
+      for (const load of older) {
+        const version = await load().catch(() => undefined)
+        const { key } = version ?? {}
+        if (!(await key?.verify(message, signature, hashAlgorithm).catch(() => false))) continue
+        return `signature is by version ${version?.version} of this key, and only the latest (${answer.version}) is trusted; ${TRUST_OLDER}`
+      }
+      return undefined
+    },
+  }
+}
+
+/** Every version from `min_decryption_version` on. One call returns all their public keys. */
+export async function listVaultVersions(
+  target: VaultKey,
+  port: VaultPort,
+  signal: AbortSignal,
+): Promise<VersionList> {
+  const answer = await port.getPublicKey(target, signal)
+  const latest = await toFetchedKey(answer, target, port)
+  return { versions: [async () => latest, ...listOlder(answer, target, port)] }
+}
+
+/** Each version is imported on first use. One more than the limit shows that there are too many. */
+function listOlder({ type, older = [] }: VaultPublicKey, target: VaultKey, port: VaultPort) {
+  return older.slice(0, MAX_KEY_VERSIONS).map((each) => {
+    let imported: FetchedKey | undefined
+    return async () => {
+      imported ??= await toFetchedKey({ type, ...each }, target, port)
+      return imported
+    }
+  })
+}
+
+async function toFetchedKey(
+  answer: VaultPublicKey,
+  target: VaultKey,
+  port: VaultPort,
+): Promise<FetchedKey> {
   return {
     key: await toVerifyingKey(answer, target),
-    verify: async (call, until) =>
-      port.verify(target, await toVerification(call, answer.version), until),
+    version: String(answer.version),
+    verify: async (call, signal) =>
+      port.verify(target, await toVerification(call, answer.version), signal),
   }
 }
 

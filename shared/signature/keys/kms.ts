@@ -1,28 +1,30 @@
-import { Cache } from '../../cache.ts'
-import { AdmissionError, toAdmissionError } from '../../errors.ts'
+import { AdmissionError } from '../../errors.ts'
+import { MAX_KEY_VERSIONS } from '../../limits/kms.ts'
 import type { CloudKey, CloudKeyPort, KmsKey, KmsPort, VaultKey, VaultPort } from '../../ports.ts'
 import type { VerifyingKey } from './key.ts'
+import { KmsCache } from './kms-cache.ts'
 import {
   checkKmsSettings,
   type KmsSettings,
   nameCloudKey,
   resolveKeyReference,
 } from './kms-reference.ts'
-import type { ConfirmCall, FetchedKey, ServiceKey } from './kms-service.ts'
+import type {
+  ChosenKey,
+  ConfirmCall,
+  FetchedKey,
+  ServiceCall,
+  ServiceKey,
+  Signed,
+  VersionList,
+} from './kms-service.ts'
 
-/** A KMS public key, milliseconds: key material never changes in place; an alias or a disabled key may. */
-export const KMS_KEY_TTL_MS = 300_000
-
-/** A KMS refusal, milliseconds: short, so that a grant takes effect soon. */
-export const KMS_REFUSAL_TTL_MS = 30_000
-
-/**
- * How long an expired KMS public key is still used while KMS throttles or is down, milliseconds.
- */
-export const KMS_STALE_MS = 600_000
-
-/** KMS is left alone this long after it failed while a stale key serves, milliseconds: an outage must not slow every request. */
-export const KMS_STALE_RETRY_MS = 5000
+export {
+  KMS_KEY_TTL_MS,
+  KMS_REFUSAL_TTL_MS,
+  KMS_STALE_MS,
+  KMS_STALE_RETRY_MS,
+} from './kms-cache.ts'
 
 /** Public keys that live in a key service. */
 export interface KmsKeys {
@@ -38,6 +40,10 @@ export interface KmsKeys {
    * revokes it once cached verdicts expire (`FACT_TTL_MS`).
    */
   confirm(reference: string, call: ConfirmCall, signal: AbortSignal): Promise<boolean>
+  /** Like `publicKey`, with the key's version and the call that confirms a signature. */
+  chooseKey(reference: string, signal: AbortSignal): Promise<ChosenKey>
+  /** Like `chooseKey`, but takes whichever enabled version made the signature. */
+  chooseVersion(reference: string, signed: Signed, signal: AbortSignal): Promise<ChosenKey>
   /** KMS requests made so far. */
   readonly calls: number
 }
@@ -57,13 +63,8 @@ export interface KmsKeysOptions extends KmsSettings {
   verifyRemotely?: boolean
 }
 
-type Entry =
-  | { kind: 'key'; fetched: FetchedKey; freshUntil: number; staleUntil: number }
-  | { kind: 'refused'; error: AdmissionError }
-
 /**
- * Fetches and caches public keys: a key for five minutes, a refusal for half a minute. A stale key
- * is used only while its service is throttling or unreachable, never after a refusal. Throws
+ * Fetches and caches public keys. The code for each service is loaded on first use. Throws
  * `CONFIG_INVALID` for invalid settings.
  */
 export function createKmsKeys(options: KmsKeysOptions): KmsKeys {
@@ -71,134 +72,114 @@ export function createKmsKeys(options: KmsKeysOptions): KmsKeys {
   return new CachedKmsKeys(options)
 }
 
+/** A key, and the call that lists its versions if it has any. */
+type Located = ServiceKey & { list?: ServiceCall<VersionList>['fetch'] }
+
 class CachedKmsKeys implements KmsKeys {
   readonly #options: KmsKeysOptions
-  readonly #cache = new Cache<Entry>()
-  /** In-flight fetches by request signal: shared within a request, never across requests. */
-  readonly #inFlight = new WeakMap<AbortSignal, Map<string, Promise<FetchedKey>>>()
-  #calls = 0
+  readonly #keys: KmsCache<FetchedKey>
+  readonly #lists: KmsCache<VersionList>
+  #confirmations = 0
 
   constructor(options: KmsKeysOptions) {
     this.#options = options
+    this.#keys = new KmsCache(options.now)
+    this.#lists = new KmsCache(options.now)
   }
 
   get calls(): number {
-    return this.#calls
+    return this.#keys.calls + this.#lists.calls + this.#confirmations
   }
 
   async publicKey(reference: string, signal: AbortSignal): Promise<VerifyingKey> {
-    return (await this.#cachedKey(this.#locate(reference), signal)).key
+    return (await this.chooseKey(reference, signal)).key
   }
 
   async confirm(reference: string, call: ConfirmCall, signal: AbortSignal): Promise<boolean> {
     if (this.#options.verifyRemotely !== true) return true
+    return (await this.chooseKey(reference, signal)).confirm(call)
+  }
+
+  async chooseKey(reference: string, signal: AbortSignal): Promise<ChosenKey> {
     const at = this.#locate(reference)
-    const fetched = await this.#cachedKey(at, signal)
-    this.#calls++
-    try {
-      return await fetched.verify(call, signal)
-    } catch (thrown) {
-      throw this.#noteRefusal(at, thrown)
+    const { value: fetched } = await this.#keys.get(at, signal)
+    const chosen = this.#choose(fetched, 0, signal)
+    const noteRefusal = (thrown: unknown) => Promise.reject(this.#keys.noteRefusal(at, thrown))
+    return { ...chosen, confirm: (call) => chosen.confirm(call).catch(noteRefusal) }
+  }
+
+  async chooseVersion(reference: string, signed: Signed, signal: AbortSignal): Promise<ChosenKey> {
+    const { id, name, list } = this.#locate(reference)
+    if (list === undefined) return this.chooseKey(reference, signal)
+    const { findVersion } = await import('./kms-versions.ts')
+    const found = await findVersion(this.#lists, { id, name, fetch: list }, signed, signal)
+    const { fetched, rank, count, untried } = found
+    const explain = async () => `signature matches no enabled version of this key (${count} tried)`
+    return { ...this.#choose(fetched, rank, signal), untried, explain }
+  }
+
+  #choose(fetched: FetchedKey, rank: number, signal: AbortSignal): ChosenKey {
+    const { key, version: name, explain } = fetched
+    return {
+      key,
+      version: name === undefined ? undefined : { name, rank },
+      ...(explain && { explain }),
+      confirm: async (call) => {
+        if (this.#options.verifyRemotely !== true) return true
+        this.#confirmations++
+        return fetched.verify(call, signal)
+      },
     }
   }
 
-  #locate(reference: string): ServiceKey {
+  #locate(reference: string): Located {
     const target = resolveKeyReference(reference, this.#options)
     if ('service' in target) return this.#cloudKey(target)
     return 'keyId' in target ? this.#awsKey(target) : this.#vaultKey(target)
   }
 
-  #awsKey(target: KmsKey): ServiceKey {
+  #awsKey(target: KmsKey): Located {
     const { keyId, region, endpoint = '' } = target
     return {
       id: JSON.stringify(['awskms', region, endpoint, keyId]),
       name: `KMS key ${keyId}`,
       fetch: async (signal) => {
-        // Loaded on first use, so a function pays only for the services that its policies name.
         const { fetchAwsKey } = await import('./kms-aws.ts')
         return fetchAwsKey(target, this.#options.port, signal)
       },
     }
   }
 
-  #vaultKey(target: VaultKey): ServiceKey {
+  #vaultKey(target: VaultKey): Located {
     const { name, address, mount, namespace = '' } = target
+    const { vaultPort: port } = this.#options
+    if (port === undefined) throw new AdmissionError('CONFIG_INVALID', 'no Vault client')
+    const load = () => import('./kms-vault.ts')
     return {
       id: JSON.stringify(['vault', address, namespace, mount, name]),
       name: `Vault key ${name}`,
-      fetch: async (signal) => {
-        const { vaultPort } = this.#options
-        if (vaultPort === undefined) throw new AdmissionError('CONFIG_INVALID', 'no Vault client')
-        const { fetchVaultKey } = await import('./kms-vault.ts')
-        return fetchVaultKey(target, vaultPort, signal)
-      },
+      fetch: async (signal) => (await load()).fetchVaultKey(target, port, signal),
+      list: async (signal) => (await load()).listVaultVersions(target, port, signal),
     }
   }
 
-  #cloudKey(target: CloudKey): ServiceKey {
+  #cloudKey(target: CloudKey): Located {
     const name = nameCloudKey(target)
+    const { cloudPort: port } = this.#options
+    if (port === undefined) throw new AdmissionError('CONFIG_INVALID', `${name}: no client`)
+    const list: Located['list'] = async (signal) => {
+      const names = await port.listVersions(target, MAX_KEY_VERSIONS, signal)
+      // Each version is cached by itself, so that one that fails does not hold up the others.
+      const keys = names.map((version) => this.#cloudKey({ ...target, version }))
+      return {
+        versions: keys.map((at) => async (until) => (await this.#keys.get(at, until)).value),
+      }
+    }
     return {
       id: name,
       name,
-      fetch: async (signal) => {
-        const { cloudPort } = this.#options
-        if (cloudPort === undefined)
-          throw new AdmissionError('CONFIG_INVALID', `${name}: no client`)
-        const { fetchCloudKey } = await import('./kms-cloud.ts')
-        return fetchCloudKey(target, cloudPort, signal)
-      },
+      fetch: async (signal) => (await import('./kms-cloud.ts')).fetchCloudKey(target, port, signal),
+      ...(target.version === undefined && { list }),
     }
-  }
-
-  async #cachedKey(at: ServiceKey, signal: AbortSignal): Promise<FetchedKey> {
-    const now = this.#options.now()
-    const known = this.#cache.get(at.id, now)
-    if (known?.kind === 'refused') throw known.error
-    if (known !== undefined && now < known.freshUntil) return known.fetched
-    return this.#once(at.id, signal, () => this.#refresh(at, known, signal))
-  }
-
-  #once(id: string, signal: AbortSignal, call: () => Promise<FetchedKey>): Promise<FetchedKey> {
-    const inFlight = this.#inFlight.get(signal) ?? new Map<string, Promise<FetchedKey>>()
-    this.#inFlight.set(signal, inFlight)
-    const shared = inFlight.get(id) ?? call().finally(() => inFlight.delete(id))
-    inFlight.set(id, shared)
-    return shared
-  }
-
-  async #refresh(
-    at: ServiceKey,
-    stale: Extract<Entry, { kind: 'key' }> | undefined,
-    signal: AbortSignal,
-  ): Promise<FetchedKey> {
-    const { now } = this.#options
-    try {
-      this.#calls++
-      const fetched = await at.fetch(signal)
-      const freshUntil = now() + KMS_KEY_TTL_MS
-      const staleUntil = Math.min(freshUntil + KMS_STALE_MS, fetched.expiresAt ?? Infinity)
-      this.#cache.set(at.id, { kind: 'key', fetched, freshUntil, staleUntil }, staleUntil)
-      return fetched
-    } catch (thrown) {
-      const error = this.#noteRefusal(at, thrown)
-      if (error.code !== 'KMS_UNAVAILABLE' || stale === undefined || now() >= stale.staleUntil) {
-        throw error
-      }
-      const freshUntil = Math.min(now() + KMS_STALE_RETRY_MS, stale.staleUntil)
-      this.#cache.set(at.id, { ...stale, freshUntil }, stale.staleUntil)
-      return stale.fetched
-    }
-  }
-
-  /**
-   * Converts to an AdmissionError. A refusal replaces the cached key, so that the key is not served
-   * stale in a later outage.
-   */
-  #noteRefusal(at: ServiceKey, thrown: unknown): AdmissionError {
-    const error = toAdmissionError(thrown, at.name)
-    if (error.code === 'KMS_REFUSED' || error.code === 'KEY_INVALID') {
-      this.#cache.set(at.id, { kind: 'refused', error }, this.#options.now() + KMS_REFUSAL_TTL_MS)
-    }
-    return error
   }
 }

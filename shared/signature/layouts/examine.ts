@@ -2,7 +2,7 @@ import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { MAX_SIGNATURE_READS, SIGNATURE_BATCH } from '../../limits/signature.ts'
 import type { FoundSignature, FoundSignatures, Omission } from '../content.ts'
 import { UnwantedPredicate } from '../statement.ts'
-import type { Candidate, CheckStep, SignerIdentity } from '../types.ts'
+import type { Candidate, CheckStep, KeyVersion, SignerIdentity } from '../types.ts'
 import { isContentError } from '../untrusted.ts'
 
 /** Signatures or attestations that are verified for one image and attestor before giving up. */
@@ -18,6 +18,8 @@ export const MAX_DETAIL_CHARS = 1000
 export interface LayoutResult {
   source: Candidate['source']
   signer?: string
+  /** That of `signer`. */
+  keyVersion?: KeyVersion | undefined
   candidates: Candidate[]
   /** The first error that may have hidden a valid signature. */
   error?: AdmissionError
@@ -30,10 +32,19 @@ export interface LayoutResult {
 export type SignatureVerdict =
   /** `witnessedAt`: the earliest time by a trusted log or timestamp authority, epoch milliseconds. */
   (
-    | { kind: 'verified'; signer: string; detail: string; witnessedAt?: number | undefined }
+    | {
+        kind: 'verified'
+        signer: string
+        detail: string
+        witnessedAt?: number | undefined
+        keyVersion?: KeyVersion | undefined
+      }
     | { kind: 'rejected'; detail: string }
-    /** The key or trust is unavailable. Ends the search, since other signatures would fail alike. */
-    | { kind: 'inconclusive'; error: AdmissionError }
+    /**
+     * The key or trust is unavailable. Ends the search, since other signatures would fail alike,
+     * unless only some versions of the key are unavailable (`isPartial`).
+     */
+    | { kind: 'inconclusive'; error: AdmissionError; isPartial?: true }
   ) & {
     /** The checks made, including the deciding one. Defaults to a single `signature` step. */
     steps?: readonly CheckStep[]
@@ -122,7 +133,7 @@ async function examineAll<Content>(
       const found = batch[index]
       if (found !== undefined) queue.push(...record(found, outcome, recording))
     }
-    if (outcomes.some((outcome) => isVerdict(outcome) && outcome.kind === 'inconclusive')) return
+    if (outcomes.some(endsSearch)) return
   }
 }
 
@@ -131,6 +142,10 @@ type Outcome<Content> = SignatureVerdict | FoundSignatures<Content> | AdmissionE
 
 function isVerdict<Content>(outcome: Outcome<Content>): outcome is SignatureVerdict {
   return typeof outcome === 'object' && 'kind' in outcome
+}
+
+function endsSearch<Content>(outcome: Outcome<Content>): boolean {
+  return isVerdict(outcome) && outcome.kind === 'inconclusive' && !outcome.isPartial
 }
 
 /** Records the outcome and returns any nested signatures to examine. */
@@ -152,13 +167,24 @@ function record<Content>(
     const candidate = { source, location, verified, detail }
     const checks = thorough ? { ...outcome.identity, checks: stepsOf(outcome, detail) } : {}
     result.candidates.push({ ...candidate, ...checks })
-    if (outcome.kind === 'verified') result.signer ??= outcome.signer
+    if (
+      outcome.kind === 'verified' &&
+      (result.signer === undefined || byVersion(outcome, result) < 0)
+    ) {
+      result.signer = outcome.signer
+      if (outcome.keyVersion) result.keyVersion = outcome.keyVersion
+    }
     if (outcome.kind === 'inconclusive') result.error ??= outcome.error
   } else {
     result.omitted.push(...outcome.omitted)
     return outcome.signatures
   }
   return []
+}
+
+/** Sorts what the newest version of a key has signed first. */
+export function byVersion(a: Pick<LayoutResult, 'keyVersion'>, b: typeof a): number {
+  return (a.keyVersion?.rank ?? 0) - (b.keyVersion?.rank ?? 0)
 }
 
 function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly CheckStep[] {

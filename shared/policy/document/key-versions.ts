@@ -1,0 +1,43 @@
+import { parseKmsReference } from '../../signature/keys/kms-reference.ts'
+import { ALL_KEY_VERSIONS } from '../../signature/keys/kms-service.ts'
+import type { AttestorFields } from './attestors.ts'
+import { annotationOf } from './metadata.ts'
+import type { PolicySpec } from './schema.ts'
+import type { Diagnostics, Path } from './shape.ts'
+
+/**
+ * The names of the attestors that trust every enabled version of their key. The annotation
+ * separates them by commas. Invalid entries are added to `errors`.
+ */
+export function readAllKeyVersions(
+  document: Record<string, unknown>,
+  { attestors }: PolicySpec,
+  path: Path,
+  errors: Diagnostics,
+): readonly string[] {
+  const names = (annotationOf(document, ALL_KEY_VERSIONS)?.split(',') ?? []).map((name) =>
+    name.trim(),
+  )
+  for (const name of names) {
+    const why = whyNoVersions(attestors.find((each) => each.name === name))
+    if (why === undefined) continue
+    const where = [...path, 'metadata', 'annotations', ALL_KEY_VERSIONS]
+    errors.add(where, `Invalid value: ${JSON.stringify(name.slice(0, 100))}: ${why}`)
+  }
+  return names
+}
+
+function whyNoVersions(attestor: AttestorFields | undefined): string | undefined {
+  if (attestor === undefined) return 'not the name of an attestor of this policy'
+  const text = 'cosign' in attestor ? attestor.cosign.key?.kms : undefined
+  if (text === undefined || text.startsWith('awskms:')) {
+    return 'only keys in Vault, Azure Key Vault and Google Cloud KMS have versions; add a second attestor for another key'
+  }
+  try {
+    const isOneVersion = 'version' in parseKmsReference(text)
+    return isOneVersion ? 'its reference names one version: remove that from key.kms' : undefined
+  } catch {
+    // The error is reported at the attestor's own field.
+    return undefined
+  }
+}
