@@ -30,8 +30,14 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
   for (const cluster of report.clusters) printCluster(out, cluster)
   if (report.attestors.length > 0) {
     out.heading('Attestors', 'running images that each verifies, and that no other does')
-    const rows = report.attestors.map(({ policy, attestor, images, alone }) => [
-      ...[policy, attestor, numberText(images), numberText(alone)],
+    const rows = report.attestors.flatMap(({ policy, attestor, images, alone, versions = [] }) => [
+      [policy, attestor, numberText(images), numberText(alone)],
+      ...versions.map((each) => [
+        '',
+        `  version ${each.version}`,
+        numberText(each.images),
+        numberText(each.alone),
+      ]),
     ])
     for (const row of formatTable([['POLICY', 'ATTESTOR', 'IMAGES', 'ALONE'], ...rows]))
       out.line(`  ${row}`)

@@ -5,6 +5,7 @@ import { createValidate } from '../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { pinnedDigest } from '../../image/pin.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
+import type { KeyVersion } from '../../signature/types.ts'
 import { withTimeout } from '../../timeout.ts'
 import { getRunningReference, type RunningPod } from './pod.ts'
 import { type AuditPlan, type PlannedPolicy, whySkipped } from './policies.ts'
@@ -29,6 +30,7 @@ export interface Evidence {
   policy: string
   attestor: string
   attestation: string | undefined
+  keyVersion: KeyVersion | undefined
   digest: string
 }
 
@@ -45,7 +47,7 @@ export function createPodJudge(plan: AuditPlan, { live, context, now, signal }: 
   const validate = createValidate(
     createInstanceState({
       policies: [...plan.policies.values()].map(({ policy }) => policy),
-      live: async () => live,
+      live: async () => withEverySignature(live),
       context: async () => context,
       outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
       now,
@@ -67,6 +69,17 @@ export function createPodJudge(plan: AuditPlan, { live, context, now, signal }: 
       return { passed: [], findings: [finding], evidence: [] }
     }
   }
+}
+
+/** An image does not depend on an old version of a key if a newer one has signed it too. */
+function withEverySignature({ verifier, ...live }: Live): Live {
+  const verifyImage: typeof verifier.verifyImage = (image, attestor, context) =>
+    verifier.verifyImage(
+      image,
+      attestor,
+      'allVersions' in attestor ? { ...context, thorough: true } : context,
+    )
+  return { ...live, verifier: { ...verifier, verifyImage } }
 }
 
 async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promise<PodVerdict> {
@@ -118,11 +131,11 @@ function markUserDependent(
 }
 
 function listEvidence({ result, containers }: RunningResult, pod: RunningPod): Evidence[] {
-  return result.checks.flatMap(({ status, image, attestor, attestation }) => {
+  return result.checks.flatMap(({ status, image, attestor, attestation, keyVersion }) => {
     const at = containers.findIndex((each) => each.digest && isJudgedAs(each, image))
     const isTagOnly = at < 0 && selectContainers(pod.containers, [image]).length > 0
     const digest = pinnedDigest(image)
     if (status !== 'verified' || digest === undefined || isTagOnly) return []
-    return [{ policy: result.policy, attestor, attestation, digest }]
+    return [{ policy: result.policy, attestor, attestation, keyVersion, digest }]
   })
 }

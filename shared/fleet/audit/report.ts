@@ -110,6 +110,15 @@ export interface AttestorUse {
   attestor: string
   images: number
   alone: number
+  /** For a key with versions: those that running digests depend on, newest first. */
+  versions?: readonly VersionUse[]
+}
+
+/** The same counts for one version of a key. A digest that a newer one has signed too is left out. */
+export interface VersionUse {
+  version: string
+  images: number
+  alone: number
 }
 
 /** The policy of a finding. An image policy and a ValidatingPolicy may have the same key. */

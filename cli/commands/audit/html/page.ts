@@ -138,7 +138,16 @@ function renderAttestors({ attestors, exitCode }: AuditReport): Markup | false {
   ]
   const table = renderTable({
     columns: ['Attestor', 'Verifies', 'Verifies alone'],
-    rows: attestors.toSorted((a, b) => b.alone - a.alone || b.images - a.images),
+    rows: attestors
+      .toSorted((a, b) => b.alone - a.alone || b.images - a.images)
+      .flatMap(({ versions = [], ...use }) => [
+        use,
+        ...versions.map(({ version, ...counts }) => ({
+          ...use,
+          ...counts,
+          attestor: `${use.attestor}, version ${version}`,
+        })),
+      ]),
     cells: ({ policy, attestor, images, alone }) =>
       html`<th scope="row">${printable(attestor)} <span class="muted">of ${printable(policy)}</span></th>
         ${renderFigure('Verifies', numberText(images))}${renderFigure('Verifies alone', numberText(alone), alone > 0 ? 'changed' : '')}`,
