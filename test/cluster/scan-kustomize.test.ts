@@ -192,7 +192,7 @@ describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () =>
     expect((await repository.judge('. --render')).objects).toEqual(['app fail deep/map.yaml:5:1'])
   })
 
-  test('a baseline of the plain files matches in every overlay, and a new one too', async () => {
+  test('a baseline of the plain files matches in every overlay, and a new one in its own', async () => {
     const repository = render({ 'base/map.yaml': bad() })
     await repository.judge('base --write-baseline old.json')
     repository.write('base/kustomization.yaml', 'resources: [map.yaml]')
@@ -206,6 +206,9 @@ describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () =>
       )
       expect([code, report.counts.waived]).toEqual([0, 2])
     }
+    await repository.judge('a --render --write-baseline a.json')
+    const { code, report } = await repository.judge('a b --render --baseline a.json')
+    expect([code, report.counts.waived, report.counts.fail]).toEqual([1, 1, 1])
   })
 
   test('--fix edits only what no kustomization changes', async () => {

@@ -25,6 +25,8 @@ export interface BaselineEntry
   extends Pick<ScanFinding, 'policy' | 'check' | 'binding' | 'param' | 'via' | 'verdict'> {
   /** The paths have no list indices, so a path occurs once for each failing item. */
   fields: string[]
+  /** The kustomizations that had the finding. Without it, the entry counts in all of them. */
+  renderedFrom?: string[] | undefined
 }
 
 /** By file, then by object. */
@@ -38,6 +40,7 @@ const entry = object({
   via: optional(text),
   verdict: required(oneOf('fail', 'warn')),
   fields: defaulted(listOf(text), () => []),
+  renderedFrom: optional(listOf(text)),
 })
 const document = object({ format: required(text), files: required(mapOf(mapOf(listOf(entry)))) })
 
@@ -72,32 +75,43 @@ export function formatBaseline(report: ScanReport): string {
     const message = `the scan is too large for a baseline: its report leaves out ${report.unlisted} of the objects; scan fewer files at a time`
     throw new AdmissionError('CONFIG_INVALID', message)
   }
-  const files = [...linesByFile(report)].map(([file, objects]) => {
-    const members = [...objects].map(
-      ([key, lines]) => `${JSON.stringify(key)}: [${block(lines, 3)}]`,
-    )
+  const files = [...entriesByFile(report)].map(([file, objects]) => {
+    const members = [...objects].map(([key, entries]) => {
+      const lines = entries.map((each) => JSON.stringify(each))
+      return `${JSON.stringify(key)}: [${block(lines, 3)}]`
+    })
     return `${JSON.stringify(file)}: {${block(members, 2)}}`
   })
   return `{\n  "format": "${FORMAT}",\n  "files": {${block(files, 1)}}\n}\n`
 }
 
-function linesByFile(report: ScanReport): Map<string, Map<string, string[]>> {
-  const files = new Map<string, Map<string, string[]>>()
+function entriesByFile(report: ScanReport): Map<string, Map<string, BaselineEntry[]>> {
+  const files = new Map<string, Map<string, BaselineEntry[]>>()
   for (const scanned of report.objects) {
     const findings = scanned.findings.filter(belongsInBaseline)
     if (findings.length === 0) continue
     const [file, key] = [toFileKey(scanned.place.file), toObjectKey(scanned)]
-    const objects = files.get(file) ?? new Map<string, string[]>()
-    const lines = objects.get(key) ?? []
-    // What several overlays render alike is listed once.
-    const shared = new Set(scanned.renderedFrom && lines)
-    for (const finding of findings) {
-      const line = JSON.stringify(toEntry(finding))
-      if (!shared.has(line)) lines.push(line)
+    const objects = files.get(file) ?? new Map<string, BaselineEntry[]>()
+    const entries = objects.get(key) ?? []
+    const { type, name } = scanned.renderedFrom ?? {}
+    for (const added of findings.map(toEntry)) {
+      if (type === 'kustomization' && name !== undefined) addRendered(entries, added, name)
+      else entries.push(added)
     }
-    files.set(file, objects.set(key, lines))
+    files.set(file, objects.set(key, entries))
   }
   return files
+}
+
+/** What several overlays render alike is listed once, with their names. */
+function addRendered(entries: BaselineEntry[], added: BaselineEntry, overlay: string): void {
+  const line = JSON.stringify(added)
+  const alike = entries.find(
+    ({ renderedFrom, ...rest }) =>
+      renderedFrom?.includes(overlay) === false && JSON.stringify(rest) === line,
+  )
+  if (alike?.renderedFrom) alike.renderedFrom = [...alike.renderedFrom, overlay].sort()
+  else entries.push({ ...added, renderedFrom: [overlay] })
 }
 
 /** In a baseline, a finding with an exception would outlast that exception's end. */

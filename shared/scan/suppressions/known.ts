@@ -35,8 +35,12 @@ export function createBaselineSuppressions(
         .map((each) => known.get(`${toObjectKey(each)} in ${toFileKey(object.place.file)}`))
         .find(Boolean)
       if (findings === undefined) return undefined
-      // Several overlays can render one source, and an entry counts in each of them.
-      const own = renderedFrom && new KnownFindings(findings.entries)
+      // Several overlays can render one source, and an entry counts in each one that it names.
+      const own =
+        renderedFrom &&
+        new KnownFindings(
+          findings.entries.filter((each) => each.renderedFrom?.includes(renderedFrom.name) ?? true),
+        )
       return (finding) => {
         const isListed = findings.take(finding)
         if (!(own ? own.take(finding) : isListed)) return undefined
