@@ -59,7 +59,7 @@ export function listCauses(report: ScanReport): Cause[] {
       policies: firsts.map((finding) => formatTitle(finding, titleOf)),
       severity: worst?.severity,
       found,
-      fixable: found.filter(({ finding }) => isFixable(finding)).length,
+      fixable: found.filter(isFixable).length,
       ...splitMessages(firsts.length > 1 ? listDistinct(found) : found),
     }
     return { cause, rank: rank(worst) }

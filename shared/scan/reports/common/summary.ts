@@ -9,6 +9,7 @@ import {
   WORST_FIRST,
 } from '../../report.ts'
 import { type ControlsSummary, formatScore, summarizeControls } from './controls.ts'
+import type { ObjectFinding } from './groups.ts'
 import { mergeRepeats } from './repeats.ts'
 import { formatUnrendered, listUnrendered } from './unrendered.ts'
 
@@ -60,15 +61,22 @@ function getTally({ objects }: ScanReport): FindingTally {
   for (const object of objects) {
     for (const finding of object.findings) {
       findings[getStatus(finding)]++
-      if (isFixable(finding)) findings.fixable++
+      if (isFixable({ object, finding })) findings.fixable++
     }
   }
   return findings
 }
 
-/** True for a failure or a warning with a fix for each of its fields. */
-export function isFixable({ fields, waiver, verdict }: ScanFinding): boolean {
-  return !waiver && verdict !== 'unknown' && fields.length > 0 && fields.every(({ fix }) => fix)
+/** True for a failure or a warning with a fix for each of its fields. Rendered text is not edited. */
+export function isFixable({ object, finding }: ObjectFinding): boolean {
+  const { fields, waiver, verdict } = finding
+  return (
+    !object.renderedFrom &&
+    !waiver &&
+    verdict !== 'unknown' &&
+    fields.length > 0 &&
+    fields.every(({ fix }) => fix)
+  )
 }
 
 function getOutcome({ exitCode, policies }: ScanReport): ScanOutcome {
