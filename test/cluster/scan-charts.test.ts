@@ -118,11 +118,16 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
   })
 
   test('values, the release, the namespace and the version reach the right chart', async () => {
-    const given = '{{ .Release.Namespace }} {{ .Capabilities.KubeVersion.Minor }}'
+    const serves = (kind: string) => `{{ .Capabilities.APIVersions.Has "${kind}" }}`
+    const kinds = `${serves('apps/v1/Deployment')} ${serves('resource.k8s.io/v1/DeviceClass')}`
+    const given = `{{ .Release.Namespace }} {{ .Capabilities.KubeVersion.Minor }} ${kinds}`
     const { scan } = open(helm, {
       ...chartIn('web'),
       ...chartIn('shop'),
-      'rules/b.yaml': policyOf("object.data.given == 'sales 31'").replace('immutable }', 'b }'),
+      'rules/b.yaml': policyOf("object.data.given == 'sales 31 true false'").replace(
+        'immutable }',
+        'b }',
+      ),
       'web/templates/map.yaml': TEMPLATE.replace(
         'immutable',
         `data: { given: ${given} }\nimmutable`,
@@ -173,7 +178,7 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
       'remote/Chart.yaml remote unknown',
       'web/templates/map.yaml:8:1 web-web fail',
     ])
-    expect(result.said).toContain('web/templates/asks.yaml asks the cluster')
+    expect(result.said).toContain('web/templates/asks.yaml depends on the cluster')
     expect(listener.calls).toBe(0)
     // Helm on its own does call, so the listener would have noticed.
     await workspace.run(helm, ['template', './packed'])

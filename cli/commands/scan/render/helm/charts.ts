@@ -1,4 +1,5 @@
-import { TYPES_MINOR } from '#shared/apiserver/kinds/load.ts'
+import { formatApiVersion } from '#shared/apiserver/api-version.ts'
+import { loadCatalog, TYPES_MINOR } from '#shared/apiserver/kinds/load.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
@@ -26,6 +27,7 @@ export async function renderCharts(
   if (!tools) return { ...others, unrendered: [...others.unrendered, ...roots.map(toUnrendered)] }
   const releases = await io.killable(() => planReleases(io, roots, flags))
   const { renderChart } = await import('./render.ts')
+  const apiVersions = await listBuiltInKinds(minor)
   const files = [...others.files]
   const unrendered = [...others.unrendered]
   const notices: ScanNotice[] = []
@@ -36,6 +38,7 @@ export async function renderCharts(
       tools,
       namespace: settings.namespace ?? 'default',
       minor,
+      apiVersions,
       isExcluded: (file) => gatherer.exclude(file),
       onFolder: (real) => gatherer.watchFolder(real),
     })
@@ -57,6 +60,13 @@ export async function renderCharts(
   // The output holds the CRDs that Helm would install.
   const kept = files.filter(({ real }) => !rendered.has(charts.getChartOfCrd(real)))
   return { files: kept, unrendered, notices }
+}
+
+async function listBuiltInKinds(minor: number): Promise<string[]> {
+  const catalog = await loadCatalog({ minor, definitions: [] })
+  return catalog.knownKinds
+    .filter(({ gvk }) => catalog.resourceOf(formatApiVersion(gvk), gvk.kind))
+    .map(({ gvk }) => `${formatApiVersion(gvk)}/${gvk.kind}`)
 }
 
 function toUnrendered(chart: RootChart) {

@@ -5,6 +5,7 @@ import type { ScanFile, Unrendered } from '#shared/scan/input.ts'
 import { placeInFile } from '#shared/scan/rendered.ts'
 import type { ScanNotice } from '#shared/scan/report.ts'
 import { isValuesFile, toRenderSource } from '../../sources/charts.ts'
+import { FLUX_GROUP } from '../../sources/kustomizations.ts'
 import { type DiskPath, isWithin, resolveRealPath } from '../../sources/paths.ts'
 import type { ToolResult, ToolRunner } from '../tools.ts'
 import { type Chart, findMissingDependencies, listSources, toChart } from './chart.ts'
@@ -15,7 +16,8 @@ import { formatCommand, quotePath, type Release } from './releases.ts'
 import { refuseOutsideSchemas } from './schema.ts'
 
 /** What a template can ask only of a cluster. */
-const READS_CLUSTER = /\blookup\s+["$.(]|\.Capabilities\.APIVersions\b/
+const READS_CLUSTER =
+  /\blookup\s+["$.(]|\.Capabilities\.APIVersions\b|\.Release\.Is(Upgrade|Install)\b/
 
 const NO_HELM = 'helm is not on the PATH'
 
@@ -23,6 +25,8 @@ export interface ChartSettings {
   tools: ToolRunner
   namespace: string
   minor: number
+  /** The built-in kinds of that version, as `apps/v1/Deployment`. Helm knows only their groups. */
+  apiVersions: readonly string[]
   /** True for a template whose objects are left out. */
   isExcluded(file: DiskPath): boolean
   /** Called with the real path of each folder of a chart, before it is read. */
@@ -98,13 +102,14 @@ async function getParts(
 
 async function runHelm(
   { name, values }: Release,
-  { tools, namespace, minor }: ChartSettings,
+  { tools, namespace, minor, apiVersions }: ChartSettings,
   folder: string,
 ): Promise<ToolResult> {
   const program = tools.find('helm')
   if (program === undefined) return { failure: NO_HELM }
   const args = ['template', name, './chart', '--include-crds']
   args.push(`--namespace=${namespace}`, `--kube-version=1.${minor}.0`)
+  args.push(`--api-versions=${apiVersions.join(',')}`)
   for (const [index, { text }] of values.entries()) {
     // Helm would split a path at its commas, and fetch one that looks like a URL.
     writeFileSync(path.join(folder, `values-${index + 1}.yaml`), text)
@@ -145,6 +150,8 @@ function listAssumptions(
     parts.length === 0 && `the chart ${folder.name} renders no object with these values`,
     unused.length > 0 && `the chart ${folder.name} is rendered without ${names}; see --values`,
     asking &&
-      `${asking.disk.name} asks the cluster, with lookup or .Capabilities.APIVersions; it is rendered as for an empty one without CRDs`,
+      `${asking.disk.name} depends on the cluster; it is rendered as a first install into an empty one without CRDs`,
+    parts.some(({ text }) => text.includes(`apiVersion: ${FLUX_GROUP}`)) &&
+      `what the Flux Kustomizations of the chart ${folder.name} change is not applied to the scanned files`,
   ].filter((each) => typeof each === 'string')
 }
