@@ -39,7 +39,14 @@ export async function readScanInput(
   const written = outputs.map((file) => path.basename(resolveRealPath(file)))
   for (const each of reserved)
     watch?.tree(each, (name) => MANIFEST_NAME.test(name) && !written.includes(name))
-  const gatherer = new SourceGatherer(io, { exclude, reserved, outputs, values, watch })
+  const gatherer = new SourceGatherer(io, {
+    exclude,
+    reserved,
+    outputs,
+    values,
+    watch,
+    refusesOutsideLinks: flags.render === true,
+  })
   const found = await io.killable(() => gatherer.gather({ files: paths, policies, old }))
   const libraries = await io.killable(() => getLibraries(job))
   const minor = settings.minor ?? parseMinor(project.kubernetes)

@@ -32,11 +32,13 @@ async function buildKustomizations(
 ): Promise<RenderedSources> {
   const { kustomizations, repositories, omissions } = gatherer
   const above = gatherer.findKustomizationsAbove()
-  const hasFlux = () => files.some(({ real, text }) => real && text.includes(FLUX_GROUP))
-  if (kustomizations.length + above.length === 0 && !hasFlux()) return { files, unrendered: [] }
+  const flux = files.filter(({ real, text }) => real && text.includes(FLUX_GROUP))
+  if (kustomizations.length + above.length + flux.length === 0) return { files, unrendered: [] }
   const { renderKustomizations } = await import('./kustomize/render.ts')
+  const { createHiddenFilter } = await import('./kustomize/flux.ts')
+  const hidden = await gatherer.gatherHidden(createHiddenFilter(flux, repositories))
   return renderKustomizations(
-    { files, kustomizations, above, repositories },
+    { files: [...files, ...hidden], kustomizations, above, repositories },
     {
       tools,
       omissions,

@@ -69,7 +69,10 @@ export class ChartFinder {
     const isCrd = CRD_FILE.test(part.name)
     if (isCrd) this.#crds.set(file.real, resolveRealPath(part.folder))
     else this.#add(part.folder, root)
-    return !isCrd
+    // Only a template can read the folder `files`.
+    const isUnread =
+      part.name.startsWith('files/') && !existsSync(path.join(part.folder, 'templates'))
+    return !isCrd && !isUnread
   }
 
   /** Returns the name of the chart that has this file as a template. */

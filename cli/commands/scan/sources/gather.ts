@@ -18,7 +18,7 @@ import {
 } from './kustomizations.ts'
 import { PassedOver } from './omissions.ts'
 import { type DiskPath, isWithin, resolveRealPath, statIfThere } from './paths.ts'
-import { findRepository } from './repository.ts'
+import { findRepository, isInRepository } from './repository.ts'
 import { findSourceFiles, getPrecision, parseRoot, type SourceRoot } from './walk.ts'
 
 /** Reads files within one total size limit. An unreadable file gives an error and undefined. */
@@ -81,6 +81,9 @@ class SourceReader {
   }
 }
 
+const OUTSIDE_LINK =
+  'it is behind a link that leaves the repository, which --render does not follow'
+
 /** If two roots match a file equally well, the earlier role gets it. */
 const ROLES = ['files', 'policies', 'old'] as const
 type Role = (typeof ROLES)[number]
@@ -99,6 +102,8 @@ interface Settings {
   outputs: readonly string[]
   values: readonly ChartOption[]
   watch: DiskWatch | undefined
+  /** Under `--render` the files may be a stranger's, so links must stay in the repository. */
+  refusesOutsideLinks: boolean
 }
 
 /** Reads the files that the command line names. */
@@ -116,10 +121,16 @@ export class SourceGatherer {
   readonly #reserved: string[]
   readonly #outputs: Set<string>
   readonly #watch: DiskWatch | undefined
+  readonly #refusesOutsideLinks: boolean
+  readonly #hidden = new Set<DiskPath>()
+  /** The real paths of the files that were left to Helm. */
+  readonly #chartParts = new Set<string>()
   /** By real path. */
   readonly #claims = new Map<string, { role: Role; root: SourceRoot }>()
 
-  constructor(io: Io, { exclude, reserved, outputs, values, watch }: Settings) {
+  constructor(io: Io, settings: Settings) {
+    const { exclude, reserved, outputs, values, watch } = settings
+    this.#refusesOutsideLinks = settings.refusesOutsideLinks
     this.#reader = new SourceReader(io, this.omissions)
     this.#exclusions = new Exclusions(exclude, (file) => watch?.file(file))
     this.charts = new ChartFinder(this.#exclusions, values)
@@ -143,6 +154,17 @@ export class SourceGatherer {
     return { files: of('files'), policies: of('policies'), old: of('old') }
   }
 
+  /** Reads the hidden folders that `gather` has skipped, if they turn out to be applied. */
+  async gatherHidden(isApplied: (real: string) => boolean): Promise<SourceFile[]> {
+    const found: SourceFile[][] = []
+    for (const folder of this.#hidden) {
+      if (!isApplied(folder.real)) continue
+      this.omissions.forget('hidden or installed', folder.name)
+      found.push(this.#stored({ ...(await parseRoot(folder.name)), isOptional: true }, 'files'))
+    }
+    return found.flat()
+  }
+
   /** A kustomization in a folder above a path may use a file there as a patch, or change it. */
   findKustomizationsAbove(): DiskPath[] {
     return findKustomizationsAbove(this.#folders, this.repositories).filter(
@@ -153,7 +175,7 @@ export class SourceGatherer {
   /** True for a file that was found, also if it is not scanned, and for one that is excluded. */
   isSeen(real: string): boolean {
     return (
-      this.#claims.has(real) ||
+      (this.#claims.has(real) && !this.#chartParts.has(real)) ||
       this.#reserved.some((each) => isWithin(real, each)) ||
       this.#exclusions.has(real, false)
     )
@@ -212,8 +234,13 @@ export class SourceGatherer {
     // A folder that is excluded from the scan can still be given as policies.
     const isExempt = role !== 'files' && this.#exclusions.has(root.absolute, root.type !== 'file')
     let hasExcluded = false
-    const isExcluded = ({ absolute, name }: DiskPath, isFolder: boolean) => {
-      if (isExempt || !this.#exclusions.has(absolute, isFolder)) return false
+    const repository = this.#refusesOutsideLinks ? findRepository(root.absolute) : undefined
+    const isExcluded = ({ absolute, name, real }: DiskPath, isFolder: boolean) => {
+      if (isExempt || !this.#exclusions.has(absolute, isFolder)) {
+        const isOutside = repository !== undefined && !isInRepository(real, repository)
+        if (isOutside) this.omissions.unreadable(name, new Error(OUTSIDE_LINK))
+        return isOutside
+      }
       this.omissions.pass('excluded', name)
       hasExcluded ||= !isFolder || root.type === 'folder'
       return true
@@ -223,6 +250,10 @@ export class SourceGatherer {
       omissions: this.omissions,
       isMissed: (name) => role === 'policies' && !name.startsWith('.') && !isNoPolicyByName(name),
       isExcluded,
+      onHidden: (folder) => {
+        this.omissions.pass('hidden or installed', folder.name)
+        if (role === 'files') this.#hidden.add(folder)
+      },
       onLink: ({ real }) => this.#watch?.file(real),
       onFolder: ({ real }, wants) =>
         this.#watch?.folder(
@@ -232,7 +263,7 @@ export class SourceGatherer {
         ),
     })
     const isReported = this.omissions.isUnreadable(root.name) || (hasExcluded && role === 'files')
-    if (files.length === 0 && !isReported) {
+    if (files.length === 0 && !isReported && !root.isOptional) {
       const lack = root.type === 'glob' ? 'matches no file' : 'has no .yaml, .yml or .json file'
       this.omissions.addError(`${root.typed} ${lack}${hasExcluded ? ' that is not excluded' : ''}`)
     }
@@ -257,7 +288,8 @@ export class SourceGatherer {
     // A values file leads to its chart even if `--values` has reserved it.
     const isPart = role === 'files' && this.charts.take(file, root)
     if (!this.#claim(file, root, role)) return false
-    if (isPart) this.omissions.pass('parts of a chart', file.name)
+    if (isPart) this.#chartParts.add(file.real)
+    if (isPart) this.omissions.pass('parts of a chart, which only Helm reads', file.name)
     return role === 'files' ? !isPart : !this.#isTemplate(file)
   }
 

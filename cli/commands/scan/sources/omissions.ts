@@ -15,8 +15,8 @@ type Reason =
   | 'parts of a Component that nothing includes'
   | 'patches and other inputs of a kustomization'
   | 'patches that no kustomization uses'
-  | 'Flux Kustomizations whose path is not among the scanned files'
-  | 'parts of a chart'
+  | 'Flux Kustomizations whose source or path is not among the scanned files'
+  | 'parts of a chart, which only Helm reads'
   | 'library charts and charts without templates'
   | 'used by the scan'
 
@@ -29,6 +29,12 @@ export class PassedOver {
   /** Records a path that is skipped on purpose. */
   pass(reason: Reason, name: string): void {
     this.#passed.set(reason, (this.#passed.get(reason) ?? new Set<string>()).add(name))
+  }
+
+  /** Forgets a path that is scanned after all. */
+  forget(reason: Reason, name: string): void {
+    this.#passed.get(reason)?.delete(name)
+    if (this.#passed.get(reason)?.size === 0) this.#passed.delete(reason)
   }
 
   addError(message: string): void {

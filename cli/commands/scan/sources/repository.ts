@@ -14,3 +14,8 @@ export function findRepository(absolute: string): string {
   const here = path.resolve()
   return resolveRealPath(here !== path.dirname(here) && isWithin(start, here) ? here : start)
 }
+
+/** Takes real paths. `.git` does not count, because a CI checkout keeps its token there. */
+export function isInRepository(real: string, repository: string): boolean {
+  return isWithin(real, repository) && !/[\\/]\.git([\\/]|$)/i.test(real.slice(repository.length))
+}

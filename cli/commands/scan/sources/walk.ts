@@ -18,6 +18,8 @@ export interface SourceRoot extends DiskPath {
   typed: string
   /** A missing path counts as a file. */
   type: 'file' | 'stream' | 'folder' | 'glob'
+  /** True if it may hold no file. */
+  isOptional?: true
   /** Whether to take a file, or to enter a folder, that is these steps below the root. */
   wants(steps: readonly string[], isFolder: boolean): boolean
 }
@@ -27,6 +29,8 @@ interface Guide {
   /** True if skipping this file needs a notice. Names with `.yaml.` always get one. */
   isMissed(name: string): boolean
   isExcluded(entry: DiskPath, isFolder: boolean): boolean
+  /** Called for a hidden folder or `node_modules`, which is not entered. */
+  onHidden(folder: DiskPath): void
   /** Called before a folder is listed, with a filter for its file names. */
   onFolder(folder: DiskPath, wants: (name: string) => boolean): void
   /** Called for a link to a folder, because watching the folder would miss the link's removal. */
@@ -65,7 +69,7 @@ export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
     const isMisnamed = root.type === 'folder' && (/\.ya?ml\./i.test(name) || guide.isMissed(name))
     if (!(isWanted || isMisnamed) || guide.isExcluded(entry, isFolder)) return
     if (!isWanted) omissions.pass('not .yaml, .yml or .json', entry.name)
-    else if (isFolder && isAside(name, root)) omissions.pass('hidden or installed', entry.name)
+    else if (isFolder && isAside(name, root)) guide.onHidden(entry)
     else if (isFolder) enter(entry, steps)
     else if (type === undefined || type.isFile()) files.push(entry)
     else omissions.pass('not manifests', entry.name)

@@ -129,9 +129,8 @@ describe('before helm runs', () => {
   test('a link to the chart of another repository', async () => {
     const { unknown, at } = repositoryWith({ '.git/config': '' })
     symlinkSync(scratch({ ...chartIn('shop'), 'shop/.git/config': '' }).at('shop'), at('shop'))
-    expect(await unknown('. --render --exclude web')).toEqual(
-      unknownBecause('leaves the repository'),
-    )
+    const faults = [{ message: expect.stringContaining('leaves the repository') }]
+    expect(await unknown('. --render --exclude web')).toEqual({ code: 2, faults, said: [] })
   })
 
   test.each<[string, Files, string]>([

@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, readdirSync, symlinkSync } from 'node:fs'
+import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { ToolRunner } from '#cli/commands/scan/render/tools.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
@@ -107,6 +107,61 @@ describe('without --render', () => {
     if (objects.join().includes('unknown')) expect(result.code).toBe(2)
   })
 
+  const flux = (path: string) => ({ 'flux.yaml': fluxKustomization({ path }) })
+  const argo = (source: object) => ({
+    'argo.yaml': JSON.stringify({
+      apiVersion: 'argoproj.io/v1alpha1',
+      kind: 'Application',
+      metadata: { name: 'a' },
+      spec: { source },
+    }),
+  })
+  const OVERLAY = { 'dev/kustomization.yaml': 'resources: [../d/a.yaml]\nnamespace: a' }
+  const INPUT = { [K]: 'configMapGenerator: [{ name: a, files: [../d/a.yaml] }]' }
+  const LISTED = { 'd/kustomization.yaml': 'resources: [a.yaml]' }
+  const BASE = { ...LISTED, 'dev/kustomization.yaml': 'resources: [../d]\nnamespace: a' }
+  const DIRECTIVE = {
+    [K]: 'resources: []',
+    'app/a.yaml': `${bad()}data:\n  text: |\n    $patch: delete\n`,
+  }
+  const CHART = { 'd/Chart.yaml': 'apiVersion: v2\nname: a\nversion: 1.0.0' }
+
+  test.each<[string, string, Files, boolean]>([
+    ['that an overlay changes', 'd/a.yaml', OVERLAY, false],
+    ['that an overlay changes and Flux applies', 'd/a.yaml', { ...OVERLAY, ...flux('d') }, true],
+    ['that a generator reads and Flux applies', 'd/a.yaml', { ...INPUT, ...flux('./d') }, true],
+    ['of a base', 'd/a.yaml', BASE, false],
+    ['of a base that Argo CD applies', 'd/a.yaml', { ...BASE, ...argo({ path: 'd' }) }, true],
+    ['of a base for a plugin', 'd/a.yaml', { ...BASE, ...argo({ path: 'd', plugin: {} }) }, false],
+    ['in a hidden folder', 'd/.e/a.yaml', flux('other'), false],
+    ['in a hidden folder below a path of Flux', 'd/.e/.f/a.yaml', flux('d'), true],
+    ['in a hidden path of Flux', '.d/e/a.yaml', flux('.d/e'), true],
+    ['in .github', '.github/a.yaml', flux('./'), false],
+    ['in a folder of patches', 'app/patches/a.yaml', { [K]: 'resources: []' }, false],
+    [
+      'in a folder named patch-operator',
+      'app/patch-operator/a.yaml',
+      { [K]: 'resources: []' },
+      true,
+    ],
+    ['that quotes a directive of a patch', 'app/a.yaml', DIRECTIVE, true],
+    ['in the files of a chart without templates', 'd/files/a.yaml', CHART, true],
+  ])('a manifest %s, %s, is judged as written or not', async (_, name, files, isJudged) => {
+    const repository = repositoryWith({ [name]: bad(), 'z.yaml': good('z'), ...files })
+    const { objects, report } = await repository.judge('.')
+    expect(objects.includes(`app fail ${name}:5:1`)).toBe(isJudged)
+    expect(report.faults).toEqual([])
+  })
+
+  test('a template that a kustomization lists is unknown', async () => {
+    const { objects } = await repositoryWith({
+      'lib/Chart.yaml': 'apiVersion: v2\nname: a\nversion: 1.0.0\ntype: library',
+      'lib/templates/a.yaml': bad(),
+      [K]: 'resources: [../lib/templates/a.yaml]',
+    }).judge('.')
+    expect(objects).toEqual([UNKNOWN])
+  })
+
   test('the finding names the command, and a notice names the files', async () => {
     const { said } = await repositoryWith(PATCHED).judge('app')
     expect(said).toMatch(/--render.*"kustomize build app \| countersign scan -"/)
@@ -125,6 +180,23 @@ describe('without --render', () => {
     const repository = repositoryWith(PATCHED)
     await repository.scan('app --fix')
     expect(repository.read('app/edit.yaml')).toBe(bad())
+  })
+})
+
+describe('a link among plain files', () => {
+  test.each([
+    ['to a file outside', '.', (outside: string) => `${outside}/a.yaml`],
+    ['to a folder outside', '.', (outside: string) => outside],
+    ['that is named by itself', 'link.yaml z.yaml', (outside: string) => `${outside}/a.yaml`],
+    ['into .git', '.', () => '.git/a.yaml'],
+  ])('%s is neither read nor fixed under --render', async (_, line, toTarget) => {
+    const outside = scratch({ 'a.yaml': bad('secret') })
+    const repository = repositoryWith({ 'z.yaml': good('z'), '.git/a.yaml': bad('secret') })
+    symlinkSync(toTarget(outside.at('.')), repository.at('link.yaml'))
+    const { code, objects, said } = await repository.judge(`${line} --render --fix`)
+    expect({ code, objects }).toEqual({ code: 2, objects: ['z pass z.yaml:2:1'] })
+    expect(said).toContain('cannot read link.yaml: it is behind a link that leaves the repository')
+    expect(readFileSync(outside.at('a.yaml'), 'utf8')).toBe(bad('secret'))
   })
 })
 

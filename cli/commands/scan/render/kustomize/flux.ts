@@ -3,12 +3,18 @@ import { fieldAt, getName, objectAt, stringAt } from '#shared/apiserver/fields.t
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { readManifests } from '#shared/scan/read/manifests.ts'
-import { FLUX_GROUP } from '../../sources/kustomizations.ts'
-import { statIfThere } from '../../sources/paths.ts'
+import { FLUX_GROUP, findKustomizationFiles } from '../../sources/kustomizations.ts'
+import { isWithin, statIfThere } from '../../sources/paths.ts'
 import { toYaml } from './files.ts'
 import { findKey } from './guard.ts'
 
 const KINDS: ReadonlySet<string> = new Set(['Kustomization'])
+
+/** The source that `flux bootstrap` makes for the repository itself. */
+export const OWN_SOURCE = 'GitRepository/flux-system'
+
+/** Flux leaves out the first two, and nobody commits the third. */
+const NEVER_APPLIED = ['.github', '.circleci', 'node_modules']
 
 /** The fields of a Flux Kustomization that change what it builds. */
 const CHANGING_FIELDS = [
@@ -50,6 +56,21 @@ export function listFluxKustomizations(file: ScanFile): FluxKustomization[] {
       changes: Object.fromEntries(changes),
     }
   })
+}
+
+/** Returns a test for the hidden folders that hold a path of Flux, or that one takes in. */
+export function createHiddenFilter(
+  files: readonly ScanFile[],
+  repositories: readonly string[],
+): (real: string) => boolean {
+  const applied = files
+    .flatMap(listFluxKustomizations)
+    .filter((each) => each.path !== '' || each.source === OWN_SOURCE)
+    .flatMap((each) => repositories.map((repository) => path.join(repository, each.path)))
+  const whole = applied.filter((folder) => findKustomizationFiles(folder).length === 0)
+  return (real) =>
+    applied.some((folder) => isWithin(folder, real)) ||
+    (!NEVER_APPLIED.includes(path.basename(real)) && whole.some((folder) => isWithin(real, folder)))
 }
 
 /** Edits a kustomization as Flux does before it builds the folder. */

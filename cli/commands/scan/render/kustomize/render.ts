@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { decodeText } from '#cli/files/encoding.ts'
+import { stringAt } from '#shared/apiserver/fields.ts'
+import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
 import { grouped } from '#shared/grouped.ts'
+import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { ScanFile, Unrendered } from '#shared/scan/input.ts'
@@ -10,17 +13,25 @@ import type { SourceFile } from '../../sources/gather.ts'
 import { FLUX_GROUP } from '../../sources/kustomizations.ts'
 import type { PassedOver } from '../../sources/omissions.ts'
 import type { ToolResult, ToolRunner } from '../tools.ts'
+import { type ArgoPath, listArgoPaths } from './argo.ts'
 import { build, findKustomize, NO_KUSTOMIZE } from './build.ts'
 import { type FluxKustomization, listFluxKustomizations } from './flux.ts'
 import type { Kustomization } from './guard.ts'
 import { Tracer } from './trace.ts'
-import { type FoundSources, isRefused, KustomizationTree, listFiles, type Root } from './tree.ts'
+import {
+  type FoundRoots,
+  type FoundSources,
+  isRefused,
+  KustomizationTree,
+  listFiles,
+  type Root,
+} from './tree.ts'
 
 /** How deeply Flux Kustomizations may patch each other. Real repositories need three rounds. */
 const MAX_FLUX_ROUNDS = 8
 
-const PATCH_NAME = /(^|[-_./])patch(es)?[-_./]/i
-const PATCH_TEXT = /^[\s-]*\$patch: |^- +op: /m
+/** A folder of patches, or a file name with that word. */
+const PATCH_NAME = /^patch(es)?\/|(^|[-_./])patch(es)?[-_.][^/]*$/i
 
 export interface RenderedSources {
   files: SourceFile[]
@@ -50,6 +61,7 @@ class Renderer {
   readonly #files: readonly SourceFile[]
   readonly #settings: Settings
   readonly #tree: KustomizationTree
+  readonly #argo: readonly ArgoPath[]
   readonly #texts = new Map<string, ScanFile>()
   readonly #builds = new Map<string, Promise<ToolResult>>()
   #bytesLeft = MAX_SCAN_BYTES
@@ -58,14 +70,18 @@ class Renderer {
     this.#files = found.files
     this.#settings = settings
     this.#tree = new KustomizationTree(found, settings.onPath)
+    this.#argo = found.files.flatMap(listArgoPaths)
     for (const file of found.files) if (file.real) this.#texts.set(file.real, file)
   }
 
   async render(): Promise<RenderedSources> {
     const { omissions, isFixing, isSeen, tools } = this.#settings
-    const { roots, elsewhere } = await this.#settleRoots()
+    const { roots, plain, elsewhere } = await this.#settleRoots()
     for (const { name } of elsewhere)
-      omissions.pass('Flux Kustomizations whose path is not among the scanned files', name)
+      omissions.pass(
+        'Flux Kustomizations whose source or path is not among the scanned files',
+        name,
+      )
     const changed = new Set(roots.filter(isChanging).flatMap(({ parts }) => listFiles(parts)))
     const isLeftPlain = (root: Root) =>
       !isChanging(root) &&
@@ -93,11 +109,11 @@ class Renderer {
       unbuilt.push(root)
       if (result) unrendered.push({ from, message: explain(root, result.failure) })
     }
-    return { files: [...this.#listPlainFiles(built, unbuilt), ...rendered], unrendered }
+    return { files: [...this.#listPlainFiles(built, unbuilt, plain), ...rendered], unrendered }
   }
 
   /** One Flux Kustomization can patch another, so those that count are the rendered ones. */
-  async #settleRoots(): Promise<{ roots: Root[]; elsewhere: FluxKustomization[] }> {
+  async #settleRoots(): Promise<FoundRoots> {
     const patches = new Set(listFiles(this.#tree.listParts(this.#tree.scanned), 'patch'))
     const written = new Map<string, FluxKustomization[]>()
     for (const file of this.#files)
@@ -129,9 +145,11 @@ class Renderer {
     return found
   }
 
-  #findRoots(flux: readonly FluxKustomization[]) {
-    const { roots, elsewhere } = this.#tree.findRoots(flux)
-    return { roots: this.#settings.tools ? this.#tree.withSoundParts(roots) : roots, elsewhere }
+  #findRoots(flux: readonly FluxKustomization[]): FoundRoots {
+    const found = this.#tree.findRoots(flux, this.#argo)
+    return this.#settings.tools
+      ? { ...found, roots: this.#tree.withSoundParts(found.roots) }
+      : found
   }
 
   #build(root: Root): Promise<ToolResult> {
@@ -154,7 +172,11 @@ class Renderer {
   }
 
   /** The files that are applied as they are. The others are named in a notice. */
-  #listPlainFiles(built: readonly Root[], unbuilt: readonly Root[]): SourceFile[] {
+  #listPlainFiles(
+    built: readonly Root[],
+    unbuilt: readonly Root[],
+    plain: ReadonlySet<string>,
+  ): SourceFile[] {
     const tree = this.#tree
     const { omissions } = this.#settings
     const tops = (roots: readonly Root[]) => roots.map(({ top }) => top)
@@ -174,7 +196,7 @@ class Renderer {
     for (const part of tree.scanned.filter((each) => each.isComponent && !applied.has(each)))
       omissions.pass('parts of a Component that nothing includes', tree.nameOf(part.file))
     return this.#files.filter(({ name, real, text }) => {
-      if (real === undefined || unchanged.has(real)) return true
+      if (real === undefined || unchanged.has(real) || plain.has(real)) return true
       if (!used.has(real) && !isStrayPatch(real, text, byFolder)) return true
       if (rendered.has(real)) return false
       if (!used.has(real)) omissions.pass('patches that no kustomization uses', name)
@@ -234,10 +256,21 @@ function isStrayPatch(
   const near = byFolder.get(folder) ?? byFolder.get(path.dirname(folder))
   if (near === undefined) return false
   const name = path.relative(near.folder, real).replaceAll(path.sep, '/')
-  return near.isComponent || PATCH_NAME.test(name) || PATCH_TEXT.test(text)
+  if (near.isComponent || PATCH_NAME.test(name)) return true
+  if (!text.includes('$patch') && !text.includes('op:')) return false
+  const { documents } = readInputDocuments(name, text)
+  return documents.length > 0 && documents.every(({ value }) => isPatch(value))
 }
 
-function explain({ from, parts, flux }: Root, why: string): string {
+/** True for a JSON patch, or for a document with a directive of a strategic merge patch. */
+function isPatch(value: JsonValue): boolean {
+  if (Array.isArray(value)) return stringAt(value[0], 'op') !== ''
+  // Inside a string, the quotes would be escaped.
+  return /[{,]"\$patch":/.test(stringifyJson(value))
+}
+
+function explain(root: Root, why: string): string {
+  const { from, parts, flux } = root
   const folder = /^[\w./][\w./-]*$/.test(from.name)
     ? from.name
     : `'${from.name.replace(/^-/, './-').replaceAll("'", "'\\''")}'`
@@ -245,5 +278,6 @@ function explain({ from, parts, flux }: Root, why: string): string {
   const command = flux
     ? `flux build kustomization ${flux.name.replaceAll(/[^\w.-]/g, '_')} --path ${folder}`
     : `kustomize build${helm} ${folder}`
-  return `the kustomization is not built because ${why}. What it applies is unknown. To build it yourself, run "${command} | countersign scan -"`
+  const when = isRefused(root) ? 'If you trust it' : 'To build it yourself'
+  return `the kustomization is not built because ${why}. What it applies is unknown. ${when}, run "${command} | countersign scan -"`
 }

@@ -10,7 +10,8 @@ import {
   toDiskPath,
   withSlashes,
 } from '../../sources/paths.ts'
-import { applyChanges, type FluxKustomization } from './flux.ts'
+import type { ArgoPath } from './argo.ts'
+import { applyChanges, type FluxKustomization, OWN_SOURCE } from './flux.ts'
 import { checkKustomization, type Kustomization } from './guard.ts'
 
 /** What the command line led to. */
@@ -35,6 +36,14 @@ export interface Root {
   flux?: FluxKustomization
 }
 
+export interface FoundRoots {
+  roots: Root[]
+  /** The real paths of files that Flux or Argo CD applies as they are. */
+  plain: Set<string>
+  /** The Flux Kustomizations whose path is not here. */
+  elsewhere: FluxKustomization[]
+}
+
 /** The kustomizations of a scan, and which of them include which. */
 export class KustomizationTree {
   /** Those that the scan is about. */
@@ -42,7 +51,8 @@ export class KustomizationTree {
   readonly #repositories: readonly string[]
   readonly #onPath: (absolute: string) => void
   readonly #checked = new Map<string, Kustomization>()
-  readonly #fluxRoots = new Map<string, Root>()
+  /** The roots that Flux or Argo CD applies, by key. */
+  readonly #applied = new Map<string, Root>()
   /** The names that the paths of the command line gave, by real path. */
   readonly #names = new Map<string, string>()
   /** The scanned files and the subfolders that lead to some, by real folder. */
@@ -82,20 +92,33 @@ export class KustomizationTree {
     return [...parts]
   }
 
-  /** The paths of Flux, and what nothing else includes. `elsewhere` has the other paths of Flux. */
-  findRoots(flux: readonly FluxKustomization[]): { roots: Root[]; elsewhere: FluxKustomization[] } {
+  /** The paths of Flux and Argo CD, and what nothing else includes. */
+  findRoots(flux: readonly FluxKustomization[], argo: readonly ArgoPath[]): FoundRoots {
     // A source is this repository if one of its paths is here. Every repository has the path "./".
     const local = new Set(
       flux.filter((each) => each.path && this.#findFolder(each)).map(({ source }) => source),
     )
     const elsewhere: FluxKustomization[] = []
     const applied = new Set<Root>()
+    const plain = new Set<string>()
+    const applyUnchanged = (folder: string, isRecursive: boolean) => {
+      for (const real of this.#listApplied(folder, isRecursive)) {
+        if (!this.#children.has(real)) plain.add(real)
+        else if (this.#isScanned(real) && !this.#get(real).isComponent)
+          applied.add(this.#toUnchangedRoot(real))
+      }
+    }
     for (const each of flux) {
-      const isLocal = local.has(each.source) || each.source === 'GitRepository/flux-system'
+      const isLocal = local.has(each.source) || each.source === OWN_SOURCE
       const folder = isLocal ? this.#findFolder(each) : undefined
-      const root = folder === undefined ? undefined : this.#toFluxRoot(folder, each)
       if (folder === undefined) elsewhere.push(each)
-      else if (root) applied.add(root)
+      else if (Object.keys(each.changes).length === 0) applyUnchanged(folder, true)
+      else if (!hasKustomization(folder) || this.#isScanned(folder))
+        applied.add(this.#toFluxRoot(folder, each))
+    }
+    for (const each of argo) {
+      const folder = this.#findFolder(each)
+      if (folder !== undefined) applyUnchanged(folder, each.isRecursive)
     }
     const tops = [...applied].map(({ top }) => top)
     const own = this.scanned.filter(({ isComponent }) => !isComponent)
@@ -113,7 +136,7 @@ export class KustomizationTree {
       for (const { folder } of root.parts) covered.add(folder)
       roots.push(root)
     }
-    return { roots, elsewhere }
+    return { roots, plain, elsewhere }
   }
 
   /** A refused kustomization that only lists others does not keep those from being built. */
@@ -131,39 +154,44 @@ export class KustomizationTree {
     return [...all.values()]
   }
 
-  #findFolder(flux: FluxKustomization): string | undefined {
+  #findFolder({ path: fromTop }: { path: string }): string | undefined {
     return this.#repositories
-      .map((repository) => resolveRealPath(path.join(repository, flux.path)))
+      .map((repository) => resolveRealPath(path.join(repository, fromTop)))
       .find((folder) => this.#children.has(folder) && this.#findRepository(folder))
   }
 
-  /** Returns undefined for a folder of files that Flux applies as they are. */
-  #toFluxRoot(folder: string, flux: FluxKustomization): Root | undefined {
-    const isChanging = Object.keys(flux.changes).length > 0
-    const hasFile = findKustomizationFiles(folder).length > 0
-    if (hasFile ? !this.#children.get(folder)?.has(this.#get(folder).file) : !isChanging)
-      return undefined
-    const key = isChanging ? `${folder}\0${canonicalJson(flux.changes)}` : folder
-    let root = this.#fluxRoots.get(key)
-    if (root === undefined && isChanging) {
-      const top = checkKustomization(folder, this.#getScope(folder), (written) =>
-        applyChanges(written ?? { resources: this.#listResources(folder) }, flux.changes, folder),
-      )
-      root = { ...this.#toRoot(top, key), flux }
-      if (!hasFile) root.from.file = this.nameOf(folder)
-    }
-    root ??= this.#toRoot(this.#get(folder), key)
-    this.#fluxRoots.set(key, root)
+  /** False if the kustomization of this folder is excluded. */
+  #isScanned(folder: string): boolean {
+    return this.#children.get(folder)?.has(this.#get(folder).file) === true
+  }
+
+  #toUnchangedRoot(folder: string): Root {
+    const root = this.#applied.get(folder) ?? this.#toRoot(this.#get(folder), folder)
+    this.#applied.set(folder, root)
     return root
   }
 
-  /** Without a kustomization file, Flux takes every manifest and kustomization below the path. */
-  #listResources(top: string, folder = top): string[] {
+  #toFluxRoot(folder: string, flux: FluxKustomization): Root {
+    const key = `${folder}\0${canonicalJson(flux.changes)}`
+    const known = this.#applied.get(key)
+    if (known) return known
+    const listResources = () =>
+      this.#listApplied(folder, true).map((real) => `./${withSlashes(path.relative(folder, real))}`)
+    const top = checkKustomization(folder, this.#getScope(folder), (written) =>
+      applyChanges(written ?? { resources: listResources() }, flux.changes, folder),
+    )
+    const root = { ...this.#toRoot(top, key), flux }
+    if (!hasKustomization(folder)) root.from.file = this.nameOf(folder)
+    this.#applied.set(key, root)
+    return root
+  }
+
+  /** The folder itself if it has a kustomization, or else the manifests and kustomizations in it. */
+  #listApplied(folder: string, isRecursive: boolean): string[] {
+    if (hasKustomization(folder)) return [folder]
     return [...(this.#children.get(folder) ?? [])].flatMap((child) => {
-      const isFolder = this.#children.has(child)
-      if (isFolder && findKustomizationFiles(child).length === 0)
-        return this.#listResources(top, child)
-      return isFolder || /\.ya?ml$/.test(child) ? `./${withSlashes(path.relative(top, child))}` : []
+      if (this.#children.has(child)) return isRecursive ? this.#listApplied(child, true) : []
+      return /\.ya?ml$/.test(child) ? child : []
     })
   }
 
@@ -208,6 +236,10 @@ export class KustomizationTree {
       this.#children.set(path.dirname(child), new Set([child]))
     }
   }
+}
+
+function hasKustomization(folder: string): boolean {
+  return findKustomizationFiles(folder).length > 0
 }
 
 export function isRefused({ parts }: Root): boolean {
