@@ -5,6 +5,7 @@ import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 import picocolors from 'picocolors'
+import { hasProxy } from '#functions/adapters/http/has-proxy.ts'
 import { getCacheFolder } from './common/cache-folder.ts'
 import type { Io } from './common/io.ts'
 import { isInputSent } from './common/sent-input.ts'
@@ -15,11 +16,15 @@ import { run } from './program.ts'
 const stop = new AbortController()
 // The AWS SDK would warn about Node 20 on every run; package.json states the supported versions.
 process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
-// Unlike Go, @sigstore/sign applies proxy variables to localhost too. A proxy cannot reach
-// localhost, and would see an identity token that is sent without TLS.
-const direct = [process.env.no_proxy, process.env.NO_PROXY, 'localhost,127.0.0.1,[::1]']
-if (!direct.includes('*')) {
-  for (const name of ['no_proxy', 'NO_PROXY']) process.env[name] = direct.filter(Boolean).join()
+
+// Commands and their libraries call the global `fetch`, which knows neither proxies nor private CAs.
+const builtInFetch = globalThis.fetch
+const networkEnv = { ...process.env }
+let ownFetch: Promise<typeof fetch> | undefined
+globalThis.fetch = async (input, init) => {
+  if (!hasProxy(networkEnv) && !(init && 'extraCa' in init)) return builtInFetch(input, init)
+  ownFetch ??= import('./http/global-fetch.ts').then((own) => own.createGlobalFetch(networkEnv))
+  return (await ownFetch)(input, init)
 }
 
 // Node 22.8 and later can keep what they compiled. Their default folder is under the shared /tmp.

@@ -17,6 +17,8 @@ export interface FetchInit {
   body?: string | Bytes
   redirect?: 'manual'
   signal?: AbortSignal
+  /** PEM certificates to trust for this call, besides the usual CAs. Workers cannot. */
+  extraCa?: string
 }
 
 /** A response whose body has yet to be read or discarded: see `registry/body.ts`. */

@@ -5,7 +5,6 @@ import { KubeClient, type KubeTransport } from '#shared/fleet/client.ts'
 import type { FetchInit } from '#shared/ports.ts'
 import { type Access, type Context, readContext } from './kubeconfig/context.ts'
 import { type Credential, createLogin } from './kubeconfig/credentials.ts'
-import { createProxyAgent } from './kubeconfig/proxy.ts'
 
 /** The `--kubeconfig` flag and its help, for `command.option(...KUBECONFIG_OPTION)`. */
 export const KUBECONFIG_OPTION = [
@@ -30,7 +29,6 @@ export async function connectCluster(
 async function createTransport(context: Context, access: Access): Promise<KubeTransport> {
   const { cluster, user, server } = context
   const base = server.origin + server.pathname.replace(/\/$/, '')
-  const agent = await createProxyAgent(server, cluster['proxy-url'], access.io.env)
   // Like kubectl, this sends no credentials over plain HTTP.
   const login = createLogin(
     server.protocol === 'https:' ? context : { ...context, user: {} },
@@ -41,10 +39,12 @@ async function createTransport(context: Context, access: Access): Promise<KubeTr
   const ca = cluster['certificate-authority-data']
   const fetch = createNodeFetch({
     ...(ca && { ca }),
+    env: access.io.env,
+    proxyUrl: cluster['proxy-url'],
     amend: (request: RequestOptions) => {
       const { authorization, cert, key } = credential
       const servername = cluster['tls-server-name']
-      Object.assign(request, { agent, cert, key }, ca && { ca }, servername && { servername })
+      Object.assign(request, { cert, key }, servername && { servername })
       request.rejectUnauthorized = cluster['insecure-skip-tls-verify'] !== true
       Object.assign(request.headers ?? {}, toImpersonationHeaders(user))
       if (authorization) Object.assign(request.headers ?? {}, { authorization })

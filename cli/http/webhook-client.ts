@@ -4,6 +4,7 @@ import { isIP, isIPv6 } from 'node:net'
 import { pipeline } from 'node:stream'
 import { checkServerIdentity } from 'node:tls'
 import { createGunzip } from 'node:zlib'
+import { type ProxiedRequest, ProxyRouter } from '#functions/adapters/http/proxy.ts'
 import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
@@ -33,9 +34,10 @@ export function createHttpsClient({
 }: HttpsWebhookClientOptions = {}): HttpsWebhookClient {
   // A certificate is checked once per connection, so only calls with the same CA may share one.
   const agents = new Map<string, https.Agent>()
+  const router = new ProxyRouter(process.env)
   const route = (url: URL, caBundle: string): https.RequestOptions => {
     const key = `${url.hostname} ${caBundle}`
-    const agent = agents.get(key) ?? createAgent(unbracketed(url.hostname), caBundle)
+    const agent = agents.get(key) ?? router.attach(createAgent(unbracketed(url.hostname), caBundle))
     agents.set(key, agent)
     const address = connectTo?.(url)
     return { agent, ...(address && { hostname: unbracketed(address.host), port: address.port }) }
@@ -46,7 +48,11 @@ export function createHttpsClient({
       const signal = AbortSignal.timeout(Math.max(0, Math.ceil(call.timeoutMs)))
       try {
         const url = new URL(call.url)
-        const response = await exchange(url, call, { ...route(url, call.caBundle), signal })
+        const response = await exchange(url, call, {
+          ...route(url, call.caBundle),
+          signal,
+          proxySignal: signal,
+        })
         return { by: BY, type: 'response', ...response, ms: performance.now() - started }
       } catch (thrown) {
         if (signal.aborted) return { by: BY, type: 'timeout' }
@@ -81,7 +87,7 @@ function createAgent(hostname: string, caBundle: string): https.Agent {
   })
 }
 
-async function exchange(url: URL, { review }: WireCall, options: https.RequestOptions) {
+async function exchange(url: URL, { review }: WireCall, options: ProxiedRequest) {
   const headers = {
     host: url.host,
     accept: 'application/json, */*',

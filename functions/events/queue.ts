@@ -122,7 +122,10 @@ function describe(thrown: unknown): {
   if (thrown instanceof DeliveryError) {
     return { reason: thrown.message, isTransient: thrown.isTransient, refused: thrown.refused }
   }
-  if (!(thrown instanceof AdmissionError)) return { reason: 'no answer', isTransient: true }
+  if (!(thrown instanceof AdmissionError)) {
+    const { cause } = Object(thrown) as { cause?: Error }
+    return { reason: cause?.name === 'ProxyError' ? cause.message : 'no answer', isTransient: true }
+  }
   const { code, message } = toAdmissionError(thrown, '')
   return { reason: message, isTransient: code !== 'CONFIG_INVALID' }
 }

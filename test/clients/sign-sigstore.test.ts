@@ -152,8 +152,6 @@ describeSigning('signing with public logs, all rerouted to this machine', ['scri
     calls = services.calls
     env = {
       ...reroutedTo(relay.port),
-      // Rerouting keeps the command on this machine. cosign does not get these variables.
-      NO_PROXY: 'sigstore.dev',
       NODE_EXTRA_CA_CERTS: workspace.write('ca.pem', tls.ca),
       TUF_ROOT_JSON: workspace.write('tuf-root.json', Buffer.from(repository.root).toString()),
       SIGSTORE_ID_TOKEN: issuer.token(),

@@ -24,9 +24,6 @@ export function suiteConfig(folder: string, settings: TestUserConfig = {}) {
       env: {
         AWS_EC2_METADATA_DISABLED: 'true',
         AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
-        // As main.ts does: @sigstore/sign would call the local services through a proxy.
-        no_proxy: 'localhost,127.0.0.1',
-        NO_PROXY: 'localhost,127.0.0.1',
       },
       ...settings,
     },

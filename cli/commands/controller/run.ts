@@ -4,10 +4,12 @@ import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { parseHost, parsePort } from '#cli/common/listen.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
+import { findProxyErrors } from '#functions/adapters/http/proxy-settings.ts'
 import { createJsonLog } from '#functions/adapters/log.ts'
 import { createController } from '#functions/controller.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { ControllerRun } from '#functions/fleet/run-record.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import { wait } from '#shared/timeout.ts'
 import { serveMetrics } from '../serve/metrics-server.ts'
 import { ControllerMetrics } from './metrics.ts'
@@ -34,6 +36,8 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
           port: parsePort('--metrics-port', metricsPort),
         }
   const { deployment, warnings } = await readDeployment(options.config)
+  const errors = findProxyErrors(io.env)
+  if (errors.length > 0) throw new AdmissionError('CONFIG_INVALID', 'not started', { errors })
   const log = createJsonLog((line) => io.out(`${line}\n`))
   for (const note of warnings) log({ level: 'warn', event: 'note', ...note })
   const clusters = selectClusters(deployment.config, options)

@@ -1,5 +1,6 @@
 import { Agent, request } from 'node:https'
 import { performance } from 'node:perf_hooks'
+import { type ProxiedRequest, ProxyRouter } from '#functions/adapters/http/proxy.ts'
 import type { ProbeTarget } from './types.ts'
 
 export interface TimedResponse {
@@ -22,7 +23,7 @@ export class Caller {
   readonly #agent: Agent
 
   constructor(target: ProbeTarget) {
-    const { ca, client } = target
+    const { ca, client, env = {} } = target
     this.#target = target
     this.#agent = new Agent({
       keepAlive: true,
@@ -30,6 +31,7 @@ export class Caller {
       ...(ca !== undefined && { ca }),
       ...client,
     })
+    new ProxyRouter(env).attach(this.#agent)
   }
 
   get(url: string): Promise<TimedResponse> {
@@ -45,7 +47,8 @@ export class Caller {
   }
 
   #send(url: string, method: 'GET' | 'POST', body?: string): Promise<TimedResponse> {
-    const { bearer, signal } = this.#target
+    const { bearer } = this.#target
+    const signal = AbortSignal.any([this.#target.signal, AbortSignal.timeout(TIMEOUT_MS)])
     const started = performance.now()
     const headers = {
       accept: 'application/json, */*',
@@ -56,35 +59,33 @@ export class Caller {
       }),
       ...(bearer !== undefined && { authorization: `Bearer ${bearer}` }),
     }
+    const options: ProxiedRequest = {
+      method,
+      headers,
+      agent: this.#agent,
+      signal,
+      proxySignal: signal,
+    }
     return new Promise((resolve, reject) => {
-      const sent = request(
-        url,
-        {
-          method,
-          headers,
-          agent: this.#agent,
-          signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]),
-        },
-        (received) => {
-          const { statusCode = 0, httpVersion } = received
-          const date = Date.parse(received.headers.date ?? '')
-          let text = ''
-          received.setEncoding('utf8')
-          received.on('data', (chunk: string) => {
-            if (text.length < MAX_RESPONSE_CHARS) text += chunk
-          })
-          received.once('error', reject)
-          received.once('end', () =>
-            resolve({
-              status: statusCode,
-              text,
-              httpVersion,
-              date: Number.isNaN(date) ? undefined : date,
-              ms: performance.now() - started,
-            }),
-          )
-        },
-      )
+      const sent = request(url, options, (received) => {
+        const { statusCode = 0, httpVersion } = received
+        const date = Date.parse(received.headers.date ?? '')
+        let text = ''
+        received.setEncoding('utf8')
+        received.on('data', (chunk: string) => {
+          if (text.length < MAX_RESPONSE_CHARS) text += chunk
+        })
+        received.once('error', reject)
+        received.once('end', () =>
+          resolve({
+            status: statusCode,
+            text,
+            httpVersion,
+            date: Number.isNaN(date) ? undefined : date,
+            ms: performance.now() - started,
+          }),
+        )
+      })
       sent.once('error', reject)
       sent.end(body)
     })

@@ -84,7 +84,7 @@ const ROUTE_CHECKS: Readonly<Record<Route, readonly string[]>> = {
 async function checkConnection(target: ProbeTarget, endpoint: Endpoint): Promise<Diagnosis[]> {
   const url = checkUrl(target, endpoint)
   if (url.status === 'fail') return [url]
-  const dns = await checkDns(endpoint)
+  const dns = await checkDns(endpoint, target)
   return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(target, endpoint))]
 }
 

@@ -111,6 +111,7 @@ async function toProbeTarget(
     cluster,
     endpoints: expandEndpoint(endpoint),
     token: encodeURIComponent(token),
+    env: io.env,
     ...(bearer && { bearer }),
     ...(client && { client }),
     ...(ca && { ca }),

@@ -1,6 +1,14 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { connect, type PeerCertificate, type TLSSocket } from 'node:tls'
+import { openConnection } from '#functions/adapters/http/proxy.ts'
+import {
+  createProxyFinder,
+  formatAddress,
+  ProxyError,
+  toDestination,
+} from '#functions/adapters/http/proxy-settings.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
 import { findUrlErrors } from '#shared/webhook/validate.ts'
 import { buildRouteUrl, type Endpoint } from './endpoints.ts'
@@ -31,9 +39,17 @@ export function checkUrl(target: ProbeTarget, endpoint: Endpoint): Diagnosis {
 }
 
 /** Checks that the host resolves, and warns about loopback and private addresses. */
-export async function checkDns({ url }: Endpoint): Promise<Diagnosis> {
+export async function checkDns(
+  { url }: Endpoint,
+  { env = {} }: Pick<ProbeTarget, 'env'> = {},
+): Promise<Diagnosis> {
   const host = getHost(url)
   try {
+    const proxy = createProxyFinder(env)(toDestination(new URL(url)))
+    if (proxy !== undefined) {
+      const fix = 'if the API server calls without this proxy, list the host in NO_PROXY here'
+      return skip('dns', `${host} is resolved by the proxy ${formatAddress(proxy)}`, fix)
+    }
     const addresses = (await lookup(host, { all: true })).map(({ address }) => address)
     const found = `${host} resolves to ${addresses.join(', ')}`
     if (addresses.some(isLoopback)) {
@@ -45,6 +61,7 @@ export async function checkDns({ url }: Endpoint): Promise<Diagnosis> {
       ? warn('dns', found, 'a private address: make sure that the control plane has a route to it')
       : ok('dns', found)
   } catch (thrown) {
+    if (thrown instanceof ProxyError) return fail('dns', thrown.message, 'correct or unset it')
     const { code = 'unknown' } = thrown as { code?: string }
     return fail(
       'dns',
@@ -56,7 +73,10 @@ export async function checkDns({ url }: Endpoint): Promise<Diagnosis> {
 
 /** Checks a TLS handshake like the API server's: HTTP/1.1 only, SNI, public CAs or the caBundle. */
 export async function checkTls(target: ProbeTarget, { url }: Endpoint): Promise<Diagnosis[]> {
-  const socket = await handshake(target, url)
+  const socket = await openTunnel(target, url).then(
+    (tunnel) => handshake(target, url, tunnel),
+    (thrown: Error) => thrown,
+  )
   if (socket instanceof Error) return [diagnoseHandshake(socket)]
   try {
     const certificate = socket.getPeerCertificate()
@@ -80,11 +100,27 @@ export async function checkTls(target: ProbeTarget, { url }: Endpoint): Promise<
   }
 }
 
-function handshake({ ca, client, signal }: ProbeTarget, url: string): Promise<TLSSocket | Error> {
+/** Undefined if no proxy applies. */
+async function openTunnel({ env = {}, signal }: ProbeTarget, url: string) {
+  const destination = toDestination(new URL(url))
+  const proxy = createProxyFinder(env)(destination)
+  if (proxy === undefined) return undefined
+  const timeout = AbortSignal.timeout(CONNECT_TIMEOUT_MS)
+  return openConnection(proxy, destination, AbortSignal.any([signal, timeout])).catch((thrown) => {
+    throw timeout.aborted ? new ProxyError(`proxy ${formatAddress(proxy)} timed out`) : thrown
+  })
+}
+
+function handshake(
+  { ca, client, signal }: ProbeTarget,
+  url: string,
+  tunnel: Duplex | undefined,
+): Promise<TLSSocket | Error> {
   const host = getHost(url)
   return new Promise((resolve) => {
     const socket = connect({
       host,
+      ...(tunnel && { socket: tunnel }),
       port: Number(new URL(url).port || 443),
       ...(isIP(host) === 0 && { servername: host }),
       // Lets a bad certificate be diagnosed. Nothing but the handshake is sent on this socket.

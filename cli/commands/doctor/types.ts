@@ -1,3 +1,4 @@
+import type { EnvVars } from '#functions/adapters/variables.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
@@ -44,6 +45,8 @@ export interface ProbeTarget {
   /** The base URL of each function. */
   endpoints: Endpoints
   token: string
+  /** Has the variables that name a proxy. Calls are direct without it. */
+  env?: EnvVars
   bearer?: string
   client?: ClientIdentity
   /** PEM certificates to trust in place of public CAs. */

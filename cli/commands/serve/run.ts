@@ -5,6 +5,7 @@ import { packageVersion } from '#cli/common/package.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { findUnusableVariables } from '#cli/common/stored-variables.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { findProxyErrors } from '#functions/adapters/http/proxy-settings.ts'
 import {
   findMissingVariables,
   isStored,
@@ -150,6 +151,7 @@ async function runPreflightChecks(
   const errors: Diagnostic[] = [...missing]
     .filter((name) => !secrets.some((secret) => secret.env === name))
     .map((path) => ({ path, message: 'is not set, but the config names this variable' }))
+  errors.push(...findProxyErrors(env))
   for (const { id, env: name } of secrets) {
     try {
       secretKeyRing([toSecret(id, name, env)], nodeHash)

@@ -47,7 +47,10 @@ export async function createSigning(
   refuseUnloggable(plan)
   const { fulcio, timestampAuthorities } = instance
   const signatory = {
-    signer: token && fulcio ? createCertifiedSigner(key, fulcio, token) : createPlainSigner(key),
+    signer:
+      token && fulcio
+        ? createCertifiedSigner(key, fulcio, token, io.signal)
+        : createPlainSigner(key),
     hint: key.hint,
     logs: instance.logs.map((log) => createLogWitness(log, key, io.signal)),
     timestampAuthorities,
@@ -56,7 +59,7 @@ export async function createSigning(
   const expected = await getExpectation(plan)
   const sign = layout === 'tag' ? signAsLayer : signAsBundle
   return async (subject) => {
-    // The calls of @sigstore/sign cannot be aborted, and nothing has been written yet.
+    // Nothing has been written yet, so a signal may end the process at once.
     const made = await io.killable(() => sign(subject, claim, signatory))
     const verdict = expected && (await made.verify({ ...expected, now: Date.now() }))
     if (verdict !== undefined && verdict.status !== 'verified') {

@@ -4,6 +4,7 @@ import path from 'node:path'
 import type { UpdaterOptions } from 'tuf-js'
 import { concat } from '#shared/bytes.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
+import { describeNetworkCode } from '#shared/registry/fetch.ts'
 
 /**
  * Download of one file of a TUF repository, milliseconds: the largest takes seconds on a slow line.
@@ -81,7 +82,7 @@ async function readUpTo(response: Response, maxLength: number, name: string): Pr
 }
 
 function getReason(thrown: unknown): string {
-  const { name, cause } = thrown as { name?: string; cause?: { code?: string } }
+  const { name } = thrown as { name?: string }
   if (name === 'TimeoutError') return `no response within ${TUF_DOWNLOAD_MS} ms`
-  return cause?.code ?? name ?? 'failed'
+  return describeNetworkCode(thrown).slice(2, -1) || (name ?? 'failed')
 }

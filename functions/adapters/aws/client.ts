@@ -49,6 +49,8 @@ type ClientConfig = EndpointConfig &
   Pick<AwsPlatform, 'credentials'> & {
     region: string
     requestHandler: ReturnType<typeof createRequestHandler>
+    /** For the clients of the credential providers: those of SSO inherit no request handler. */
+    clientConfig?: Pick<ClientConfig, 'requestHandler'>
   }
 
 interface SdkClient {
@@ -78,14 +80,25 @@ export function getAwsClient<Client extends SdkClient>(
     // it, and it holds a role's credentials until they expire.
     const sts = { region: getRegion(env) ?? region }
     const defaultChain = () =>
-      keep(platform, ['credentials', sts.region], () =>
-        service.create({ ...sts, requestHandler }, sts),
-      ).config.credentials
+      keep(platform, ['credentials', sts.region], () => {
+        keepMetadataDirect()
+        return service.create({ ...sts, requestHandler, clientConfig: { requestHandler } }, sts)
+      }).config.credentials
     const config = { region, requestHandler, ...endpointConfig(env, service.id, target) }
     return service.create({ ...config, credentials: credentials ?? defaultChain() }, target)
   })
   // The key starts with the service, so what it finds is of that service's type.
   return client as Client
+}
+
+/**
+ * The SDK asks for an instance's credentials through Node's global agent, which NODE_USE_ENV_PROXY
+ * points at the proxy. Nothing else here uses that agent.
+ */
+function keepMetadataDirect(): void {
+  const http = globalThis.process?.getBuiltinModule?.('node:http')
+  const { options } = Object(http?.globalAgent) as { options?: { proxyEnv?: unknown } }
+  if (options?.proxyEnv) http.globalAgent = new http.Agent()
 }
 
 function keep(platform: AwsPlatform, key: readonly unknown[], create: () => SdkClient): SdkClient {

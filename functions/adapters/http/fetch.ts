@@ -1,10 +1,21 @@
-import type { Agent, AgentOptions, ClientRequest, RequestOptions } from 'node:http'
+import type { Agent, ClientRequest, RequestOptions } from 'node:http'
 import type { Duplex } from 'node:stream'
+import type { ConnectionOptions } from 'node:tls'
 import { Cache } from '#shared/cache.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
+import type { EnvVars } from '../variables.ts'
 import { ReceivedBody } from './body.ts'
+import { hasProxy } from './has-proxy.ts'
 import { getRawHeader } from './headers.ts'
+import type { ProxiedRequest, ProxyRouter } from './proxy.ts'
+
+export interface NodeResponse extends FetchResponse {
+  /** Names and values in turn. */
+  readonly rawHeaders: readonly string[]
+}
+
+type Trust = Pick<ConnectionOptions, 'ca' | 'secureContext'>
 
 /** The kept-alive connections of one scheme and one set of CAs. */
 class Connections {
@@ -13,16 +24,14 @@ class Connections {
   readonly #now: () => number
   readonly #idleSince = new WeakMap<Duplex, number>()
 
-  constructor(protocol: 'http:' | 'https:', ca: string | undefined, now: () => number) {
+  constructor(isTls: boolean, trust: Trust, router: ProxyRouter | undefined, now: () => number) {
     // An `import` of node:http reads all its exports, and from Node 22 on some of them load undici.
-    const { Agent, globalAgent, request } =
-      protocol === 'http:'
-        ? process.getBuiltinModule('node:http')
-        : process.getBuiltinModule('node:https')
-    // Under NODE_USE_ENV_PROXY, Node gives its own agent the variables that name a proxy.
-    const { proxyEnv } = (globalAgent as { options?: { proxyEnv?: unknown } }).options ?? {}
-    const options = { keepAlive: true, timeout: IDLE_CONNECTION_MS, ca, proxyEnv }
-    this.#agent = new Agent(options as AgentOptions)
+    const { Agent, request } = isTls
+      ? process.getBuiltinModule('node:https')
+      : process.getBuiltinModule('node:http')
+    // NODE_USE_ENV_PROXY concerns Node's global agents only, so no call passes a proxy twice.
+    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_CONNECTION_MS, ...trust })
+    router?.attach(this.#agent, isTls)
     this.#agent.on('free', (socket: Duplex) => this.#idleSince.set(socket, now()))
     this.#request = request
     this.#now = now
@@ -42,13 +51,13 @@ class Connections {
         if (maxIdleMs === 0 || (this.#idleSince.get(socket) ?? 0) <= oldest) socket.destroy()
       }
     }
-    options.agent ??= this.#agent
+    options.agent = this.#agent
     return this.#request(options)
   }
 }
 
 /**
- * The most CA bundles to keep connection pools for: one per cluster or service with a private CA.
+ * The most CA bundles to keep connection pools for: one per cluster, registry or service with a private CA.
  */
 const MAX_TRUSTED_CA_BUNDLES = 100
 
@@ -74,7 +83,11 @@ const WITHOUT_BODY = [204, 304]
 interface NodeFetchOptions {
   ca?: string
   now?: () => number
-  /** Adds what `fetch` has no words for, such as a client certificate or a proxy's agent. */
+  /** Has `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, which are read once. The process's when absent. */
+  env?: EnvVars
+  /** A kubeconfig's `proxy-url`. */
+  proxyUrl?: string | undefined
+  /** Adds what `fetch` has no words for, such as a client certificate. */
   amend?: (request: RequestOptions) => void
 }
 
@@ -83,26 +96,51 @@ interface NodeFetchOptions {
  * takes, and several times the CPU for each call. This one fails as that does, with a TypeError whose
  * `cause` has the code, or with the signal's reason. It follows no redirect.
  */
-export function createNodeFetch(options: NodeFetchOptions = {}): FetchPort {
-  const { ca, now = Date.now, amend } = options
-  const pools: { 'http:'?: Connections; 'https:'?: Connections } = {}
+export function createNodeFetch(
+  options: NodeFetchOptions = {},
+): (url: string, init: FetchInit) => Promise<NodeResponse> {
+  const { ca, now = Date.now, env = process.env, proxyUrl, amend } = options
+  const routing = loadRouter(env, proxyUrl)
+  // A certificate is checked once per connection, so only calls with the same CAs may share one.
+  const pools = new Cache<Connections>(MAX_TRUSTED_CA_BUNDLES)
   return async (address, init) => {
     try {
       const url = new URL(address)
-      const { protocol } = url
-      if (protocol !== 'http:' && protocol !== 'https:') throw new Error('not an HTTP URL')
+      const isTls = url.protocol === 'https:'
+      if (!isTls && url.protocol !== 'http:') throw new Error('not an HTTP URL')
       if (url.username !== '' || url.password !== '')
         throw new Error('the URL contains credentials')
-      pools[protocol] ??= new Connections(protocol, ca, now)
+      const router = routing && (await routing)
+      const extraCa = isTls ? init.extraCa : undefined
+      const extend = extraCa && (await import('./trust.ts')).createExtendedTrust
+      const key = extraCa || url.protocol
+      let pool = pools.get(key, 0)
+      if (pool === undefined) {
+        pool = new Connections(isTls, extend ? { secureContext: extend(key) } : { ca }, router, now)
+        pools.set(key, pool, Number.POSITIVE_INFINITY)
+      }
       const request = toRequestOptions(url, init)
       amend?.(request)
+      if (router) request.proxySignal = init.signal
+      const checkStatus = isTls ? undefined : router?.forward(request)
       const canRepeat = request.method === 'GET' || request.method === 'HEAD'
       const maxIdleMs = canRepeat ? IDLE_CONNECTION_MS : IDLE_CONNECTION_FOR_WRITES_MS
-      return await exchange(pools[protocol], request, init, maxIdleMs, canRepeat)
+      const response = await exchange(pool, request, init, maxIdleMs, canRepeat)
+      const refusal = checkStatus?.(response.status)
+      if (refusal === undefined) return response
+      await response.body?.cancel()
+      throw refusal
     } catch (cause) {
       throw init.signal?.aborted ? init.signal.reason : new TypeError('fetch failed', { cause })
     }
   }
+}
+
+/** Undefined without a proxy, whose code is then never loaded. */
+function loadRouter(env: EnvVars, proxyUrl: string | undefined): Promise<ProxyRouter> | undefined {
+  if (!proxyUrl && !hasProxy(env)) return undefined
+  const settings = { ...env }
+  return import('./proxy.ts').then(({ ProxyRouter }) => new ProxyRouter(settings, proxyUrl))
 }
 
 const trusting = new Cache<FetchPort>(MAX_TRUSTED_CA_BUNDLES)
@@ -117,7 +155,7 @@ export function fetchTrusting(ca: string): FetchPort {
 function toRequestOptions(
   url: URL,
   { method = 'GET', headers: given, body }: FetchInit,
-): RequestOptions {
+): ProxiedRequest {
   const headers: Record<string, string> = { accept: '*/*', 'user-agent': 'countersign' }
   if (typeof body === 'string') headers['content-type'] = 'text/plain;charset=UTF-8'
   for (const [written, value] of Object.entries(given ?? {})) {
@@ -145,7 +183,7 @@ function exchange(
   init: FetchInit,
   maxIdleMs: number,
   canRepeat: boolean,
-): Promise<FetchResponse> {
+): Promise<NodeResponse> {
   return new Promise((resolve, reject) => {
     const { signal } = init
     signal?.throwIfAborted()
@@ -178,7 +216,7 @@ function exchange(
       try {
         if (request.method === 'HEAD' || WITHOUT_BODY.includes(status)) received.resume()
         else body = new ReceivedBody(received, headers.get('content-encoding'))
-        resolve({ status, headers, body })
+        resolve({ status, headers, body, rawHeaders: received.rawHeaders })
       } catch (thrown) {
         sent.destroy()
         reject(thrown)

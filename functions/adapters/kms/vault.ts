@@ -13,6 +13,7 @@ import type {
   VaultVerification,
 } from '#shared/ports.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
+import { describeNetworkCode } from '#shared/registry/fetch.ts'
 import type { KmsFailure } from './aws-error.ts'
 import { callKms } from './call.ts'
 
@@ -199,13 +200,11 @@ function describeVaultError(thrown: unknown): KmsFailure {
   if (thrown instanceof VaultResponseError) {
     return unavailable(`invalid response, ${thrown.message}`, false)
   }
-  const { name, cause } = Object(thrown) as { name?: unknown; cause?: unknown }
+  const { name } = Object(thrown) as { name?: unknown }
   if (name === 'TimeoutError' || name === 'AbortError') {
     return unavailable('no response in time', false)
   }
-  const { code } = Object(cause) as { code?: unknown }
-  const known = typeof code === 'string' && /^[A-Z][A-Z0-9_]{1,60}$/.test(code)
-  return unavailable(`the connection failed${known ? ` (${code})` : ''}`, true)
+  return unavailable(`the connection failed${describeNetworkCode(thrown)}`, true)
 }
 
 function describeStatus(status: number): KmsFailure {

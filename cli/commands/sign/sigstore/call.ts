@@ -1,16 +1,11 @@
 import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import type { JsonValue } from '#shared/json.ts'
 import { MAX_SERVICE_BYTES, SIGNING_CALL_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
-import { createGuardedFetch, describeNetworkCode } from '#shared/registry/fetch.ts'
+import { createGuardedFetch } from '#shared/registry/fetch.ts'
 import { dig } from '#shared/signature/untrusted.ts'
-
-/** Time and tries for the calls that `@sigstore/sign` makes. */
-export const FETCH_OPTIONS = {
-  timeout: SIGNING_CALL_MS,
-  retry: { retries: SIGNING_TRIES - 1, minTimeout: 200 },
-}
 
 /** The longest part of a service's own message that is passed on, characters. */
 const MESSAGE_CHARS = 300
@@ -23,6 +18,10 @@ export interface ServiceCall {
   headers: Record<string, string>
   authorization?: string
   body?: Uint8Array
+  /** A token in the body, which is left out if the service's message repeats it. */
+  secret?: string
+  /** A 409 means that the entry is there already: the answer is then that of its `Location`. */
+  readsConflict?: boolean
   signal: AbortSignal
 }
 
@@ -49,7 +48,14 @@ export async function callService(call: ServiceCall): Promise<Bytes> {
     throw serviceError(service, call.url, cause.message.replace(/^GET \S+: /, ''))
   })
   if (response.status < 300) return response.body
-  throw serviceError(service, call.url, `answered ${response.status}${messageIn(response.body)}`)
+  const existing = response.headers.get('location')?.split('/').pop()
+  if (call.readsConflict && response.status === 409 && existing) {
+    const entry = `${call.url}/${encodeURIComponent(existing)}`
+    return callService({ service, url: entry, headers: { accept: 'application/json' }, signal })
+  }
+  const message = messageIn(response.body)
+  const said = call.secret ? message.replaceAll(call.secret, '…') : message
+  throw serviceError(service, call.url, `answered ${response.status}${said}`)
 }
 
 /** An error that names the service and its host. */
@@ -58,16 +64,11 @@ export function serviceError(service: string, url: string, reason: string): Admi
   return new AdmissionError('HTTP_UNAVAILABLE', `${service} at ${new URL(url).host}: ${said}`)
 }
 
-/** Why a call of `@sigstore/sign` failed. Its own messages are left out: one of them holds the token. */
-export function describeLibraryError(thrown: unknown): string {
-  const { cause } = Object(thrown) as { cause?: unknown }
-  if (cause instanceof Error && 'statusCode' in cause) {
-    return `answered ${cause.message.replace(/^\((\d+)\) /, '$1: ')}`
-  }
-  const { type } = Object(cause) as { type?: unknown }
-  if (type === 'request-timeout') return `no answer in ${SIGNING_CALL_MS} ms`
-  const code = type === 'invalid-json' ? '' : describeNetworkCode(cause)
-  return code === '' ? 'its answer cannot be read' : `connection failed${code}`
+/** Throws AdmissionError if the service's answer is not JSON. */
+export function parseAnswer({ service, url }: ServiceCall, body: Bytes): JsonValue {
+  const answer = parseSecretJson(Buffer.from(body).toString())
+  if (answer === undefined) throw serviceError(service, url, 'its answer cannot be read')
+  return answer
 }
 
 /** Empty unless the body is JSON with a message. Proxies, for example, respond with HTML. */

@@ -4,9 +4,10 @@ import { RekorWitness, type SignatureBundle, type Witness } from '@sigstore/sign
 import { badInput } from '#cli/common/errors.ts'
 import { toBytes } from '#cli/signing/formats.ts'
 import { fromUtf8, toBase64 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
 import type { SigningKey } from '../key.ts'
-import { callService, describeLibraryError, FETCH_OPTIONS, serviceError } from './call.ts'
+import { callService, parseAnswer, serviceError } from './call.ts'
 import type { RekorService } from './signing-config.ts'
 
 /** The keys that Rekor v2 takes, by their name and hash, as Sigstore's `PublicKeyDetails` call them. */
@@ -25,7 +26,7 @@ export function createLogWitness(
   key: SigningKey,
   signal: AbortSignal,
 ): Witness {
-  if (version === 1) return firstVersion(url)
+  if (version === 1) return firstVersion(url, signal)
   const keyDetails = KEY_DETAILS[`${key.name} ${key.hash}`]
   if (keyDetails === undefined) {
     throw badInput(
@@ -55,17 +56,32 @@ export function createLogWitness(
   }
 }
 
-function firstVersion(url: string): Witness {
-  // An RSA or Ed25519 key makes the same signature again, and the log then has its entry already.
-  const rekor = new RekorWitness({ rekorBaseURL: url, fetchOnConflict: true, ...FETCH_OPTIONS })
+function firstVersion(url: string, signal: AbortSignal): Witness {
+  const createEntry = async (proposed: object) => {
+    const call = {
+      service: 'Rekor',
+      url: `${url}/api/v1/log/entries`,
+      headers: { 'content-type': 'application/json', accept: 'application/json' },
+      body: toBytes(proposed),
+      // An RSA or Ed25519 key makes the same signature again, and the log then has its entry already.
+      readsConflict: true,
+      signal,
+    }
+    return Object.values(Object(parseAnswer(call, await callService(call))))[0]
+  }
+  // The library writes and reads the entry. Its HTTP client, with proxy rules of its own, is replaced.
+  const rekor = Object.assign(new RekorWitness({ rekorBaseURL: url }) as Witness, {
+    tlogV1: { createEntry },
+  })
   return {
     async testify(content, signer) {
       const material = await rekor.testify(content, signer).catch((thrown: unknown) => {
-        const reason = describeLibraryError(thrown)
-        const hint = reason.startsWith('answered 404') ? '; Rekor v2 needs --rekor-version 2' : ''
-        throw serviceError('Rekor', url, `${reason}${hint}`)
+        if (!(thrown instanceof AdmissionError))
+          throw serviceError('Rekor', url, 'its answer cannot be read')
+        if (!thrown.message.includes(': answered 404')) throw thrown
+        throw new AdmissionError(thrown.code, `${thrown.message}; Rekor v2 needs --rekor-version 2`)
       })
-      const [entry] = material.tlogEntries
+      const [entry] = material.tlogEntries ?? []
       if (entry?.inclusionPromise && entry.inclusionProof) return material
       throw serviceError('Rekor', url, 'answered without an inclusion promise and proof')
     },

@@ -1,8 +1,12 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
-import { FulcioSigner, type Signer } from '@sigstore/sign'
+import type { Signer } from '@sigstore/sign'
+import { parseSecretJson } from '#cli/common/credential-helpers.ts'
+import { toBytes } from '#cli/signing/formats.ts'
 import { localSigner } from '#cli/signing/keys.ts'
+import { toBase64, utf8 } from '#shared/bytes.ts'
+import { dig } from '#shared/signature/untrusted.ts'
 import { type SigningKey, toSigningKey } from '../key.ts'
-import { describeLibraryError, FETCH_OPTIONS, serviceError } from './call.ts'
+import { callService, parseAnswer, serviceError } from './call.ts'
 import type { IdentitySource } from './identity.ts'
 
 /** A Fulcio certificate is replaced this long before it ends, milliseconds: the log and the timestamp have to see it valid. */
@@ -35,22 +39,12 @@ export function createCertifiedSigner(
   key: SigningKey,
   fulcio: string,
   source: IdentitySource,
+  signal: AbortSignal,
 ): Signer {
   const keyHolder = createPlainSigner(key)
   let held: { certificate: string; until: number } | undefined
   const certify = async () => {
-    const token = await source()
-    const signer = new FulcioSigner({
-      fulcioBaseURL: fulcio,
-      identityProvider: { getToken: async () => token },
-      keyHolder,
-      ...FETCH_OPTIONS,
-    })
-    // The library hands out a certificate only along with a signature.
-    const { key: issued } = await signer.sign(Buffer.alloc(0)).catch((thrown: unknown) => {
-      throw serviceError('Fulcio', fulcio, describeLibraryError(thrown).replaceAll(token, '…'))
-    })
-    const certificate = issued.$case === 'x509Certificate' ? issued.certificate : ''
+    const certificate = await requestCertificate(key, fulcio, await source(), signal)
     const parsed = certificateIn(certificate)
     if (!parsed?.publicKey.equals(key.publicKey)) {
       throw serviceError('Fulcio', fulcio, 'answered without a certificate for our key')
@@ -64,6 +58,36 @@ export function createCertifiedSigner(
       return { signature, key: { $case: 'x509Certificate', certificate: held.certificate } }
     },
   }
+}
+
+/** `@sigstore/sign` would make this call with an HTTP client and proxy rules of its own. */
+async function requestCertificate(
+  key: SigningKey,
+  fulcio: string,
+  token: string,
+  signal: AbortSignal,
+): Promise<string> {
+  const claims = parseSecretJson(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString())
+  const subject = String(dig(claims, 'email') || dig(claims, 'sub'))
+  const call = {
+    service: 'Fulcio',
+    url: `${fulcio}/api/v2/signingCert`,
+    headers: { 'content-type': 'application/json', accept: 'application/json' },
+    body: toBytes({
+      credentials: { oidcIdentityToken: token },
+      publicKeyRequest: {
+        publicKey: { algorithm: 'ECDSA', content: key.pem },
+        proofOfPossession: toBase64(await key.sign(utf8(subject))),
+      },
+    }),
+    secret: token,
+    signal,
+  }
+  const answer = parseAnswer(call, await callService(call))
+  const issued =
+    dig(answer, 'signedCertificateEmbeddedSct') ?? dig(answer, 'signedCertificateDetachedSct')
+  const chain = dig(dig(issued, 'chain'), 'certificates')
+  return Array.isArray(chain) ? String(chain[0]) : ''
 }
 
 function certificateIn(pem: string): X509Certificate | undefined {

@@ -2,6 +2,9 @@
 // its connections for any host but the loopback address to the test's registry.
 import net from 'node:net'
 
+// No connection leaves this machine, so the proxy that fences other programs in is not needed.
+process.env.NO_PROXY = '*'
+
 const { connect } = net.Socket.prototype
 
 net.Socket.prototype.connect = function (...args) {
