@@ -4,4 +4,6 @@
 # function's configuration still sees the values.
 #   COUNTERSIGN_SEAL_SECRET: "{{resolve:secretsmanager:countersign/seal}}"
 #   EXAMPLE_EVENTS_TOKEN: "{{resolve:secretsmanager:countersign/example-events}}"
+# A proxy goes here too: see docs/guides/networks.md.
+#   HTTPS_PROXY: http://proxy.example.com:3128
 {}
