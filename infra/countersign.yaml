@@ -160,6 +160,11 @@ clusters:
     #   server: https://api.example.com:6443
     #   tokenEnv: EXAMPLE_EVENTS_TOKEN
     #   caFile: example-ca.pem
+    # Log in to registries with the imagePullSecrets of Pods. Needs bearer, mtls or cidrs.
+    # pullSecrets:
+    #   server: https://api.example.com:6443
+    #   tokenEnv: EXAMPLE_PULL_SECRETS_TOKEN
+    #   namespaces: [shop]
     # Settings for `countersign webhooks`. kube-system, kube-node-lease and namespaces labelled
     # countersign.dev/break-glass are already excluded.
     # webhooks:

@@ -61,10 +61,14 @@ export interface HashPort {
 export type LogPort = (record: Readonly<Record<string, unknown>>) => void
 
 /** Registry credentials. `token` is a Bearer token; `identity` is an OAuth2 refresh token. */
-export type RegistryCredential =
+export type RegistryCredential = (
   | { kind: 'basic'; username: string; password: string }
   | { kind: 'token'; token: string }
   | { kind: 'identity'; token: string }
+) & {
+  /** Equal credentials of different owners share no registry token. */
+  owner?: string
+}
 
 /**
  * The credential for exactly this registry host (`host[:port]`, lower case) and repository, or

@@ -65,8 +65,8 @@ async function readNamedFiles(config: Config, folder: string): Promise<Map<strin
     const { text } = await readText(resolveFrom(folder, name), 'CONFIG_INVALID')
     files.set(normalize(name), text)
   }
-  for (const { api, events, controller, webhooks } of config.clusters) {
-    for (const section of [api, events, controller, webhooks]) {
+  for (const { api, events, pullSecrets, controller, webhooks } of config.clusters) {
+    for (const section of [api, events, pullSecrets, controller, webhooks]) {
       // `ca` has only the certificates. The file may also hold a private key.
       if (section?.caFile && section.ca) files.set(normalize(section.caFile), section.ca)
     }

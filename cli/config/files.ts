@@ -112,6 +112,7 @@ async function withAuthorities(
     for (const key of [
       'api',
       'events',
+      'pullSecrets',
       'controller',
       ...(cluster.controller?.sync ? ['webhooks' as const] : []),
     ] as const) {

@@ -2,10 +2,24 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 
 /**
- * Warnings about a valid config: clusters that are in audit mode, have expired or share a token.
+ * Warnings about a valid config: clusters that are in audit mode, have expired, share a token or
+ * have pull secrets that image reviews cannot use.
  */
 export function getConfigWarnings({ clusters }: Config, now: number): Diagnostic[] {
-  return [...auditNotes(clusters), ...expiryNotes(clusters, now), ...tokenNotes(clusters)]
+  return [
+    ...auditNotes(clusters),
+    ...expiryNotes(clusters, now),
+    ...tokenNotes(clusters),
+    ...pullSecretNotes(clusters),
+  ]
+}
+
+function pullSecretNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {
+  return clusters.flatMap(({ pullSecrets, imageReview }, index) => {
+    const message =
+      'an ImageReview names no pull secrets, so ImagePolicyWebhook denies the images that need one: add a login to registries.credentials'
+    return pullSecrets && imageReview ? [{ path: `clusters[${index}].imageReview`, message }] : []
+  })
 }
 
 function auditNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {

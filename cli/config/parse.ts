@@ -12,6 +12,7 @@ import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
+import { checkPullSecrets } from './schema/pull-secrets.ts'
 import { CONFIG, type ConfigDocument } from './schema/root.ts'
 import { checkStoredVariables } from './schema/secrets.ts'
 import { checkFields, type Issue } from './schema/values.ts'
@@ -23,6 +24,7 @@ const CHECKED_CONFIG = CONFIG.check(
   checkFields(checkEndpoints),
   checkFields(checkKubernetesSink),
   checkFields(checkControllerSecrets),
+  checkFields(checkPullSecrets),
   checkFields(checkStoredVariables),
 )
 

@@ -1,8 +1,8 @@
 import type { Config } from '#functions/deployment/config.ts'
 import { hashInPlaceWith } from '#shared/bytes.ts'
-import type { Live } from '#shared/engine/host-calls/types.ts'
+import type { Live, OpenPullSecrets } from '#shared/engine/host-calls/types.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
-import type { KmsPort } from '#shared/ports.ts'
+import type { CredentialsPort, KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { createPinnedKms, kmsKeysFrom } from './kms/keys.ts'
@@ -19,11 +19,15 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
   if (platform.hash.isNative) hashInPlaceWith(platform.hash.sha256)
   const fetch = getFetch(platform)
   const allowedHosts = config.revocation?.allow ?? []
+  const logins = createRegistryCredentials(config.registries, platform)
   return {
+    ...(config.clusters.some(({ pullSecrets }) => pullSecrets) && {
+      openPullSecrets: createLazyPullSecrets(config, platform, logins.credentials),
+    }),
     registry: createRegistryClient({
       fetch,
       now,
-      ...createRegistryCredentials(config.registries, platform),
+      ...logins,
       maxAttestationBytes: platform.maxAttestationBytes,
       tagTtlMs: (config.registries.tagCacheSeconds ?? TAG_TTL_MS / 1000) * 1000,
       sharesQuestions: platform.sharesQuestions,
@@ -36,4 +40,18 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
       revocation: { fetch, allowedHosts },
     }),
   }
+}
+
+function createLazyPullSecrets(
+  config: Config,
+  platform: Platform,
+  credentials: CredentialsPort,
+): OpenPullSecrets {
+  let open: OpenPullSecrets | undefined
+  const load = async () => {
+    const { createPullSecrets } = await import('./pull-secrets/open.ts')
+    open ??= createPullSecrets(config, platform, credentials)
+    return open
+  }
+  return async (...call) => (open ?? (await load()))(...call)
 }

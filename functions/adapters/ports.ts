@@ -78,7 +78,10 @@ export function isStored({ secrets }: Pick<Config, 'secrets'>, name: string): bo
   return secrets?.variables.some((each) => each.name === name) ?? false
 }
 
-/** The variables that the config names, except the controller's. A function without seals needs no sealing secret. */
+/**
+ * The variables that the config names, except the controller's. Only the webhooks have `seals`, and
+ * only they need the sealing secret and the login for pull secrets.
+ */
 export function listAdmissionVariables(config: Config, { seals = true } = {}): string[] {
   const { key } = config.outcomes
   const { vault } = config.kms
@@ -86,6 +89,7 @@ export function listAdmissionVariables(config: Config, { seals = true } = {}): s
     ...(vault === undefined ? [] : [vault.tokenEnv]),
     ...getVariables(config.kms.azure ?? {}),
     ...config.clusters.flatMap(({ api = {}, events = {} }) => [api, events].flatMap(getVariables)),
+    ...(seals ? config.clusters.flatMap(({ pullSecrets = {} }) => getVariables(pullSecrets)) : []),
     ...(seals && key.kind === 'secrets' ? key.secrets.map((secret) => secret.env) : []),
     ...[...config.registries.credentials, ...(config.registries.secrets ?? [])].flatMap(
       getVariables,

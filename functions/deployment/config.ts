@@ -106,6 +106,8 @@ export interface ClusterConfig {
   api?: ClusterApi
   /** The login of the `kubernetes` event sink. Without it, this cluster gets no Events. */
   events?: ClusterApi
+  /** If absent, no Pod's `imagePullSecrets` are read. */
+  pullSecrets?: PullSecretsConfig
   /** If absent, the controller leaves the cluster alone. */
   controller?: ControllerConfig
 }
@@ -161,6 +163,13 @@ export interface ClusterApi {
   caFile?: string
   /** The contents of `caFile`, once read. */
   ca?: string
+}
+
+/** The login that reads pull secrets, and which ones it reads. */
+export interface PullSecretsConfig extends ClusterApi {
+  namespaces: readonly string[]
+  /** Any Secret that a Pod names when absent. */
+  names?: readonly string[]
 }
 
 /** What the controller does in one cluster. It logs in with either `tokenEnv` or `eks`. */

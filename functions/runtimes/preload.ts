@@ -51,6 +51,10 @@ export function preload(
       stores.includes('secretsmanager'),
       () => import('#functions/adapters/secrets/secrets-manager.ts'),
     ],
+    [
+      phases.mutate !== undefined && config.clusters.some(({ pullSecrets }) => pullSecrets),
+      () => import('#functions/adapters/pull-secrets/open.ts'),
+    ],
     [callsOut || stores.length > 0, async () => platform.loadNetwork?.()],
     ...(verifies ? toVerify(config, policies) : []),
   ]

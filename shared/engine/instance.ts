@@ -36,7 +36,10 @@ export interface InstanceState {
   /** The prepared policies whose `matchConstraints` match the request. */
   select(request: AdmissionRequest, call: EngineCall): Promise<PreparedPolicy[]>
   /** A new resolver for one request. */
-  createResolver(call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>): Resolver
+  createResolver(
+    call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>,
+    request?: AdmissionRequest,
+  ): Resolver
 }
 
 /** One call of a webhook, with what it needs to answer. */
@@ -55,7 +58,7 @@ export function createInstanceState(options: EngineOptions): InstanceState {
   return {
     options,
     select: createPolicySelector(options.policies),
-    createResolver: ({ cluster, signal, timeMs }) =>
-      new Resolver({ cluster, signal, timeMs, live, resolved, context, now }),
+    createResolver: ({ cluster, signal, timeMs }, request) =>
+      new Resolver({ cluster, request, signal, timeMs, live, resolved, context, now }),
   }
 }

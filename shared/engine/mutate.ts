@@ -53,7 +53,7 @@ export function createMutate(instance: InstanceState): Engine['mutate'] {
         ? await mutate(createView(request), {
             call,
             instance,
-            resolver: instance.createResolver(call),
+            resolver: instance.createResolver(call, request),
           })
         : admitted()
     } catch (thrown) {

@@ -38,7 +38,7 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
   return async (request, call) => {
     try {
       const view = createView(request)
-      const run = { call, instance, resolver: instance.createResolver(call) }
+      const run = { call, instance, resolver: instance.createResolver(call, request) }
       if (!hasCustom) return await validate(view, run, [])
       const { judgeCustomWorkload } = await loadCustomWorkloads()
       return await validate(view, run, await judgeCustomWorkload(view, run, judgeTemplate))

@@ -50,12 +50,13 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   const recent = options.tagTtlMs ? new RecentDescriptors(now, options.tagTtlMs) : undefined
   const shareFor = options.sharesQuestions ? shareQuestions(now) : undefined
   return {
-    session: (signal, requester, { tries } = { tries: MAX_TRIES }) =>
-      createSession({
+    session: (signal, requester, { tries = MAX_TRIES, addLogins } = {}) => {
+      const session = createSession({
         fetch,
         addresses,
         authFor: (context, names) =>
           authWith(context, names === undefined ? credentials : credentialsFor(names)),
+        authWith,
         signal,
         tries,
         maxAttestationBytes: options.maxAttestationBytes ?? MAX_ATTESTATION_BYTES,
@@ -63,7 +64,9 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
         cluster: requester?.cluster,
         recent: requester && recent,
         share: requester && shareFor?.({ signal, timeMs: requester.timeMs }),
-      }),
+      })
+      return addLogins?.(session) ?? session
+    },
   }
 }
 

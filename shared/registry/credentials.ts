@@ -101,7 +101,7 @@ function readEntry(
  * The credential, or an error message. Precedence is Docker's: registry token, identity token,
  * `auth`, username and password.
  */
-function readCredential(entry: Fields): RegistryCredential | string {
+export function readCredential(entry: Fields): RegistryCredential | string {
   const [registryToken, identityToken, auth, username, password] = [
     'registrytoken',
     'identitytoken',
@@ -148,7 +148,8 @@ function nameOf(key: string): string {
   return JSON.stringify(key.slice(key.lastIndexOf('@') + 1))
 }
 
-function parseObject(text: string): Fields | undefined {
+/** Parses a JSON object that holds secrets. Undefined if it is none. */
+export function parseObject(text: string): Fields | undefined {
   try {
     const value: unknown = JSON.parse(text)
     return isRecord(value) ? value : undefined

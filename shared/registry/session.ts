@@ -2,6 +2,7 @@ import { type Bytes, isDigest } from '../bytes.ts'
 import { Cache } from '../cache.ts'
 import { apiHost } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
+import type { CredentialsPort } from '../ports.ts'
 import { notFound, RegistryApi, type RegistryApiOptions } from './api.ts'
 import type { SessionAuth } from './auth.ts'
 import { SessionBudget } from './budget.ts'
@@ -11,6 +12,7 @@ import type { Share } from './sharing.ts'
 import type {
   CredentialNames,
   Descriptor,
+  DirectSession,
   Manifest,
   Referrers,
   RegistrySession,
@@ -21,6 +23,7 @@ import type {
 export interface SessionOptions extends RegistryApiOptions {
   /** `names` is undefined for the default credentials. */
   authFor: (context: CallContext, names: CredentialNames | undefined) => SessionAuth
+  authWith: (context: CallContext, credentials: CredentialsPort) => SessionAuth
   signal: AbortSignal
   tries: number
   breaker: CircuitBreaker | undefined
@@ -31,7 +34,7 @@ export interface SessionOptions extends RegistryApiOptions {
 }
 
 /** A session whose calls abort with the signal. Only its tokens and descriptors outlive it. */
-export function createSession(options: SessionOptions): RegistrySession {
+export function createSession(options: SessionOptions): DirectSession {
   return new Session(options, new SessionBudget(options), new Map())
 }
 
@@ -41,7 +44,7 @@ export function toRepository(reference: ImageReference): Repository {
 }
 
 /** Asks each question of one request once. */
-class Session implements RegistrySession {
+class Session implements DirectSession {
   readonly #options: SessionOptions
   readonly #budget: SessionBudget
   /** The request's sessions with named credentials, by those names. */
@@ -94,6 +97,11 @@ class Session implements RegistrySession {
       this.#named.get(key) ?? new Session(this.#options, this.#budget, this.#named, names)
     this.#named.set(key, session)
     return session
+  }
+
+  withLogin(scope: string, credentials: CredentialsPort): RegistrySession {
+    const authFor = (context: CallContext) => this.#options.authWith(context, credentials)
+    return new Session({ ...this.#options, cluster: scope, authFor }, this.#budget, new Map())
   }
 
   async resolve(reference: ImageReference, purpose?: 'pin'): Promise<ResolvedImage> {

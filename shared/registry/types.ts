@@ -1,6 +1,7 @@
 import type { Bytes } from '../bytes.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
+import type { CredentialsPort } from '../ports.ts'
 import type { Requester } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
 
@@ -102,8 +103,21 @@ export interface RegistrySession {
   readonly calls: number
 }
 
+/** A session that calls each registry itself, and never a mirror in its place. */
+export interface DirectSession extends RegistrySession {
+  /** The same request with credentials from outside the config. It shares only within `scope`. */
+  withLogin(scope: string, credentials: CredentialsPort): RegistrySession
+}
+
+export interface SessionSettings {
+  /** Tries of a call, the first included. Default `MAX_TRIES`. */
+  tries?: number
+  /** Makes the session try further logins. */
+  addLogins?: ((session: DirectSession) => RegistrySession) | undefined
+}
+
 /** One per instance. Caches tokens and, briefly, descriptors and unresponsive targets. */
 export interface RegistryClient {
   /** Without a requester, the session shares only tokens with others. */
-  session(signal: AbortSignal, requester?: Requester, options?: { tries: number }): RegistrySession
+  session(signal: AbortSignal, requester?: Requester, options?: SessionSettings): RegistrySession
 }

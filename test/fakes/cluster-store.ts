@@ -14,6 +14,7 @@ export const RESOURCES: readonly Resource[] = [
   { apiVersion: 'v1', kind: 'Pod', name: 'pods', namespaced: true },
   { apiVersion: 'v1', kind: 'ConfigMap', name: 'configmaps', namespaced: true },
   { apiVersion: 'v1', kind: 'Secret', name: 'secrets', namespaced: true },
+  { apiVersion: 'v1', kind: 'ServiceAccount', name: 'serviceaccounts', namespaced: true },
   { apiVersion: 'apps/v1', kind: 'Deployment', name: 'deployments', namespaced: true },
   {
     apiVersion: 'networking.k8s.io/v1',

@@ -158,11 +158,11 @@ class DevServer implements App {
 /**
  * Adds the development token to every cluster and switches to a per-process sealing key, so that
  * development seals are invalid in production and need no KMS. Its reviews do not come from the
- * configured clusters, so it writes no Events to them.
+ * configured clusters, so it writes no Events to them and reads none of their pull secrets.
  */
 async function toDevConfig(config: Config, token: string): Promise<Config> {
   const hash = await hashToken(token)
-  const clusters = config.clusters.map(({ events: _, ...cluster }) => ({
+  const clusters = config.clusters.map(({ events: _, pullSecrets: _login, ...cluster }) => ({
     ...cluster,
     tokens: [...cluster.tokens, hash],
   }))

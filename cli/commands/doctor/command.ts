@@ -21,6 +21,7 @@ import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
 import { loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
 import { pickTestImage } from './image.ts'
+import { checkPullSecrets } from './pull-secrets.ts'
 import { checkSecrets } from './secrets.ts'
 import type { ClientIdentity, Diagnosis, DiagnosisStatus, ProbeTarget } from './types.ts'
 
@@ -69,6 +70,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
   const { target, config, endpoint, image } = await toProbeTarget(io, options)
   const diagnoses = [
     ...(await checkSecrets(config, target.cluster, io)),
+    ...(await checkPullSecrets(config, target.cluster, io)),
     ...(await runChecks(target, image)),
   ]
   const { name } = target.cluster

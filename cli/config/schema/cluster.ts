@@ -169,6 +169,20 @@ const API = z.strictObject({
     ),
 })
 
+const NAMESPACE = text(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'expected the name of a namespace')
+const SECRET_NAME = text(/^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/, 'expected the name of a Secret')
+
+const PULL_SECRETS = API.extend({
+  tokenEnv: ENV_NAME.describe(
+    'Environment variable with the token of a service account that is used for nothing else.',
+  ),
+  namespaces: set(NAMESPACE).min(1).describe('Namespaces whose pull secrets are read.'),
+  names: set(SECRET_NAME)
+    .min(1)
+    .exactOptional()
+    .describe('Read only Secrets of these names. `countersign rbac` then grants no others.'),
+})
+
 const MTLS = either(
   [
     { required: ['fingerprints'], maxProperties: 1 },
@@ -293,6 +307,9 @@ export const CLUSTER = z.strictObject({
     .describe(
       'The login with which the kubernetes event sink writes Events and reports. Policies cannot use it.',
     ),
+  pullSecrets: PULL_SECRETS.exactOptional().describe(
+    'Log in to registries with the imagePullSecrets of Pods and their service accounts. Needs bearer, mtls or cidrs. Policies cannot use this login.',
+  ),
   controller: CONTROLLER.exactOptional().describe(
     'What the controller does in this cluster, and its login. The admission functions do not use it.',
   ),

@@ -19,7 +19,7 @@ import type {
 import type { CallCache } from './call-cache.ts'
 import { readPayload } from './payload.ts'
 import type { Settled, VerificationQuery } from './settled.ts'
-import type { Live, Question, ResolverOptions, ValueQuestion } from './types.ts'
+import type { Live, PullSecrets, Question, ResolverOptions, ValueQuestion } from './types.ts'
 
 const loadAttestors = lazy(() => import('./resolve-attestor.ts'))
 
@@ -40,6 +40,9 @@ export class Resolver {
   #cacheHits = 0
   #isInconclusive = false
   #context: ContextSession | undefined
+  #opening: Promise<PullSecrets | undefined> | undefined
+  /** Known once `#live` has returned. */
+  #pullSecrets: PullSecrets | undefined
 
   constructor(options: ResolverOptions) {
     this.#options = options
@@ -93,7 +96,8 @@ export class Resolver {
     signal: AbortSignal,
   ): Promise<string> {
     const { registry } = await this.#live()
-    this.#sessionWithoutRetries ??= registry.session(signal, undefined, { tries: 1 })
+    const addLogins = this.#pullSecrets?.addLogins
+    this.#sessionWithoutRetries ??= registry.session(signal, undefined, { tries: 1, addLogins })
     const session = this.#sessionWithoutRetries
     const own = credentials === undefined ? session : session.withCredentials(credentials)
     return (await own.resolve(parseReference(image))).descriptor.digest
@@ -149,7 +153,7 @@ export class Resolver {
     try {
       const attestation = requireAttestation(query)
       const requested = attestation && { ...attestation, name: '' }
-      const id = JSON.stringify([this.#getScope(policy), image, attestor.hash, requested ?? null])
+      const id = JSON.stringify([policy.credentials, image, attestor.hash, requested])
       const found = this.#found.get(id) ?? this.#verifyOnce(policy, image, attestor, attestation)
       this.#found.set(id, found)
       return await found
@@ -167,8 +171,8 @@ export class Resolver {
     attestation: Attestation | undefined,
   ): Promise<Verification | AttestationVerification> {
     const { signal } = this.#options
-    const cluster = this.#getScope(policy)
     const { verifier } = await this.#live()
+    const cluster = this.#getScope(policy)
     const reference = parseReference(image)
     const known =
       attestation === undefined
@@ -292,17 +296,20 @@ export class Resolver {
       this.#verifier = live.verifier
       this.#kmsCallsBefore = live.verifier.kmsCalls
     }
+    const { cluster, request, signal } = this.#options
+    if (request !== undefined && live.openPullSecrets !== undefined) {
+      this.#opening ??= live.openPullSecrets(cluster, request, signal)
+      this.#pullSecrets = await this.#opening
+    }
     return live
   }
 
   async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
     const { registry } = await this.#live()
     const { signal, cluster, timeMs } = this.#options
-    this.#session ??= registry.session(signal, {
-      cluster,
-      timeMs,
-      silent: this.#unresponsiveInSeal,
-    })
+    const { scope = cluster, addLogins } = this.#pullSecrets ?? {}
+    const requester = { cluster: scope, timeMs, silent: this.#unresponsiveInSeal }
+    this.#session ??= registry.session(signal, requester, { addLogins })
     return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
   }
 
@@ -312,7 +319,7 @@ export class Resolver {
    * over.
    */
   #getScope({ credentials }: CompiledPolicy): string {
-    const { cluster } = this.#options
+    const cluster = this.#pullSecrets?.scope ?? this.#options.cluster
     return credentials === undefined ? cluster : JSON.stringify([cluster, credentials])
   }
 }

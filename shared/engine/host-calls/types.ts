@@ -1,9 +1,10 @@
+import type { AdmissionRequest } from '../../admission/types.ts'
 import type { Cache } from '../../cache.ts'
 import type { HostCall } from '../../cel/types.ts'
 import type { ContextPorts } from '../../cluster/types.ts'
 import type { JsonValue } from '../../json.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import type { RegistryClient } from '../../registry/types.ts'
+import type { RegistryClient, SessionSettings } from '../../registry/types.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
 import type { Inconclusive } from './inconclusive.ts'
 import type { VerificationQuery } from './settled.ts'
@@ -14,10 +15,26 @@ export interface Live {
   verifier: Verifier
   /** A policy test's own answers to `image.GetMetadata`, in place of all registries. */
   imageData?: (image: string) => JsonValue
+  /** Only where a cluster of the config has `pullSecrets`. */
+  openPullSecrets?: OpenPullSecrets
+}
+
+/** Reads the pull secrets of a request's Pods. Undefined if there are none that may be used. */
+export type OpenPullSecrets = (
+  cluster: string,
+  request: AdmissionRequest,
+  signal: AbortSignal,
+) => Promise<PullSecrets | undefined>
+
+export interface PullSecrets extends Pick<SessionSettings, 'addLogins'> {
+  /** Takes the cluster's place in every key of a cache, a shared call or a circuit breaker. */
+  scope: string
 }
 
 export interface ResolverOptions {
   cluster: string
+  /** The request whose pull secrets may be used. An ImageReview names none. */
+  request: AdmissionRequest | undefined
   signal: AbortSignal
   timeMs: number | undefined
   live: () => Promise<Live>

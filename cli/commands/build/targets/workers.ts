@@ -11,7 +11,9 @@ const HTTPS_PORTS = ['', '2053', '2083', '2087', '2096', '8443']
 
 /** The sections of a cluster with a private CA that the admission Worker would have to trust. */
 export function listWorkerCas(cluster: ClusterConfig): string[] {
-  return (['api', 'events'] as const).filter((login) => cluster[login]?.ca !== undefined)
+  return (['api', 'events', 'pullSecrets'] as const).filter(
+    (login) => cluster[login]?.ca !== undefined,
+  )
 }
 
 /** Likewise for the controller's Worker. */

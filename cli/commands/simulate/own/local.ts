@@ -17,14 +17,15 @@ export function getLocalVariables(): Record<string, string> {
 
 /**
  * Returns a deployment that decides like the real one, but authenticates no caller, delivers no
- * events and loads no policy bundle.
+ * events, reads no pull secrets and loads no policy bundle.
  */
 export async function toLocalDeployment(
   { config, policies }: Deployment,
   cluster: ClusterConfig,
 ): Promise<Deployment> {
   const { events: _events, policyBundle: _bundle, ...kept } = config
-  const { bearer: _bearer, mtls: _mtls, cidrs: _cidrs, events: _login, ...caller } = cluster
+  const { bearer: _bearer, mtls: _mtls, cidrs: _cidrs, events: _login, ...rest } = cluster
+  const { pullSecrets: _pullSecrets, ...caller } = rest
   const api = { server: LOCAL_SERVER, tokenEnv: KEY_VARIABLE }
   const local: Config = {
     ...kept,

@@ -1,0 +1,34 @@
+import { isRecord } from '#shared/json.ts'
+import { listVariables } from './controller.ts'
+import type { Issue } from './values.ts'
+
+/** Checks that only a cluster's API server can have its pull secrets used, and only for images. */
+export function checkPullSecrets(document: Record<string, unknown>): Issue[] {
+  const clusters: unknown[] = Array.isArray(document.clusters) ? document.clusters : []
+  const others = listVariables(document, []).filter(({ path }) => path[2] !== 'pullSecrets')
+  return clusters.flatMap((cluster, index) => {
+    if (!isRecord(cluster) || !isRecord(cluster.pullSecrets)) return []
+    const { tokenEnv } = cluster.pullSecrets
+    const path = ['clusters', index, 'pullSecrets']
+    const issues: Issue[] = []
+    if (!hasSecondFactor(cluster)) {
+      const message =
+        'needs bearer (other than the URL token), mtls or cidrs (other than /0): whoever has the URL token can write a review for any namespace'
+      issues.push({ path, message })
+    }
+    if (others.some(({ name }) => name === tokenEnv)) {
+      const message = 'is also used by another key: give pull secrets a login of their own'
+      issues.push({ path: [...path, 'tokenEnv'], message })
+    }
+    return issues
+  })
+}
+
+function hasSecondFactor({ tokens, bearer, mtls, cidrs }: Record<string, unknown>): boolean {
+  const isUrlToken = (hash: unknown) => Array.isArray(tokens) && tokens.includes(hash)
+  return (
+    mtls !== undefined ||
+    (Array.isArray(bearer) && !bearer.some(isUrlToken)) ||
+    (Array.isArray(cidrs) && !cidrs.some((range) => /\/0+$/.test(String(range))))
+  )
+}
