@@ -8,7 +8,9 @@ import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
 import {
+  createPullSecretsRbac,
   createRbac,
   describeNotGranted,
   RBAC_TASKS,
@@ -20,7 +22,7 @@ import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 interface RbacCommandOptions {
   config: string
   cluster: string
-  for?: RbacTask[]
+  for?: (RbacTask | 'pull-secrets')[]
   serviceAccount?: string
   group?: string
   testNamespace: string
@@ -28,13 +30,14 @@ interface RbacCommandOptions {
 
 export function rbacCommand(cli: Cli): Command {
   return new Command('rbac')
-    .description('Print minimal RBAC for the controller or the event sink in a cluster.')
+    .description('Print minimal RBAC for the controller, the event sink or pull secrets.')
     .addOption(configOption('required'))
     .requiredOption('--cluster <name>', 'the cluster of the config')
     .addOption(
-      new Option('--for <task...>', 'tasks to allow (default: those of the controller)').choices(
-        RBAC_TASKS,
-      ),
+      new Option('--for <task...>', 'tasks to allow (default: those of the controller)').choices([
+        ...RBAC_TASKS,
+        'pull-secrets',
+      ]),
     )
     .option('--service-account <namespace/name>', 'create and bind this service account')
     .addOption(new Option('--group <name>', 'bind this group instead').conflicts('serviceAccount'))
@@ -46,12 +49,12 @@ export function rbacCommand(cli: Cli): Command {
 async function run(io: Io, options: RbacCommandOptions): Promise<ExitCode> {
   // The CA files are not read, since a user may fetch them only after this step.
   const config = checkConfig(await readYaml(options.config))
-  const {
-    controller,
-    webhooks = {},
-    policies: keys,
-  } = findCluster(config, options.cluster, options.config)
-  const tasks = options.for ?? RBAC_TASKS.filter((task) => task !== 'events' && controller?.[task])
+  const cluster = findCluster(config, options.cluster, options.config)
+  if (options.for?.includes('pull-secrets')) return printForPullSecrets(io, cluster, options)
+  const { controller, webhooks = {}, policies: keys } = cluster
+  const tasks =
+    options.for?.filter((task) => task !== 'pull-secrets') ??
+    RBAC_TASKS.filter((task) => task !== 'events' && controller?.[task])
   if (tasks.length === 0)
     throw badInput(`cluster ${options.cluster} has no controller: name the tasks with --for`)
   const isSink = tasks.includes('events')
@@ -71,6 +74,26 @@ async function run(io: Io, options: RbacCommandOptions): Promise<ExitCode> {
   }
   for (const line of describeNotGranted(rbac)) io.err(`countersign rbac: ${line}\n`)
   io.out(createRbac(rbac).map(kubernetesYaml).join('---\n'))
+  return 0
+}
+
+function printForPullSecrets(
+  io: Io,
+  { pullSecrets }: ClusterConfig,
+  options: RbacCommandOptions,
+): ExitCode {
+  if (options.for?.some((task) => task !== 'pull-secrets'))
+    throw badInput('--for pull-secrets must stand alone, because that login may do nothing else')
+  if (pullSecrets === undefined)
+    throw badInput(`cluster ${options.cluster} has no pullSecrets: list its namespaces there first`)
+  if (pullSecrets.names === undefined) {
+    io.err(
+      'countersign rbac: this grants every Secret of these namespaces; set pullSecrets.names to grant fewer\n',
+    )
+  }
+  const name = 'countersign-pull-secrets'
+  const subject = chooseSubject(options, name, false)
+  io.out(createPullSecretsRbac({ name, subject }, pullSecrets).map(kubernetesYaml).join('---\n'))
   return 0
 }
 
@@ -104,6 +127,7 @@ const HELP = `
 The roles are named countersign-controller, or countersign-events for the event sink. They are bound
 to a service account of that name in kube-system, or for a controller with eks, to a group of it.
 They cover what ValidatingPolicies match, but never Secrets. Apply them again when that changes.
+With --for pull-secrets, countersign-pull-secrets may get Secrets in pullSecrets.namespaces.
 
 Examples:
   $ countersign rbac --cluster prod-eu | kubectl apply -f -

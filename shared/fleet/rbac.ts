@@ -42,20 +42,7 @@ const RBAC = 'rbac.authorization.k8s.io'
 /** The manifests that give a subject the least rights for its tasks. */
 export function createRbac(options: RbacOptions): object[] {
   const { name, subject, tasks, testNamespace } = options
-  const grant = (
-    kind: string,
-    metadata: { name: string; namespace?: string },
-    rules: readonly Rule[],
-  ) => [
-    { apiVersion: `${RBAC}/v1`, kind, metadata, rules },
-    {
-      apiVersion: `${RBAC}/v1`,
-      kind: `${kind}Binding`,
-      metadata,
-      roleRef: { apiGroup: RBAC, kind, name: metadata.name },
-      subjects: [subject.kind === 'Group' ? { apiGroup: RBAC, ...subject } : subject],
-    },
-  ]
+  const grant = grantTo(subject)
   const all = tasks.flatMap((task) => getRules(task, options))
   const common = [...new Map(all.map((rule) => [JSON.stringify(rule), rule])).values()]
   const needs = grouped(listTaskNeeds(options).filter(isGranted), ({ policy }) => policy.namespace)
@@ -66,14 +53,47 @@ export function createRbac(options: RbacOptions): object[] {
     if (namespace === undefined || missing.length === 0) return []
     return grant('Role', { name: `${name}-policies`, namespace }, missing)
   })
-  const { kind, ...metadata } = subject
   return [
-    ...(kind === 'ServiceAccount' ? [{ apiVersion: 'v1', kind, metadata }] : []),
+    ...createAccount(subject),
     ...grant('ClusterRole', { name }, rules),
     ...(tasks.includes('sync')
       ? grant('Role', { name, namespace: testNamespace }, SYNC_RULES.filter(isForPods))
       : []),
     ...inNamespaces,
+  ]
+}
+
+/** The manifests that let a subject get pull secrets. RBAC cannot select Secrets by their type. */
+export function createPullSecretsRbac(
+  { name, subject }: Pick<RbacOptions, 'name' | 'subject'>,
+  { namespaces, names }: { namespaces: readonly string[]; names?: readonly string[] },
+): object[] {
+  const get = { apiGroups: [''], verbs: ['get'] }
+  const rules = [
+    { ...get, resources: ['serviceaccounts'] },
+    { ...get, resources: ['secrets'], ...(names && { resourceNames: names }) },
+  ]
+  return [
+    ...createAccount(subject),
+    ...namespaces.flatMap((namespace) => grantTo(subject)('Role', { name, namespace }, rules)),
+  ]
+}
+
+function createAccount({ kind, ...metadata }: RbacOptions['subject']): object[] {
+  return kind === 'ServiceAccount' ? [{ apiVersion: 'v1', kind, metadata }] : []
+}
+
+/** Returns the function that makes a role and its binding to the subject. */
+function grantTo(subject: RbacOptions['subject']) {
+  return (kind: string, metadata: { name: string; namespace?: string }, rules: readonly Rule[]) => [
+    { apiVersion: `${RBAC}/v1`, kind, metadata, rules },
+    {
+      apiVersion: `${RBAC}/v1`,
+      kind: `${kind}Binding`,
+      metadata,
+      roleRef: { apiGroup: RBAC, kind, name: metadata.name },
+      subjects: [subject.kind === 'Group' ? { apiGroup: RBAC, ...subject } : subject],
+    },
   ]
 }
 

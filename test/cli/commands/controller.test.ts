@@ -90,6 +90,8 @@ describe('rbac', async () => {
   test.each([
     ['', 'name the tasks with --for'],
     ['--for events sync', 'must stand alone'],
+    ['--for pull-secrets events', 'must stand alone'],
+    ['--for pull-secrets', 'has no pullSecrets'],
     ['--for audit --service-account a', 'expected namespace/name'],
   ])('refuses "%s"', async (flags, message) => {
     const ran = await rbac(undefined, ...flags.split(' ').filter(Boolean))

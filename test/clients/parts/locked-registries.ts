@@ -9,6 +9,11 @@ export const LOGIN = { username: 'deploy', password: 's3cret' }
 /** bcrypt of that password, at the lowest cost. */
 const HASH = '$2b$04$a8tWM5xPgCmRQryek/8k2OJKhajVOBAaEpQ/jCyTjzaph4/KeolwS'
 
+/** Writes the file by which Distribution knows `LOGIN`, and returns its path. */
+export function writeHtpasswd(workspace: Workspace): string {
+  return workspace.write('htpasswd', `${LOGIN.username}:${HASH}\n`)
+}
+
 /** A registry that wants `LOGIN`, and its token service if that is another server. */
 export interface LockedRegistry {
   host: string
@@ -18,7 +23,7 @@ export interface LockedRegistry {
 /** Every way in which the two programs ask for a login. */
 export const LOCKED_REGISTRIES = {
   async 'docker-registry with Basic'(workspace) {
-    const path = workspace.write('htpasswd', `${LOGIN.username}:${HASH}\n`)
+    const path = writeHtpasswd(workspace)
     const config = { auth: { htpasswd: { realm: 'registry', path } } }
     return { host: await serveRegistry(workspace, 'docker-registry', { config }) }
   },

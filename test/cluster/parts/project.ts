@@ -21,6 +21,8 @@ export interface Setup {
   outcomes?: object
   /** `events` in the config. */
   events?: object
+  /** Members of `registries` in the config. */
+  registries?: object
   /** Members of the cluster in the config. */
   cluster?: object
   /** Of `countersign webhooks`. */
@@ -59,7 +61,7 @@ export function createProject(
       })
     },
 
-    write({ policies, staleWebhooks, outcomes, events, cluster }: Setup): void {
+    write({ policies, staleWebhooks, outcomes, events, registries, cluster }: Setup): void {
       const config = {
         policies: 'policies',
         staleWebhooks,
@@ -67,7 +69,7 @@ export function createProject(
         outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] }, ...outcomes },
         events,
         kms: { region: kms.region, endpoints: [kms.url] },
-        registries: { allow: [registryHost], plainHttp: [registryHost] },
+        registries: { allow: [registryHost], plainHttp: [registryHost], ...registries },
         clusters: [
           {
             name: 'prod-eu',

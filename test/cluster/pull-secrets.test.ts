@@ -1,0 +1,100 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { beforeAll, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { LOGIN, writeHtpasswd } from '#test/clients/parts/locked-registries.ts'
+import { serveRegistry } from '#test/clients/parts/registries.ts'
+import type { Namespace } from './parts/namespace.ts'
+import { imagesOf, pod, workload } from './parts/objects.ts'
+import { DENIED } from './parts/policies.ts'
+import { describeCluster, images, stage } from './parts/suite.ts'
+import { succeeded } from './parts/workspace.ts'
+
+const ACCOUNT = 'countersign-pull-secrets'
+const NAMED = { imagePullSecrets: [{ name: 'regcred' }] }
+
+describeCluster('pull secrets, under the rights that rbac prints', () => {
+  let host: string
+  let shop: Namespace
+  let rival: Namespace
+  let unlisted: Namespace
+  const locked = (image: string) => image.replace(stage.registry.host, host)
+
+  async function createSecret(namespace: Namespace, password: string): Promise<void> {
+    const login = `--docker-server=${host} --docker-username=${LOGIN.username} --docker-password=${password}`
+    succeeded(await namespace.kubectl(`create secret docker-registry regcred ${login}`))
+  }
+
+  beforeAll(async () => {
+    const { workspace, plane, project, functions } = stage
+    // A second Distribution serves the same images, but only after a login.
+    const storage = { filesystem: { rootdirectory: path.join(workspace.folder, 'registry') } }
+    const auth = { htpasswd: { realm: 'registry', path: writeHtpasswd(workspace) } }
+    host = await serveRegistry(workspace, 'docker-registry', { config: { storage, auth } })
+    shop = await stage.namespace('shop')
+    rival = await stage.namespace('rival')
+    unlisted = await stage.namespace('unlisted')
+    await createSecret(shop, LOGIN.password)
+    await createSecret(rival, 'guessed')
+    await createSecret(unlisted, LOGIN.password)
+    const kubeconfig = parse(readFileSync(path.join(workspace.folder, '.kube/config'), 'utf8'))
+    const pullSecrets = {
+      server: kubeconfig.clusters[0].cluster.server,
+      tokenEnv: 'PULL_TOKEN',
+      caFile: 'ca.pem',
+      namespaces: ['shop', 'rival'],
+      names: ['regcred', 'gone'],
+    }
+    const setup = {
+      policies: [stage.policy('signed', { matchImageReferences: [{ glob: `${host}/*` }] })],
+      registries: { allow: [host], plainHttp: [host] },
+      cluster: { cidrs: ['127.0.0.1/32'], pullSecrets },
+    }
+    project.write(setup)
+    const { stdout } = await project.countersign('rbac --cluster prod-eu --for pull-secrets')
+    succeeded(await plane.kubectl('apply -f -', stdout))
+    const token = succeeded(await plane.kubectl(`create token ${ACCOUNT} -n kube-system`))
+    functions.env.PULL_TOKEN = token.stdout.trim()
+    await stage.install(setup)
+  })
+
+  test("a Pod's secret verifies its images, and only in its own namespace", async () => {
+    const signed = pod(locked(images.signed.tag), {}, NAMED)
+    expect(imagesOf(await shop.create(signed))).toEqual([locked(images.signed.pinned)])
+    const unsigned = pod(locked(images.unsigned.tag), { name: 'unsigned' }, NAMED)
+    expect(await shop.refusal('create -f -', unsigned)).toContain(DENIED)
+    const pinned = pod(locked(images.signed.pinned), {}, NAMED)
+    expect(await rival.refusal('create -f -', pinned)).toContain('tried: rival/regcred')
+    expect(await unlisted.refusal('create -f -', pinned)).toContain('no credential for it')
+    const gone = { imagePullSecrets: [{ name: 'gone' }] }
+    expect(
+      await shop.refusal('create -f -', pod(locked(images.signed.tag), { name: 'gone' }, gone)),
+    ).toContain('pull secret shop/gone does not exist')
+  })
+
+  test("a service account's secret serves a Deployment and its Pods", async () => {
+    const account = {
+      apiVersion: 'v1',
+      kind: 'ServiceAccount',
+      metadata: { name: 'api' },
+      ...NAMED,
+    }
+    succeeded(await shop.kubectl('create -f -', account))
+    const deployment = workload('Deployment', locked(images.alsoSigned.tag), { name: 'api' })
+    deployment.spec.template!.spec.serviceAccountName = 'api'
+    const pinned = locked(images.alsoSigned.pinned)
+    expect(imagesOf(await shop.create(deployment))).toEqual([pinned])
+    await expect.poll(() => shop.images('Pod'), { timeout: 60_000 }).toContain(pinned)
+  })
+
+  test.each([
+    ['get secret/regcred -n shop', 'yes'],
+    ['get secret/database -n shop', 'no'],
+    ['list secrets -n shop', 'no'],
+    ['get secret/regcred -n unlisted', 'no'],
+  ])('the login may %s: %s', async (action, answer) => {
+    const user = `system:serviceaccount:kube-system:${ACCOUNT}`
+    const { stdout } = await stage.plane.kubectl(`auth can-i ${action} --as=${user}`)
+    expect(stdout.trim()).toBe(answer)
+  })
+})
