@@ -3,6 +3,7 @@ import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -79,7 +80,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
     platform,
     live,
     signal: io.signal,
-    notes: [...notes, ...lacking],
+    notes: [...notes, ...lacking, ...describeUnreadPullSecrets(clusters)],
   }
 }
 

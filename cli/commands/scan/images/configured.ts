@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { findCluster } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
+import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
@@ -36,6 +37,7 @@ export async function loadConfiguredImages(
         `the project's policies are evaluated for cluster ${cluster.name} of ${options.config}${mode}`,
       ]
     : []
+  const unread = options.images ? describeUnreadPullSecrets([cluster]) : []
   // A recording never reaches a key service, so its address need not be known.
   const load =
     project || options.images ? policyOptions : { ...STAND_IN_SETTINGS, ...policyOptions }
@@ -68,10 +70,12 @@ export async function loadConfiguredImages(
     isMixed: policyOptions.ignoreOtherKinds === true,
     ...(cluster.kubernetes !== undefined && { kubernetes: cluster.kubernetes }),
     paths: project?.paths ?? [],
-    notices: [...origin, ...(project?.notes ?? []), ...(outside?.notes ?? [])].map((message) => ({
-      type: 'info',
-      message,
-    })),
+    notices: [...origin, ...(project?.notes ?? []), ...unread, ...(outside?.notes ?? [])].map(
+      (message) => ({
+        type: 'info',
+        message,
+      }),
+    ),
     close: () => outside?.close(),
   }
 }

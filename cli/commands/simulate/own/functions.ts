@@ -1,5 +1,6 @@
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
 import { isThere } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
@@ -40,6 +41,7 @@ export async function startFunctions(
 ): Promise<OwnFunctions> {
   const { bundles, offline } = session.options
   const deployment = await toLocalDeployment(project.deployment, project.cluster)
+  for (const note of describeUnreadPullSecrets([project.cluster])) session.notes.add(note)
   const lookups = new ClusterLookups(capitalizedWords(deployment), session)
   const outside = await outsideFetch(session)
   const ports: FunctionPorts = {
