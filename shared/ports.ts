@@ -162,7 +162,7 @@ export interface VaultPort {
 /** An `azurekms://` key. */
 export interface AzureKey {
   service: 'azure'
-  /** `https://shop.vault.azure.net`: a host of Azure Key Vault, or one of `kms.endpoints`. */
+  /** `https://shop.vault.azure.net`: always a host of Azure Key Vault. */
   origin: string
   name: string
   version?: string

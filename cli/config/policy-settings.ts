@@ -19,6 +19,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
   return {
     ...(region !== undefined && { kmsRegion: region }),
     kmsEndpoints: endpoints,
+    hasAzureLogin: config.kms.azure !== undefined,
     ...(vault !== undefined && { kmsVault: vault }),
     registries: getKnownRegistries(config.registries),
     ...trust.options,

@@ -6,10 +6,10 @@ import {
 } from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
 import { listExpressions } from '../document/expressions.ts'
-import { readAllKeyVersions } from '../document/key-versions.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
 import { isJsonMode, type PolicyDocument, readPolicy } from '../document/schema.ts'
+import { addAzureLoginNotes, readAllKeyVersions } from '../document/service-keys.ts'
 import { addNote, Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
 import { addUnmatchableErrors } from '../document/unmatchable.ts'
 import {
@@ -101,6 +101,7 @@ export async function compilePolicy(
   addAttestorNotes(spec, specPath, compiled, notes)
   if (options.now !== undefined) addExpiryNotes(policy, options.now, specPath, notes)
   addAttestationNotes(spec, specPath, notes)
+  if (options.hasAzureLogin === false) addAzureLoginNotes(spec, specPath, notes)
   if (shared.revocation === 'skip') addRevocationNotes(spec, specPath, notes)
   const policies = [policy]
   for (const variant of variants) {

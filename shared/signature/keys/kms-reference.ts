@@ -146,7 +146,7 @@ export function resolveKeyReference(
 ): KmsKey | VaultKey | CloudKey {
   const reference = parseKmsReference(text)
   if ('service' in reference) {
-    return reference.service === 'azure' ? resolveAzureKey(text, reference, settings) : reference
+    return reference.service === 'azure' ? resolveAzureKey(text, reference) : reference
   }
   return 'vaultKey' in reference
     ? resolveVaultKey(text, reference, settings)
@@ -180,29 +180,18 @@ function resolveAwsKey(text: string, reference: KmsReference, settings: KmsSetti
   }
   checkRegion(region)
   if (named === undefined) return localReplica({ keyId, region }, settings.preferRegion)
-  const endpoint = findEndpoint(named, settings)
+  const endpoint = settings.endpoints
+    ?.map((allowed) => parseAllowed(allowed, 'KMS endpoint'))
+    .find((allowed) => allowed.host === named)?.origin
   if (endpoint === undefined) {
     throw invalid(text, `endpoint ${named} is not on the list of allowed KMS endpoints`)
   }
   return { keyId, region, endpoint }
 }
 
-function resolveAzureKey(
-  text: string,
-  { host, ...key }: AzureReference,
-  settings: KmsSettings,
-): AzureKey {
-  const origin = isAzureHost(host) ? `https://${host}` : findEndpoint(host, settings)
-  if (origin !== undefined) return { ...key, origin }
-  const own = 'a host of Azure Key Vault, such as VAULT.vault.azure.net'
-  throw invalid(text, `${host} is neither ${own}, nor on the list of allowed KMS endpoints`)
-}
-
-/** The origin that the operator allows for a host. */
-function findEndpoint(host: string, { endpoints }: KmsSettings): string | undefined {
-  return endpoints
-    ?.map((allowed) => parseAllowed(allowed, 'KMS endpoint'))
-    .find((allowed) => allowed.host === host)?.origin
+function resolveAzureKey(text: string, { host, ...key }: AzureReference): AzureKey {
+  if (isAzureHost(host)) return { ...key, origin: `https://${host}` }
+  throw invalid(text, `${host} is not a host of Azure Key Vault, such as VAULT.vault.azure.net`)
 }
 
 /** Names a key for messages. No two keys or versions have the same name. */

@@ -11,7 +11,6 @@ test.each([
   ['shop.vault.azure.cn/release', 'https://shop.vault.azure.cn', undefined],
   ['shop.vault.usgovcloudapi.net/release', 'https://shop.vault.usgovcloudapi.net', undefined],
   ['shop.managedhsm.azure.net/release', 'https://shop.managedhsm.azure.net', undefined],
-  ['127.0.0.1:8443/release', 'http://127.0.0.1:8443', undefined],
 ])('azurekms://%s is at %s', (rest, origin, version) => {
   const key = resolveKeyReference(`azurekms://${rest}`, settings)
   expect(key).toEqual({ service: 'azure', origin, name: 'release', version })
@@ -27,12 +26,12 @@ test.each([
 })
 
 test.each([
-  ['azurekms://shop/release', 'is neither a host of Azure Key Vault'],
-  ['azurekms://vault.azure.net/release', 'is neither'],
-  ['azurekms://shop.vault.azure.net.example.com/release', 'is neither'],
-  ['azurekms://shop.blob.azure.net/release', 'is neither'],
-  ['azurekms://shop.vault.azure.net:8443/release', 'is neither'],
-  ['azurekms://127.0.0.1:8444/release', 'is neither'],
+  ['azurekms://shop/release', 'is not a host of Azure Key Vault'],
+  ['azurekms://vault.azure.net/release', 'is not a host'],
+  ['azurekms://shop.vault.azure.net.example.com/release', 'is not a host'],
+  ['azurekms://shop.blob.azure.net/release', 'is not a host'],
+  ['azurekms://shop.vault.azure.net:8443/release', 'is not a host'],
+  ['azurekms://127.0.0.1:8443/release', 'is not a host'],
   ['azurekms://shop.vault.azure.net@example.com/release', 'is not host[:port]'],
   ['azurekms://example.com#.vault.azure.net/release', 'is not host[:port]'],
   ['azurekms://shop.vault.azure.net', 'expected azurekms://'],

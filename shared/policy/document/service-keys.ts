@@ -3,7 +3,7 @@ import { ALL_KEY_VERSIONS } from '../../signature/keys/kms-service.ts'
 import type { AttestorFields } from './attestors.ts'
 import { annotationOf } from './metadata.ts'
 import type { PolicySpec } from './schema.ts'
-import type { Diagnostics, Path } from './shape.ts'
+import { addNote, type Diagnostics, type Path } from './shape.ts'
 
 /**
  * The names of the attestors that trust every enabled version of their key. The annotation
@@ -39,5 +39,21 @@ function whyNoVersions(attestor: AttestorFields | undefined): string | undefined
   } catch {
     // The error is reported at the attestor's own field.
     return undefined
+  }
+}
+
+/** For a config without `kms.azure`. It is no error, because a pinned key needs no login. */
+export function addAzureLoginNotes(
+  { attestors }: PolicySpec,
+  path: Path,
+  notes: Diagnostics,
+): void {
+  for (const [index, attestor] of attestors.entries()) {
+    if (!('cosign' in attestor && attestor.cosign.key?.kms?.startsWith('azurekms:'))) continue
+    addNote(
+      notes,
+      [...path, 'attestors', index, 'cosign', 'key', 'kms'],
+      'the functions have no login to Azure, so this key verifies nothing: set kms.azure in the config, or build with --pin-keys',
+    )
   }
 }
