@@ -10,3 +10,8 @@ import { findAzureTokens } from './azure-login.ts'
 export function openCloudKeys(kms: CloudSettings, platform: CloudPlatform): CloudKeyPort {
   return createCloudKeys(kms, { ...platform, azureTokens: findAzureTokens(kms.azure, platform) })
 }
+
+/** Signs with the user's own logins. Those of the config are the functions', which only read. */
+export function openSigningKeys(env: CloudPlatform['env']): CloudKeyPort {
+  return openCloudKeys({}, { env })
+}

@@ -15,6 +15,8 @@ export interface KeySigner {
   readonly hint: string
   readonly publicKey: KeyObject
   readonly hash: HashAlgorithm
+  /** Some RSA keys in Google Cloud sign only with PSS, which their public key does not tell. */
+  readonly isPss?: boolean
   sign(message: Uint8Array): Promise<Uint8Array>
 }
 
@@ -110,7 +112,7 @@ function getHashAlgorithm(algorithm: string): HashAlgorithm {
   return bits === undefined ? 'sha256' : bits === '384' ? 'sha384' : 'sha512'
 }
 
-function getHint(publicKey: KeyObject): string {
+export function getHint(publicKey: KeyObject): string {
   const spki = publicKey.export({ type: 'spki', format: 'der' })
   return createHash('sha256').update(spki).digest('base64')
 }

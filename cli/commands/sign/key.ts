@@ -1,9 +1,15 @@
+import { openSigningKeys } from '#cli/common/cloud-keys.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { openCloudSigner } from '#cli/signing/cloud.ts'
 import { type KeySigner, kmsSigner, localSigner } from '#cli/signing/keys.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { importVerifyingKey } from '#shared/signature/keys/key.ts'
-import { parseKmsReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+import { importVerifyingKey, type VerifyingKey } from '#shared/signature/keys/key.ts'
+import {
+  parseKmsReference,
+  resolveKeyReference,
+  resolveKmsKey,
+} from '#shared/signature/keys/kms-reference.ts'
 import type { HashAlgorithm } from '#shared/signature/types.ts'
 import { openPrivateKey } from './key-file.ts'
 import type { KeyOptions } from './options.ts'
@@ -16,6 +22,8 @@ export interface SigningKey extends KeySigner {
   name: string
   spki: Uint8Array<ArrayBuffer>
   pem: string
+  /** The public key, with the padding that this key signs with. */
+  verifying: VerifyingKey
 }
 
 const CURVE_HASHES: Readonly<Record<string, HashAlgorithm>> = {
@@ -47,11 +55,12 @@ export async function openKey(
 /** Wraps a signer to verify each of its signatures, because a KMS alias may move between calls. */
 export async function toSigningKey(signer: KeySigner): Promise<SigningKey> {
   const spki = new Uint8Array(signer.publicKey.export({ type: 'spki', format: 'der' }))
-  const verifying = await importVerifyingKey(spki)
+  const verifying = await importVerifyingKey(spki, signer.isPss ? 'RSASSA_PSS' : undefined)
   return {
     ...signer,
     name: verifying.name,
     spki,
+    verifying,
     pem: signer.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
     async sign(message) {
       const signature = new Uint8Array(await signer.sign(message))
@@ -78,10 +87,14 @@ async function readPassword(io: Io, key: string, { passwordFile }: KeyOptions): 
 }
 
 async function keyInKms(io: Io, text: string, options: KeyOptions): Promise<KeySigner> {
-  if (!text.startsWith('awskms://')) {
+  if (!/^(?:aws|azure|gcp)kms:/.test(text)) {
     throw badInput(
-      `${text.split(':')[0]}:// keys are not supported for signing: use awskms:// or a key file`,
+      `${text.split(':')[0]}:// keys are not supported for signing: use awskms://, azurekms://, gcpkms:// or a key file`,
     )
+  }
+  if (!text.startsWith('awskms:')) {
+    const key = resolveKeyReference(text, {})
+    if ('service' in key) return openCloudSigner(key, openSigningKeys(io.env), io.signal)
   }
   const reference = parseKmsReference(text)
   const named = 'keyId' in reference ? reference : undefined

@@ -75,7 +75,10 @@ export function withSigningOptions(command: Command): Command {
     new Option('--identity-token <secret>').hideHelp(),
   ]
   const key = [
-    new Option('--key <file|reference>', 'a PEM or cosign key file, env://NAME, or awskms://…'),
+    new Option(
+      '--key <file|reference>',
+      'a PEM or cosign key file, env://NAME, or {aws,azure,gcp}kms://…',
+    ),
     new Option(
       '--password-file <file>',
       'password of the key; - is standard input (default: $COSIGN_PASSWORD, or a prompt)',

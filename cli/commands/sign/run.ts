@@ -8,10 +8,12 @@ import { OCI_EMPTY } from '#cli/signing/attach.ts'
 import { pushBlob } from '#cli/signing/push.ts'
 import { createKms } from '#functions/adapters/ports.ts'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
+import { Cache } from '#shared/cache.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import type { RegistrySession } from '#shared/registry/types.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'
+import type { VerifyingKey } from '#shared/signature/keys/key.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import type { Claim } from './claim.ts'
@@ -195,10 +197,18 @@ async function isSignedAlready(
   })
   // The public key is at hand, so KMS is never called.
   const kms = createKmsKeys({ port: createKms({ env: {} }), now: Date.now })
-  const { candidates } = await createVerifier({ now: Date.now, kms, thorough: true }).verifyImage(
-    { reference, repository: store, descriptor },
-    attestor,
-    { cluster: 'command-line', registry, signal: registry.context.signal },
-  )
+  // PEM does not tell the padding, so the verifier is given the imported key.
+  const keys = new Cache<VerifyingKey>()
+  keys.set(attestor.hash, key.verifying, Number.POSITIVE_INFINITY)
+  const { candidates } = await createVerifier({
+    now: Date.now,
+    kms,
+    keys,
+    thorough: true,
+  }).verifyImage({ reference, repository: store, descriptor }, attestor, {
+    cluster: 'command-line',
+    registry,
+    signal: registry.context.signal,
+  })
   return candidates.some(({ source, verified }) => verified && source === layout)
 }

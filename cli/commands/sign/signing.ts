@@ -4,7 +4,6 @@ import { toPem } from '#cli/crypto/pem.ts'
 import type { Attached } from '#cli/signing/attach.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { readIdentity } from '#shared/signature/sigstore/fulcio.ts'
 import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
 import type { Expectation } from '#shared/signature/sigstore/types.ts'
@@ -83,7 +82,15 @@ export async function createSigning(
  * digest, which it accepts for P-256 and RSA keys.
  */
 function refuseUnloggable({ claim, key, instance, layout }: SigningPlan): void {
+  if (key.isPss && instance.logs.length > 0) {
+    throw badInput('Rekor does not support RSA keys that sign with PSS: use a P-256 key, or no log')
+  }
   if (!instance.logs.some(({ version }) => version === 1)) return
+  if (key.name.startsWith('RSA') && key.hash !== 'sha256') {
+    throw badInput(
+      `Rekor does not support RSA keys that sign with ${key.hash}: use a P-256 key, or no log`,
+    )
+  }
   if (key.hash !== 'sha256') {
     throw badInput(
       `Rekor v1 does not support ${key.name} keys from KMS: use Rekor v2, or a P-256 or RSA key`,
@@ -105,9 +112,7 @@ async function getExpectation({
   const { spki, hash: hashAlgorithm } = key
   return {
     trust: await loadTrustedRoot(utf8(trustedRoot), { logs: logs.length, times }),
-    signer: token
-      ? { identity: () => true }
-      : { key: await importVerifyingKey(spki), spki, hashAlgorithm },
+    signer: token ? { identity: () => true } : { key: key.verifying, spki, hashAlgorithm },
   }
 }
 

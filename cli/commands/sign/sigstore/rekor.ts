@@ -30,7 +30,7 @@ export function createLogWitness(
   const keyDetails = KEY_DETAILS[`${key.name} ${key.hash}`]
   if (keyDetails === undefined) {
     throw badInput(
-      `Rekor v2 does not support ${key.name} keys: use ECDSA, or RSA of 2048, 3072 or 4096 bits`,
+      `Rekor v2 does not support ${key.name} keys with ${key.hash}: use ECDSA, or RSA of 2048, 3072 or 4096 bits with sha256`,
     )
   }
   // @sigstore/sign 4.x sends an entry type that Rekor v2 has dropped, and cannot send plain keys.
