@@ -17,14 +17,16 @@ export function pemBlocks(text: string): string[] {
 
 /**
  * `cosign.key` for PEM or for a reference to a key service. All three verifiers default to SHA-256,
- * where Countersign also tries the hash of the curve. A key in AWS KMS brings its own.
+ * where Countersign also tries the hash of the curve. A key in a cloud brings its own.
  */
 export function toCosignKey(key: string, hash: string | undefined, origin: Origin): object {
   const named = hash || 'sha256'
-  const hashAlgorithm = named === 'sha256' && key.startsWith('awskms:') ? undefined : named
+  const hashAlgorithm = named === 'sha256' && /^(aws|azure|gcp)kms:/.test(key) ? undefined : named
   if (!/^[a-z0-9]+:\/\//.test(key)) return { data: key, hashAlgorithm }
   if (/^(hashivault|openbao):/.test(key))
     origin.report('note', 'this key needs kms.vault in the config')
+  if (key.startsWith('azurekms:')) origin.report('note', 'this key needs kms.azure in the config')
+  if (key.startsWith('gcpkms:')) origin.report('note', 'this key needs kms.google in the config')
   if (key.startsWith('awskms:') && !key.includes('arn:')) {
     origin.report('note', 'this key needs kms.region in the config')
   }
