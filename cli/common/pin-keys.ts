@@ -1,5 +1,5 @@
 import { createPinnedKms, getPlace } from '#functions/adapters/kms/keys.ts'
-import type { Config, PinnedKey } from '#functions/deployment/config.ts'
+import type { Config, PinnedCloudKey, PinnedKey } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { toBase64 } from '#shared/bytes.ts'
@@ -10,15 +10,16 @@ import {
   toAdmissionError,
 } from '#shared/errors.ts'
 import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
-import type { KmsKey, KmsPort } from '#shared/ports.ts'
+import type { CloudKeyPort, KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
-import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+import { resolveKeyReference } from '#shared/signature/keys/kms-reference.ts'
+import { pinCloudKey } from './pin-cloud-key.ts'
 
 /** Deadline for fetching all keys, milliseconds; a user is waiting. */
 const PINNING_MS = 60_000
 
 /**
- * Embeds the AWS KMS public keys of the attestors and of the policy bundle signer in the
+ * Embeds the clouds' public keys of the attestors and of the policy bundle signer in the
  * deployment, so that the functions verify without KMS calls or credentials. Vault keys and keys
  * computed by expressions are still fetched at run time. Throws `CONFIG_INVALID` if
  * `kms.verifyRemotely` is set. If keys are unavailable or unusable, throws the first one's error
@@ -26,7 +27,7 @@ const PINNING_MS = 60_000
  */
 export async function pinKeys(
   { config, policies }: Deployment,
-  { kms, now }: { kms: KmsPort; now: () => number },
+  { kms, cloud, now }: { kms: KmsPort; cloud: CloudKeyPort; now: () => number },
 ): Promise<Deployment> {
   if (config.kms.verifyRemotely === true) {
     const message =
@@ -34,19 +35,29 @@ export async function pinKeys(
     throw new AdmissionError('CONFIG_INVALID', message)
   }
   const ofBundles = config.policyBundle?.key
-  const references = new Set([
-    ...policies.flatMap(listKeyReferences).filter(isAws),
-    ...(ofBundles !== undefined && 'kms' in ofBundles ? [ofBundles.kms] : []),
-  ])
+  const all = [
+    ...policies.flatMap(listKeyUses),
+    ...(ofBundles && 'kms' in ofBundles ? [{ reference: ofBundles.kms, allVersions: false }] : []),
+  ]
+  const uses = new Map(all.map((use) => [JSON.stringify(use), use]))
   const signal = AbortSignal.timeout(PINNING_MS)
   const keys = new Map<string, PinnedKey>()
+  const versions = new Map<string, PinnedCloudKey>()
   const errors: Diagnostic[] = []
   let code: ErrorCode | undefined
-  for (const reference of references) {
+  for (const { reference, allVersions } of uses.values()) {
     try {
-      const key = await pinned(resolveKmsKey(reference, config.kms), kms, signal)
-      await check(reference, key, { config, kms, now, signal })
-      keys.set(getPlace(key), key)
+      const target = resolveKeyReference(reference, config.kms)
+      if ('keyId' in target) {
+        const key = await pinned(target, kms, signal)
+        await check(reference, key, { config, kms, now, signal })
+        keys.set(getPlace(key), key)
+      } else if ('service' in target) {
+        for (const each of await pinCloudKey(target, allVersions, cloud, signal)) {
+          const id = `${each.key} ${each.version}`
+          versions.set(id, { ...versions.get(id), ...each })
+        }
+      }
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'pinning')
       code ??= error.code
@@ -57,15 +68,27 @@ export async function pinKeys(
     const lines = errors.map(({ path, message }) => `${path}: ${message}`)
     throw new AdmissionError(code, `--pin-keys: ${lines.join('\n')}`, { errors })
   }
-  const pins = { fetchedAt: new Date(now()).toISOString(), keys: [...keys.values()] }
+  const pins = {
+    fetchedAt: new Date(now()).toISOString(),
+    keys: [...keys.values()],
+    ...(versions.size > 0 && { cloud: [...versions.values()] }),
+  }
   return createDeployment({ ...config, kms: { ...config.kms, pinned: pins } }, policies)
 }
 
-/** The references of a policy's keys, in AWS KMS or in Vault. */
-export function listKeyReferences({ attestors }: CompiledPolicy): string[] {
+/** The references of a policy's keys in key services. */
+export function listKeyReferences(policy: CompiledPolicy): string[] {
+  return listKeyUses(policy).map(({ reference }) => reference)
+}
+
+function listKeyUses({ attestors }: CompiledPolicy) {
   return attestors
     .map(getDraft)
-    .flatMap((draft) => (draft.kind === 'cosign-key' && 'kms' in draft.key ? [draft.key.kms] : []))
+    .flatMap((draft) =>
+      draft.kind === 'cosign-key' && 'kms' in draft.key
+        ? [{ reference: draft.key.kms, allVersions: draft.allVersions === true }]
+        : [],
+    )
 }
 
 async function pinned(key: KmsKey, kms: KmsPort, signal: AbortSignal): Promise<PinnedKey> {
@@ -86,9 +109,4 @@ async function check(
 ): Promise<void> {
   const port = createPinnedKms(kms, { fetchedAt: '', keys: [key] })
   await createKmsKeys({ port, now, ...config.kms }).publicKey(reference, signal)
-}
-
-/** False for computed references too: they have no value until there is a request. */
-function isAws(reference: string): boolean {
-  return reference.startsWith('awskms:')
 }

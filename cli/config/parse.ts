@@ -9,7 +9,7 @@ import type {
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
-import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
 import { checkPullSecrets } from './schema/pull-secrets.ts'
@@ -69,9 +69,11 @@ function checkKmsKeys(document: Record<string, unknown>): Issue[] {
     })),
   ]
   return references.flatMap(({ path, reference }) => {
-    if (typeof reference !== 'string' || !reference.startsWith('awskms://')) return []
+    // The schema reports a scheme that this field does not take.
+    const schemes = path[0] === 'policyBundle' ? /^(?:aws|azure|gcp)kms:\/\// : /^awskms:\/\//
+    if (typeof reference !== 'string' || !schemes.test(reference)) return []
     try {
-      resolveKmsKey(reference, settings)
+      resolveKeyReference(reference, settings)
       return []
     } catch (thrown) {
       return [{ path, message: toAdmissionError(thrown, 'the key').message }]

@@ -1,6 +1,6 @@
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import type { ExceptionOptions, LabelSelector } from '#shared/policy/types.ts'
-import type { KmsKey, KmsPublicKey } from '#shared/ports.ts'
+import type { CloudPublicKey, KmsKey, KmsPublicKey } from '#shared/ports.ts'
 import type { EventStatus } from '#shared/reports/event.ts'
 import type { RevocationMode } from '#shared/signature/revocation/types.ts'
 
@@ -247,6 +247,19 @@ export interface PinnedKeys {
   /** ISO 8601. A key disabled after this time is still trusted until the next build. */
   fetchedAt: string
   keys: readonly PinnedKey[]
+  cloud?: readonly PinnedCloudKey[]
+}
+
+/** One version of a key in Azure or Google Cloud, as it was at build time. */
+export interface PinnedCloudKey extends Omit<CloudPublicKey, 'spki'> {
+  /** `nameCloudKey` of the key without a version. */
+  key: string
+  /** SubjectPublicKeyInfo, DER in base64. */
+  spki: string
+  /** A reference without a version means this one. */
+  isLatest?: true
+  /** Its place in the list of enabled versions, if that list was pinned. */
+  rank?: number
 }
 
 /** A `GetPublicKey` response captured at build time, as JSON. */

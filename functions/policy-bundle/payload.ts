@@ -5,7 +5,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { decodeJson, isJsonObject, type JsonValue } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { refused } from './errors.ts'
-import { findShapeError } from './shape.ts'
+import { areCloudKeys, findShapeError } from './shape.ts'
 
 /** The most JSON values in a payload. A 50-character expression compiles to about 200. */
 const MAX_POLICY_BUNDLE_VALUES = 1_000_000
@@ -104,15 +104,20 @@ function readAudience(value: JsonValue | undefined): Audience {
 }
 
 function readPinned(value: JsonValue): PinnedKeys {
-  const { fetchedAt, keys } = isJsonObject(value) ? value : {}
+  const { fetchedAt, keys, cloud } = isJsonObject(value) ? value : {}
   const stringFields = ['keyId', 'region', 'spki', 'keySpec', 'keyUsage']
   const isKey = (key: JsonValue) =>
     isJsonObject(key) &&
     stringFields.every((name) => typeof key[name] === 'string') &&
     isStrings(key.signingAlgorithms)
-  if (typeof fetchedAt === 'string' && Array.isArray(keys) && keys.every(isKey)) {
+  if (
+    typeof fetchedAt === 'string' &&
+    Array.isArray(keys) &&
+    keys.every(isKey) &&
+    areCloudKeys(cloud)
+  ) {
     // Every field that is used was checked above.
-    return { fetchedAt, keys: keys as unknown as PinnedKeys['keys'] }
+    return { fetchedAt, keys, ...(cloud !== undefined && { cloud }) } as unknown as PinnedKeys
   }
   throw refused('its pinned keys are invalid')
 }

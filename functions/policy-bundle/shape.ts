@@ -1,3 +1,4 @@
+import type { PinnedCloudKey } from '#functions/deployment/config.ts'
 import { isRecord } from '#shared/json.ts'
 import {
   type CompiledPolicy,
@@ -7,6 +8,7 @@ import {
   type PolicyAttestor,
   type ResourceRule,
 } from '#shared/policy/types.ts'
+import type { CloudAlgorithm } from '#shared/ports.ts'
 
 export type ShapeGuard = (value: unknown) => boolean
 
@@ -79,6 +81,26 @@ const isList: ShapeGuard = (value) => Array.isArray(value) && value.every(isReco
 const isSeconds: ShapeGuard = (value) => Number.isInteger(value)
 const isActions: ShapeGuard = (value) =>
   Array.isArray(value) && value.length > 0 && value.every(among('Deny', 'Audit', 'Warn'))
+
+const isAlgorithm = objectOf<CloudAlgorithm>({
+  scheme: among('ECDSA', 'RSASSA_PKCS1_V1_5', 'RSASSA_PSS'),
+  hash: among('sha256', 'sha384', 'sha512'),
+})
+
+/** True for well-formed pinned keys of Azure and Google Cloud, or none. */
+export const areCloudKeys = optional(
+  listOf(
+    objectOf<PinnedCloudKey>({
+      key: isText,
+      version: isNonEmptyText,
+      spki: isText,
+      algorithms: listOf(isAlgorithm),
+      expiresAt: optional(Number.isFinite),
+      isLatest: optional((value) => value === true),
+      rank: optional(Number.isInteger),
+    }),
+  ),
+)
 
 /** A record, so that a new attestor kind is a type error until it is listed. */
 const ATTESTOR_KINDS: Readonly<Record<PolicyAttestor['kind'], true>> = {

@@ -24,6 +24,8 @@ export function preload(
   const sealsByKms = seals && outcomes.key.kind === 'kms'
   const hasSinks = (events?.sinks.length ?? 0) > 0
   const callsOut = verifies || sealsByKms || hasSinks || policyBundle !== undefined
+  const bundleKey =
+    policyBundle !== undefined && 'kms' in policyBundle.key ? policyBundle.key.kms : ''
   const stores = config.secrets?.variables.map(({ service }) => service) ?? []
   const chunks: Chunk[] = [
     [seals, () => import('#shared/engine/existing/controlled.ts')],
@@ -32,7 +34,7 @@ export function preload(
       phases.validate !== undefined && !policies.every(isImagePolicy),
       () => import('#shared/engine/validating.ts'),
     ],
-    [sealsByKms || (policyBundle !== undefined && 'kms' in policyBundle.key), loadKms],
+    [sealsByKms || bundleKey.startsWith('awskms:'), loadKms],
     [hasSinks || events?.log === true, () => import('#functions/events/emit.ts')],
     [hasSinks, () => import('#functions/events/sinks.ts')],
     [policyBundle !== undefined, () => import('#functions/policy-bundle/refresher.ts')],

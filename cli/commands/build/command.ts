@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { Command, Option } from 'commander'
+import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
@@ -56,7 +57,7 @@ export function buildCommand(cli: Cli): Command {
       '--cluster <name...>',
       'build for these clusters and their policies only (default: all)',
     )
-    .option('--pin-keys', 'fetch public keys from AWS KMS now and embed them')
+    .option('--pin-keys', 'fetch public keys from AWS, Azure and Google Cloud now and embed them')
     .option('--budgets', 'also measure cold starts, and fail if a budget is exceeded')
     .addOption(formatOption())
     .addHelpText('after', HELP)
@@ -121,12 +122,19 @@ function listGaps(deployment: Deployment): string[] {
 const R2_NOTE =
   'policyBundle.r2 is for the Worker: the Lambda functions cannot read it, and behave as if no policy bundle were available'
 
-/** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
+/** Pins the deployment's KMS public keys, using the credentials of the user. */
 async function withKeys(io: Io, read: Deployment): Promise<Deployment> {
-  const deployment = await pinKeys(read, { kms: createKms({ env: io.env }), now: Date.now })
-  const { fetchedAt = '', keys = [] } = deployment.config.kms.pinned ?? {}
+  const deployment = await pinKeys(read, {
+    kms: createKms({ env: io.env }),
+    cloud: openCloudKeys(read.config.kms, { env: io.env }),
+    now: Date.now,
+  })
+  const { fetchedAt = '', keys = [], cloud = [] } = deployment.config.kms.pinned ?? {}
   const pinned = countAndList(
-    keys.map(({ keyId }) => keyId),
+    [
+      ...keys.map(({ keyId }) => keyId),
+      ...cloud.map(({ key, version }) => `${key} (version ${version})`),
+    ],
     'key',
   )
   io.err(

@@ -134,6 +134,6 @@ async function summarize({
     endpoints: audience.endpoints,
     clusters: audience.clusters,
     policies: policyKeys(policies),
-    ...(pinned !== undefined && { pinnedKeys: pinned.keys.length }),
+    ...(pinned !== undefined && { pinnedKeys: pinned.keys.length + (pinned.cloud?.length ?? 0) }),
   }
 }

@@ -1,5 +1,6 @@
 import path from 'node:path'
 import { Command } from 'commander'
+import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
@@ -47,7 +48,7 @@ export function bundleCommand(cli: Cli): Command {
       'must increase with every bundle (default: the seconds since 1970)',
     )
     .option('--expires-in <time>', 'validity, such as 36h or 30d (default: no expiry)')
-    .option('--pin-keys', 'fetch public keys from AWS KMS now and embed them')
+    .option('--pin-keys', 'fetch public keys from AWS, Azure and Google Cloud now and embed them')
     .option('--check <file>', 'verify this bundle and show its contents; writes nothing')
     .addOption(formatOption())
     .addHelpText('after', HELP)
@@ -129,10 +130,14 @@ function getLifetime(text: string): number {
   throw new CommandError('--expires-in: expected minutes, hours or days, such as 30d')
 }
 
-/** Pins the deployment's KMS public keys, using the AWS credentials of the user. */
+/** Pins the deployment's KMS public keys, using the credentials of the user. */
 async function withKeys(io: Io, read: Deployment, now: number): Promise<Deployment> {
   const { pinKeys } = await import('#cli/common/pin-keys.ts')
-  return pinKeys(read, { kms: createKms({ env: io.env }), now: () => now })
+  return pinKeys(read, {
+    kms: createKms({ env: io.env }),
+    cloud: openCloudKeys(read.config.kms, { env: io.env }),
+    now: () => now,
+  })
 }
 
 function createPlatform(io: Io): Platform {

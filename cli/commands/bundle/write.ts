@@ -1,5 +1,7 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
+import { openSigningKeys } from '#cli/common/cloud-keys.ts'
 import { readText } from '#cli/files/read.ts'
+import { openCloudSigner } from '#cli/signing/cloud.ts'
 import { kmsSigner, localSigner } from '#cli/signing/keys.ts'
 import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import { type Deployment, packPolicies } from '#functions/deployment/deployment.ts'
@@ -8,7 +10,7 @@ import { type Bytes, toBase64, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { preAuthenticationEncoding } from '#shared/signature/dsse.ts'
-import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
 
 export interface BundleTimes {
   sequence: number
@@ -58,7 +60,7 @@ export async function signBundle(payload: Bytes, signer: BundleSigner): Promise<
 }
 
 /**
- * The signer for `policyBundle.key`: the KMS key (needs `kms:GetPublicKey` and `kms:Sign`), or the
+ * The signer for `policyBundle.key`: the key in its service, or the
  * private key in `keyFile` if the config names a public key file. Throws `CONFIG_INVALID` if
  * `keyFile` is given for a KMS key or missing otherwise.
  */
@@ -71,7 +73,11 @@ export async function createSigner(
     if (keyFile !== undefined) {
       throw invalid(`policyBundle.key is ${key.kms}, which signs in KMS: remove --key`)
     }
-    const { sign } = await kmsSigner({ ...resolveKmsKey(key.kms, config.kms), env })
+    const target = resolveKeyReference(key.kms, config.kms)
+    const { sign } =
+      'service' in target
+        ? await openCloudSigner(target, openSigningKeys(env), new AbortController().signal)
+        : await kmsSigner({ ...resolveKmsKey(key.kms, config.kms), env })
     return { keyId: key.kms, sign }
   }
   if (keyFile === undefined) {

@@ -30,7 +30,7 @@ export function withSignerOptions(command: Command): Command {
   return command
     .option(
       '--key <file|reference>',
-      'verify with this key instead of a policy: a PEM public key, or a key in AWS KMS (awskms://…) or Vault (hashivault://name)',
+      'verify with this key instead of a policy: a PEM public key, or a reference (awskms://, azurekms://, gcpkms://, hashivault://)',
     )
     .option(
       '--certificate-identity <name>',

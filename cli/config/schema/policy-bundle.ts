@@ -8,7 +8,6 @@ import {
   HTTPS_URL,
   type Issue,
   integer,
-  KMS_KEY,
   ORIGIN,
   text,
 } from './values.ts'
@@ -48,11 +47,16 @@ const R2 = z.strictObject({
   key: R2_KEY.describe('Name of the object.'),
 })
 
+const SIGNING_KEY = text(
+  /^(?:aws|azure|gcp)kms:\/\/\S+$/,
+  'expected awskms:///<key id, key ARN or alias/name>, azurekms://… or gcpkms://…',
+)
+
 const KEY = either(
   [{ required: ['kms'] }, { required: ['file'] }],
   z.strictObject({
-    kms: KMS_KEY.exactOptional().describe(
-      'A signing key in AWS KMS. The functions read its public key, and `bundle` signs with it.',
+    kms: SIGNING_KEY.exactOptional().describe(
+      'A signing key in AWS KMS, Azure Key Vault or Google Cloud KMS. The functions read its public key, and `bundle` signs with it.',
     ),
     file: file('policies.pub')
       .exactOptional()

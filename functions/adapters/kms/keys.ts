@@ -4,6 +4,7 @@ import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys, type KmsKeys } from '#shared/signature/keys/kms.ts'
 import { createLazyVault, type Platform } from '../ports.ts'
 import { createCloudKeys } from './cloud.ts'
+import { createPinnedCloudKeys } from './pinned-cloud.ts'
 
 /**
  * Access to keys in every key service. Throws `CONFIG_INVALID` for bad settings.
@@ -11,7 +12,10 @@ import { createCloudKeys } from './cloud.ts'
 export function kmsKeysFrom({ kms }: Config, platform: Platform, port: KmsPort): KmsKeys {
   const { now = Date.now } = platform
   const vaultPort = kms.vault && createLazyVault(platform, kms.vault.tokenEnv)
-  const cloudPort = createCloudKeys(kms, platform)
+  const live = createCloudKeys(kms, platform)
+  // A policy bundle may bring pinned keys, which must not answer in place of a remote verification.
+  const pinned = kms.verifyRemotely ? undefined : kms.pinned?.cloud
+  const cloudPort = pinned ? createPinnedCloudKeys(live, pinned, now) : live
   return createKmsKeys({ port, cloudPort, now, ...kms, ...(vaultPort && { vaultPort }) })
 }
 

@@ -11,12 +11,14 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { KmsPort } from '#shared/ports.ts'
 import { ask } from '#test/fakes/ask.ts'
+import { MemoryKeys } from '#test/fakes/cloud-keys.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import { ENV, TOKEN } from '../../contract/deploy.ts'
 import { createUnbuiltWorld, type UnbuiltWorld } from '../../contract/world.ts'
 
 const NOW = Date.parse('2027-01-01T00:00:00Z')
 const now = () => NOW
+const cloud = new MemoryKeys()
 const credentials = { accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'example' }
 
 /** A KMS that answers nothing about public keys. */
@@ -52,7 +54,7 @@ describe('build --pin-keys', () => {
   }
 
   test('verifies with keys that nobody is asked for', async () => {
-    const pinned = await pinKeys(world.deployment, { kms, now })
+    const pinned = await pinKeys(world.deployment, { kms, cloud, now })
     expect(pinned.config.kms.pinned).toEqual({
       fetchedAt: '2027-01-01T00:00:00.000Z',
       keys: [
@@ -78,7 +80,9 @@ describe('build --pin-keys', () => {
   test('is refused where KMS is to be asked about every signature', async () => {
     const { config, ...rest } = world.deployment
     const remote = { ...rest, config: { ...config, kms: { ...config.kms, verifyRemotely: true } } }
-    await expect(pinKeys(remote, { kms, now })).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
+    await expect(pinKeys(remote, { kms, cloud, now })).rejects.toMatchObject({
+      code: 'CONFIG_INVALID',
+    })
   })
 
   test.each([
@@ -89,7 +93,7 @@ describe('build --pin-keys', () => {
       ...withoutKeys(kms),
       getPublicKey: () => Promise.reject(new AdmissionError(code, 'no key')),
     }
-    await expect(pinKeys(world.deployment, { kms: failing, now })).rejects.toMatchObject({
+    await expect(pinKeys(world.deployment, { kms: failing, cloud, now })).rejects.toMatchObject({
       code,
       errors: [{ message: 'no key' }],
     })
@@ -103,7 +107,7 @@ describe('build --pin-keys', () => {
         keyUsage: 'KEY_AGREEMENT',
       }),
     }
-    await expect(pinKeys(world.deployment, { kms: sealing, now })).rejects.toMatchObject({
+    await expect(pinKeys(world.deployment, { kms: sealing, cloud, now })).rejects.toMatchObject({
       code: 'KEY_INVALID',
     })
   })
