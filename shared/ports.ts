@@ -80,6 +80,22 @@ export interface CredentialsPort {
   reread?: CredentialsPort
 }
 
+/** A signature of AWS Signer, and the region that is asked about it. */
+export interface AwsSignerQuery {
+  region: string
+  profileVersionArn: string
+  jobArn: string
+  /** The authentic signing time, epoch milliseconds. */
+  signedAt: number
+  certificateHashes: readonly string[]
+}
+
+/** The ARNs and certificate hashes of a signature that are revoked. Throws AdmissionError only. */
+export type AwsSignerPort = (
+  query: AwsSignerQuery,
+  signal: AbortSignal,
+) => Promise<readonly string[]>
+
 /** A KMS key: an `awskms://` reference, with the region filled in from the config. */
 export interface KmsKey {
   /** Key id, key ARN, alias name (`alias/…`) or alias ARN. */

@@ -5,6 +5,7 @@ import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import type { CredentialsPort, KmsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
+import { createLazyAwsSigner } from './aws/lazy-signer.ts'
 import { createPinnedKms, kmsKeysFrom } from './kms/keys.ts'
 import { getFetch, type Platform } from './ports.ts'
 import { createRegistryCredentials } from './registry-credentials/credentials.ts'
@@ -37,7 +38,7 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
     verifier: createVerifier({
       now,
       kms: kmsKeysFrom(config, platform, createPinnedKms(kms, config.kms.pinned)),
-      revocation: { fetch, allowedHosts },
+      revocation: { fetch, allowedHosts, awsSigner: createLazyAwsSigner(platform, now) },
     }),
   }
 }

@@ -150,6 +150,7 @@ const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>
   credentials: isRecord,
   timeoutSeconds: isSeconds,
   background: (value) => value === false,
+  hasNotaryIdentities: (value) => value === true,
   category: isText,
   severity: isText,
 }

@@ -5,6 +5,7 @@ import type { Deployment } from '#functions/deployment/deployment.ts'
 import { getPinScope } from '#shared/engine/types.ts'
 import { loadRuntime } from '#shared/policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'
 
 /** Whether a chunk is wanted, and how to load it. */
 type Chunk = [isWanted: boolean, load: () => Promise<unknown>]
@@ -86,6 +87,7 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
       attestors.some(({ kind }) => kind === 'notary'),
       () => import('#shared/signature/notary/image.ts'),
     ],
+    [attestors.some(asksAwsSigner), () => import('#functions/adapters/aws/signer.ts')],
     [
       registries.credentials.some(({ kind }) => kind === 'amazon'),
       () => import('#functions/adapters/registry-credentials/amazon.ts'),

@@ -121,6 +121,11 @@ export interface CompiledPolicy {
   timeoutSeconds?: number
   /** `evaluation.background.enabled: false`: an audit leaves the policy out. */
   background?: false
+  /**
+   * Set so that a function from before trusted identities refuses the policy's bundle: it refuses
+   * unknown members here, but would ignore those of an attestor and trust every signer.
+   */
+  hasNotaryIdentities?: true
   /** The annotations `policies.kyverno.io/category` and `policies.kyverno.io/severity`. */
   category?: string
   severity?: string

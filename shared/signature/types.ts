@@ -107,7 +107,9 @@ export interface NotaryAttestor {
   certs: string
   /** Roots of timestamp authorities, a PEM bundle: with them every signature needs a timestamp. */
   tsaCerts?: string
-  /** Whether OCSP and CRLs are checked. Defaults to `skip`. */
+  /** `x509.subject: …`, or ARNs of AWS Signer's signing profiles. Defaults to every identity. */
+  trustedIdentities?: readonly string[]
+  /** Whether OCSP and CRLs, or for signing profiles AWS Signer, are asked. Defaults to `skip`. */
   revocation?: RevocationMode
   /** SHA-256 hex of everything above but the name: part of cache keys. */
   hash: string

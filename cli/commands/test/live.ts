@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises'
 import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { findUnusableVariables } from '#cli/common/stored-variables.ts'
+import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createLive } from '#functions/adapters/live.ts'
@@ -107,7 +108,11 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
         vaultPort: createLazyVault({ env, fetch }, 'VAULT_TOKEN'),
         now,
       }),
-      revocation: { fetch, allowedHosts: config?.revocation?.allow ?? [] },
+      revocation: {
+        fetch,
+        allowedHosts: config?.revocation?.allow ?? [],
+        awsSigner: offline ? NO_AWS_SIGNER : createLazyAwsSigner(platform, now),
+      },
     }),
   }
   return { live, notes: docker.notes, ...(http !== undefined && { http }) }
@@ -183,6 +188,11 @@ const refuse = async (): Promise<never> => {
   throw new AdmissionError('KMS_UNAVAILABLE', `${OFFLINE_ERROR} a key service`)
 }
 const NO_KMS: KmsPort = { getPublicKey: refuse, verify: refuse, generateMac: refuse }
+
+/** The SDK would look for credentials before it met the offline fetch, also on the network. */
+const NO_AWS_SIGNER = async (): Promise<never> => {
+  throw new AdmissionError('REVOCATION_UNKNOWN', `${OFFLINE_ERROR} AWS Signer`)
+}
 
 /** The registries that a folder of OCI layouts stands in for, as `host` or `host:port`. */
 async function listRecordedHosts(folder: string): Promise<string[]> {

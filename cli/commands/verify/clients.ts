@@ -2,6 +2,7 @@ import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { loadDockerCredentials } from '#cli/common/credential-helpers.ts'
 import type { Io } from '#cli/common/io.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
+import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import {
   createKms,
@@ -82,7 +83,11 @@ export async function openClients(
     now: Date.now,
     ...settings.kms,
   })
-  const revocation = { fetch, allowedHosts: config?.revocation?.allow ?? [] }
+  const revocation = {
+    fetch,
+    allowedHosts: config?.revocation?.allow ?? [],
+    awsSigner: createLazyAwsSigner(platform, Date.now),
+  }
   return { registry, verifier: createVerifier({ now: Date.now, kms, thorough: true, revocation }) }
 }
 

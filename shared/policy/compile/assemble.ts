@@ -4,7 +4,7 @@ import { toAttestations } from '../document/attestations.ts'
 import { credentialNames } from '../document/credentials.ts'
 import type { PolicyDocument } from '../document/schema.ts'
 import { formatPath, type Path } from '../document/shape.ts'
-import type { CompiledPolicy, PolicyAttestor } from '../types.ts'
+import { type CompiledPolicy, getDraft, type PolicyAttestor } from '../types.ts'
 
 /** The results of compilation that `assemble` combines with the document. */
 export interface Parts {
@@ -57,6 +57,9 @@ export function assemble(
     images: named('images'),
     variables,
     attestors: parts.attestors,
+    ...(parts.attestors.some((each) => 'trustedIdentities' in getDraft(each)) && {
+      hasNotaryIdentities: true,
+    }),
     attestations: toAttestations(spec.attestations),
     validations,
     auditAnnotations: spec.auditAnnotations.map(({ key }, i) => ({

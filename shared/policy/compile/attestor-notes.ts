@@ -1,11 +1,14 @@
 import type { CheckedExpression } from '../../cel/types.ts'
+import { hasSigningProfiles } from '../../signature/notary/attestor.ts'
+import type { RevocationMode } from '../../signature/revocation/types.ts'
 import { expiryNote } from '../../signature/sigstore/attestor.ts'
 import { Dependencies } from '../analysis/dependencies.ts'
+import { NOTARY_REVOCATION } from '../document/annotations.ts'
 import { type CosignSpec, isGiven } from '../document/attestors.ts'
 import { listExpressions } from '../document/expressions.ts'
 import type { PolicySpec } from '../document/schema.ts'
 import { addNote, type Diagnostics, formatPath, type Path } from '../document/shape.ts'
-import type { CompiledPolicy } from '../types.ts'
+import { type CompiledPolicy, getDraft } from '../types.ts'
 
 /**
  * Warns of attestor settings that are valid but weaker than they look, or that differ from Kyverno.
@@ -37,6 +40,32 @@ export function addExpiryNotes(
     const note = attestor.kind === 'unresolved' ? undefined : expiryNote(attestor, now)
     if (note === undefined) continue
     addNote(notes, [...path, 'attestors', index, 'cosign', 'certificate', 'cert', 'value'], note)
+  }
+}
+
+/** Warns of notary attestors that check revocation less, or more, than their author may think. */
+export function addRevocationNotes(
+  { attestors }: CompiledPolicy,
+  annotated: RevocationMode | undefined,
+  path: Path,
+  notes: Diagnostics,
+): void {
+  for (const [index, draft] of attestors.map(getDraft).entries()) {
+    if (draft.kind !== 'notary') continue
+    const add = (message: string) =>
+      addNote(notes, [...path, 'attestors', index, 'notary'], message)
+    if (!hasSigningProfiles(draft)) {
+      if (draft.revocation !== undefined) continue
+      add(
+        `certificate revocation is not checked, unlike in Kyverno; to check OCSP and CRLs, set annotation ${NOTARY_REVOCATION}: strict, or revocation.mode in the config`,
+      )
+    } else if (annotated === 'skip') {
+      add(
+        `signatures that AWS Signer has revoked are accepted; to ask it, remove annotation ${NOTARY_REVOCATION}`,
+      )
+    } else if (annotated === 'softfail') {
+      add('softfail does not apply to AWS Signer: if it cannot be asked, the image is not verified')
+    }
   }
 }
 

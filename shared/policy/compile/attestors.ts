@@ -4,7 +4,12 @@ import { AdmissionError } from '../../errors.ts'
 import { canonicalJson, type JsonValue } from '../../json.ts'
 import { withHash } from '../../signature/attestor.ts'
 import { resolveKeyReference } from '../../signature/keys/kms-reference.ts'
-import { createNotaryAttestor, demandCertificates } from '../../signature/notary/attestor.ts'
+import {
+  checkIdentities,
+  createNotaryAttestor,
+  demandCertificates,
+  hasSigningProfiles,
+} from '../../signature/notary/attestor.ts'
 import type { RevocationMode } from '../../signature/revocation/types.ts'
 import type { AttestorDraft } from '../../signature/types.ts'
 import { attestorSources } from '../document/attestor-expressions.ts'
@@ -25,7 +30,9 @@ export interface AttestorContext {
   predicateTypes: readonly string[]
   /** The attestors that trust every enabled version of their key. */
   allKeyVersions: readonly string[]
-  revocation: RevocationMode
+  revocation: RevocationMode | undefined
+  /** By attestor name. */
+  identities: ReadonlyMap<string, readonly string[]>
   /** Checked expressions by path. */
   compiled: ReadonlyMap<string, CheckedExpression>
 }
@@ -91,14 +98,15 @@ function checkPullSecrets(
 async function attestorOf(
   fields: AttestorFields,
   path: Path,
-  { predicateTypes, allKeyVersions, revocation, compiled }: AttestorContext,
+  context: AttestorContext,
   options: LoadOptions,
 ): Promise<PolicyAttestor> {
+  const { predicateTypes, allKeyVersions, compiled } = context
   const kms = 'cosign' in fields ? fields.cosign.key?.kms : undefined
   if (kms !== undefined) resolveKey(kms, options)
   const draft =
     'notary' in fields
-      ? notaryDraft(fields, revocation)
+      ? notaryDraft(fields, context, options)
       : await cosignDraft(fields, predicateTypes, options)
   if (draft.kind === 'cosign-key' && allKeyVersions.includes(draft.name)) draft.allVersions = true
   const sources = attestorSources(fields)
@@ -106,7 +114,7 @@ async function attestorOf(
     return draft.kind === 'notary' ? createNotaryAttestor(draft) : checkedCosign(draft)
   }
   const gaps = sources.map(({ at }) => formatPath(at))
-  await (draft.kind === 'notary' ? checkNotary(draft) : checkCosign(draft, gaps))
+  await (draft.kind === 'notary' ? checkNotary(draft, gaps) : checkCosign(draft, gaps))
   const expressions = sources.flatMap(({ path: below, gives, at }): AttestorExpression[] => {
     const expression = compiled.get(formatPath([...path, ...below]))
     // An expression that failed to compile has already been reported.
@@ -122,20 +130,34 @@ async function attestorOf(
 
 type NotaryDraft = Extract<AttestorDraft, { kind: 'notary' }>
 
-function notaryDraft({ name, notary }: NotaryFields, revocation: RevocationMode): NotaryDraft {
+function notaryDraft(
+  { name, notary }: NotaryFields,
+  { identities, revocation: annotated }: AttestorContext,
+  options: LoadOptions,
+): NotaryDraft {
   const { certs, tsaCerts } = notary
+  const trustedIdentities = identities.get(name)
+  const trusted = trustedIdentities === undefined ? {} : { trustedIdentities }
+  // The config's mode is about third parties' responders. Only the policy can turn AWS Signer's off.
+  const forProfiles = annotated === 'skip' ? 'skip' : 'strict'
+  const revocation = hasSigningProfiles(trusted)
+    ? forProfiles
+    : (annotated ?? options.notaryRevocation ?? 'skip')
   return {
     kind: 'notary',
     name,
     certs: certs.value ?? '',
     ...(tsaCerts?.value === undefined ? {} : { tsaCerts: tsaCerts.value }),
+    ...trusted,
     ...(revocation === 'skip' ? {} : { revocation }),
   }
 }
 
-function checkNotary({ certs, tsaCerts }: NotaryDraft): void {
+function checkNotary(draft: NotaryDraft, gaps: readonly string[]): void {
+  const { certs, tsaCerts } = draft
   if (certs !== '') demandCertificates(certs, 'certs')
   if (tsaCerts !== undefined) demandCertificates(tsaCerts, 'tsaCerts')
+  checkIdentities(gaps.includes('tsaCerts') ? { ...draft, tsaCerts: '' } : draft)
 }
 
 /** Validates the literal parts of a draft. `gaps` are the fields that expressions will supply. */

@@ -1,11 +1,8 @@
 import type { CheckedExpression } from '../../cel/types.ts'
-import {
-  addRevocationNotes,
-  notaryRevocation,
-  signaturePredicates,
-} from '../document/annotations.ts'
+import { notaryRevocation, signaturePredicates } from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
 import { listExpressions } from '../document/expressions.ts'
+import { addMisspelledIdentityNotes, readNotaryIdentities } from '../document/notary-identities.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
 import { isJsonMode, type PolicyDocument, readPolicy } from '../document/schema.ts'
@@ -20,7 +17,7 @@ import {
   type PolicyKind,
 } from '../types.ts'
 import { assemble } from './assemble.ts'
-import { addAttestorNotes, addExpiryNotes } from './attestor-notes.ts'
+import { addAttestorNotes, addExpiryNotes, addRevocationNotes } from './attestor-notes.ts'
 import { type AttestorContext, compileAttestors, policyHash } from './attestors.ts'
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
@@ -68,7 +65,8 @@ export async function compilePolicy(
   const shared: Annotated = {
     predicateTypes: signaturePredicates(value, path, errors),
     allKeyVersions: readAllKeyVersions(value, spec, path, errors),
-    revocation: notaryRevocation(value, path, errors) ?? options.notaryRevocation ?? 'skip',
+    revocation: notaryRevocation(value, path, errors),
+    identities: readNotaryIdentities(value, spec, path, errors),
   }
   const builder = { source, specPath, shared, options, compileOptions, errors }
   addUnmatchableErrors(document, compiled, specPath, errors)
@@ -102,7 +100,8 @@ export async function compilePolicy(
   if (options.now !== undefined) addExpiryNotes(policy, options.now, specPath, notes)
   addAttestationNotes(spec, specPath, notes)
   if (options.hasAzureLogin === false) addAzureLoginNotes(spec, specPath, notes)
-  if (shared.revocation === 'skip') addRevocationNotes(spec, specPath, notes)
+  addRevocationNotes(policy, shared.revocation, specPath, notes)
+  addMisspelledIdentityNotes(value, path, notes)
   const policies = [policy]
   for (const variant of variants) {
     const compiledVariant = await compileVariant(value, variant, document, builder)

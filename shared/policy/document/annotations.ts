@@ -1,8 +1,7 @@
 import type { RevocationMode } from '../../signature/revocation/types.ts'
 import { WITHOUT_SCHEME } from './attestations.ts'
 import { annotationOf } from './metadata.ts'
-import type { PolicySpec } from './schema.ts'
-import { addNote, type Diagnostics, type Path, unsupportedValue } from './shape.ts'
+import { type Diagnostics, type Path, unsupportedValue } from './shape.ts'
 
 /** The most attestation types that a policy may accept as signatures; real ones list a few. */
 const MAX_PREDICATE_TYPES = 20
@@ -60,16 +59,4 @@ export function notaryRevocation(
   if (mode !== undefined) return mode
   const where = [...path, 'metadata', 'annotations', NOTARY_REVOCATION]
   return errors.add(where, unsupportedValue(value.slice(0, 100), MODES))
-}
-
-/** Warns, for each notary attestor, that revocation is not checked although Kyverno checks it. */
-export function addRevocationNotes(spec: PolicySpec, path: Path, notes: Diagnostics): void {
-  for (const [index, attestor] of spec.attestors.entries()) {
-    if (!('notary' in attestor)) continue
-    addNote(
-      notes,
-      [...path, 'attestors', index, 'notary'],
-      `certificate revocation is not checked, unlike in Kyverno; to check OCSP and CRLs, set annotation ${NOTARY_REVOCATION}: strict, or revocation.mode in the config`,
-    )
-  }
 }

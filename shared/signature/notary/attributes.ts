@@ -1,5 +1,12 @@
 import { malformed } from '../untrusted.ts'
-import type { SigningScheme } from './types.ts'
+import {
+  AWS_SIGNER_PLUGIN,
+  checkPluginVersion,
+  PROFILE_VERSION,
+  readSigningJob,
+  SIGNING_JOB,
+} from './aws-signer.ts'
+import type { NotaryEnvelope } from './types.ts'
 
 /** Media type of the signed payload. */
 export const PAYLOAD_TYPE = 'application/vnd.cncf.notary.payload.v1+json'
@@ -16,6 +23,13 @@ export const TIMESTAMP_SIGNATURE = 'io.cncf.notary.timestampSignature'
 
 /** Critical attributes that are acted on. */
 const UNDERSTOOD = new Set([SIGNING_SCHEME, AUTHENTIC_SIGNING_TIME, EXPIRY])
+const UNDERSTOOD_WITH_AWS_SIGNER = new Set([
+  ...UNDERSTOOD,
+  PLUGIN,
+  PLUGIN_MIN_VERSION,
+  PROFILE_VERSION,
+  SIGNING_JOB,
+])
 
 /** The signed attributes of an envelope, whatever its format. */
 export interface SignedAttributes {
@@ -31,28 +45,32 @@ export interface SignedAttributes {
  * Validates and reads the signed attributes. Throws `SIGNATURE_MALFORMED` unless every critical
  * attribute is understood and present, all that must be critical are, the payload type is the
  * Notary Project's, and the times fit the signing scheme. A signature that requires a verification
- * plugin is refused, since plugins cannot run here.
+ * plugin is refused, since plugins cannot run here. The checks of AWS Signer's are built in.
  */
-export function readAttributes(attributes: SignedAttributes): {
-  scheme: SigningScheme
-  signingTime: number
-  expiry?: number
-} {
+export function readAttributes(
+  attributes: SignedAttributes,
+): Pick<NotaryEnvelope, 'scheme' | 'signingTime' | 'expiry' | 'signingJob'> {
   const { contentType, get } = attributes
   if (contentType !== PAYLOAD_TYPE) throw malformed(`the payload type is not ${PAYLOAD_TYPE}`)
-  for (const plugin of [PLUGIN, PLUGIN_MIN_VERSION]) {
-    if (get(plugin) !== undefined)
-      throw malformed('it requires a verification plugin, which is not supported')
+  const plugin = [PLUGIN, PLUGIN_MIN_VERSION].filter((name) => get(name) !== undefined)
+  const isAwsSigner = get(PLUGIN) === AWS_SIGNER_PLUGIN
+  if (plugin.length > 0 && !isAwsSigner) {
+    throw malformed('it requires a verification plugin, which is not supported')
   }
-  const critical = readCritical(attributes)
+  const critical = readCritical(attributes, isAwsSigner ? UNDERSTOOD_WITH_AWS_SIGNER : UNDERSTOOD)
   const demandCritical = (name: string) => {
     if (!critical.has(name)) throw malformed(`attribute ${name} is not marked critical`)
   }
-  demandCritical(SIGNING_SCHEME)
+  for (const name of [SIGNING_SCHEME, ...plugin]) demandCritical(name)
+  if (plugin.includes(PLUGIN_MIN_VERSION)) checkPluginVersion(get(PLUGIN_MIN_VERSION))
   const scheme = get(SIGNING_SCHEME)
   if (scheme !== 'notary.x509' && scheme !== 'notary.x509.signingAuthority') {
     throw malformed('the signing scheme is not supported')
   }
+  if (isAwsSigner && scheme === 'notary.x509') {
+    throw malformed(`AWS Signer does not sign with scheme ${scheme}`)
+  }
+  const job = isAwsSigner ? { signingJob: readSigningJob(get) } : {}
   const [own, other] =
     scheme === 'notary.x509'
       ? [SIGNING_TIME, AUTHENTIC_SIGNING_TIME]
@@ -60,17 +78,20 @@ export function readAttributes(attributes: SignedAttributes): {
   if (get(other) !== undefined) throw malformed(`attribute ${other} is not for scheme ${scheme}`)
   if (own === AUTHENTIC_SIGNING_TIME) demandCritical(own)
   const signingTime = attributes.time(own)
-  if (get(EXPIRY) === undefined) return { scheme, signingTime }
+  if (get(EXPIRY) === undefined) return { scheme, signingTime, ...job }
   demandCritical(EXPIRY)
   const expiry = attributes.time(EXPIRY)
   if (expiry <= signingTime) throw malformed('it expires before it was signed')
-  return { scheme, signingTime, expiry }
+  return { scheme, signingTime, expiry, ...job }
 }
 
-function readCritical({ critical, get }: SignedAttributes): ReadonlySet<string> {
+function readCritical(
+  { critical, get }: SignedAttributes,
+  understood: ReadonlySet<string>,
+): ReadonlySet<string> {
   const names = new Set<string>()
   for (const name of critical) {
-    if (typeof name !== 'string' || !UNDERSTOOD.has(name)) {
+    if (typeof name !== 'string' || !understood.has(name)) {
       throw malformed(`critical attribute ${show(name)} is not supported`)
     }
     if (names.has(name)) throw malformed(`attribute ${name} is marked critical twice`)

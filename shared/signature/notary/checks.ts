@@ -12,7 +12,8 @@ import { areValidAt, isIssuedBy, whyNotAuthority } from '../x509/chain.ts'
 import { whyNotLeaf } from '../x509/leaf.ts'
 import { printName } from '../x509/name.ts'
 import { checkTimestamp } from '../x509/timestamp.ts'
-import { isTrustedIdentity } from './identity.ts'
+import { findSigningProfile, toRevocationQuery } from './aws-signer.ts'
+import { isTrustedIdentity, listSigningProfiles } from './identity.ts'
 import { parseObject } from './json.ts'
 import type { NotaryAlgorithm, NotaryEnvelope, NotaryPolicy, RevocationPolicy } from './types.ts'
 
@@ -74,17 +75,20 @@ export async function integrityFailure(
 
 /** Why no certificate of the chain is in the trust store of the scheme, byte for byte, or undefined when one is. */
 export function whyNotAnchored(
-  { certificates, scheme }: NotaryEnvelope,
+  { certificates, scheme, signingJob }: NotaryEnvelope,
   { trustStores }: NotaryPolicy,
 ): string | undefined {
   const store = scheme === 'notary.x509' ? 'ca' : 'signingAuthority'
   const anchored = certificates.some(({ der }) =>
     trustStores[store].some((each) => equal(each.der, der)),
   )
-  return anchored ? undefined : `no certificate of the chain is in the ${store} store`
+  if (anchored) return undefined
+  return signingJob === undefined
+    ? `no certificate of the chain is in the ${store} store`
+    : 'it claims to be from AWS Signer, but the attestor does not trust its root with a signing profile'
 }
 
-/** The chain is anchored in the trust store and the leaf is one of the identities. */
+/** The chain is anchored in the trust store and the signer is one of the identities. */
 export async function checkAuthenticity({
   envelope,
   policy,
@@ -92,7 +96,13 @@ export async function checkAuthenticity({
   const failure = whyNotAnchored(envelope, policy)
   if (failure !== undefined) return { failure }
   const [leaf] = envelope.certificates
-  return leaf !== undefined && isTrustedIdentity(leaf.subject, policy.trustedIdentities)
+  const { signingJob } = envelope
+  // All of AWS Signer's leaves have one subject, so neither a subject nor `*` can stand for a profile.
+  const isTrusted =
+    signingJob === undefined
+      ? leaf !== undefined && isTrustedIdentity(leaf.subject, policy.trustedIdentities)
+      : findSigningProfile(signingJob, listSigningProfiles(policy.trustedIdentities)) !== undefined
+  return isTrusted
     ? { passed: `${describeSigner(envelope)} is trusted` }
     : { failure: `${describeSigner(envelope)} is not a trusted identity` }
 }
@@ -160,6 +170,7 @@ export async function checkRevocation({
   // Lookups follow URLs in the certificates, so never those of an untrusted chain.
   if (whyNotAnchored(envelope, policy))
     return { failure: 'revocation was not checked, because the chain is not trusted' }
+  if (revocation.mode === 'aws-signer') return checkWithAwsSigner(envelope, policy, revocation)
   const statuses = await Promise.all([
     statusOf(revocation, envelope.certificates, stamped?.at),
     ...(stamped ? [statusOf(revocation, stamped.chain)] : []),
@@ -178,9 +189,38 @@ export async function checkRevocation({
   return { passed: `${detail}, which the policy allows` }
 }
 
+/** The region that is asked comes from the policy's profile, and never from the envelope. */
+async function checkWithAwsSigner(
+  { signingJob, certificates, signingTime }: NotaryEnvelope,
+  { trustedIdentities }: NotaryPolicy,
+  { listRevoked }: Extract<RevocationPolicy, { mode: 'aws-signer' }>,
+): Promise<NotaryCheckResult> {
+  const profile =
+    signingJob && findSigningProfile(signingJob, listSigningProfiles(trustedIdentities))
+  if (signingJob === undefined || profile === undefined) {
+    return { failure: 'revocation was not checked, because the signer is not trusted' }
+  }
+  const query = await toRevocationQuery(signingJob, profile, certificates, signingTime)
+  const revoked = await listRevoked(query).catch((cause: unknown) => {
+    if (!(cause instanceof AdmissionError)) throw cause
+    const message = `revocation status is unknown: ${cause.message}`
+    throw new AdmissionError('REVOCATION_UNKNOWN', message, { cause })
+  })
+  if (revoked.length === 0) return { passed: 'AWS Signer has revoked no part of it' }
+  // Only what was asked about is repeated, so no text of the response reaches a message.
+  const describe = (entity: string) => {
+    if (entity === query.jobArn) return `signing job ${entity}`
+    if (!entity.startsWith('arn')) return 'a certificate of the chain'
+    return query.profileVersionArn.startsWith(entity)
+      ? `signing profile ${entity}`
+      : 'its signing profile or job'
+  }
+  return { failure: `AWS Signer has revoked ${[...new Set(revoked.map(describe))].join(' and ')}` }
+}
+
 /** A failing source gives `unknown` under `softfail`; under `strict` its error propagates. */
 async function statusOf(
-  { mode, source }: Exclude<RevocationPolicy, { mode: 'skip' }>,
+  { mode, source }: Extract<RevocationPolicy, { source: unknown }>,
   chain: readonly Certificate[],
   signedAt?: number,
 ): Promise<RevocationStatus> {
@@ -192,8 +232,9 @@ async function statusOf(
   }
 }
 
-/** The subject of the signing certificate, for display. */
-export function describeSigner({ certificates: [leaf] }: NotaryEnvelope): string {
+/** The signing profile, or else the subject of the signing certificate, for display. */
+export function describeSigner({ certificates: [leaf], signingJob }: NotaryEnvelope): string {
+  if (signingJob !== undefined) return signingJob.profileVersionArn
   return leaf === undefined ? 'nobody' : printName(leaf.subject)
 }
 

@@ -2,17 +2,25 @@ import { AdmissionError, unreachable } from '../../errors.ts'
 import { MAX_NOTARY_ENVELOPE_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
-import type { Layout, SignatureVerdict } from '../layouts/examine.ts'
+import { examineLayout, type Layout, type SignatureVerdict } from '../layouts/examine.ts'
 import { assertSubject, listedType, statedType, unlisted } from '../layouts/referrer.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
-import type { NotaryAttestor } from '../types.ts'
+import type { NotaryAttestor, Verification } from '../types.ts'
 import { dig, malformed, readDescriptor } from '../untrusted.ts'
+import { conclude } from '../verdict.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
+import { hasSigningProfiles } from './attestor.ts'
+import { isOfAwsSigner } from './aws-signer.ts'
+import { parseIdentities } from './parse-identities.ts'
 import type { NotaryPolicy, RevocationPolicy } from './types.ts'
 import { type NotarySignature, verifyNotary } from './verify.ts'
 
 /** Notary Project signatures tried for one image, Kyverno's own `MaxSignatureAttempts`. */
 const MAX_NOTARY_ATTEMPTS = 10
+
+/** ECR signs after a push, and for each signing profile in its own time. */
+const NOT_YET_SIGNED =
+  'not signed by a trusted signing profile (ECR managed signing may still be in progress: if the image was just pushed, try again)'
 
 /** The artifact type of a Notary Project signature manifest. */
 export const NOTARY_TYPE = 'application/vnd.cncf.notary.signature'
@@ -31,7 +39,7 @@ export interface NotaryImage {
 
 /**
  * Finds Notary Project signatures among an image's referrers and checks them as Kyverno does: at
- * level `strict`, with trusted identities `*`. Unlike in Kyverno, the attestor decides whether
+ * level `strict`. Unlike in Kyverno, the attestor can name trusted identities, and decides whether
  * revocation is checked.
  */
 export function notaryLayout(
@@ -50,25 +58,59 @@ export function notaryLayout(
   }
 }
 
+/** Verifies the signatures of an image. */
+export async function verifyNotaryImage(
+  attestor: NotaryAttestor,
+  image: NotaryImage,
+  thorough: boolean,
+): Promise<Verification> {
+  const layout = notaryLayout(attestor, image)
+  let isSignerFound = false
+  const check = async (signature: NotarySignature) => {
+    const verdict = await layout.check(signature)
+    isSignerFound ||=
+      verdict.steps?.some((step) => step.check === 'authenticity' && step.passed) ?? false
+    return verdict
+  }
+  const result = await examineLayout({ ...layout, check }, thorough)
+  const found = conclude(image.subject, [result], 'no Notary Project signature among its referrers')
+  if (found.status !== 'rejected' || isSignerFound || !hasSigningProfiles(attestor)) return found
+  // The hint comes first, because long warnings are cut.
+  return { ...found, reason: `${NOT_YET_SIGNED}: ${found.reason}` }
+}
+
 async function revocationOf(
-  { revocation: mode = 'skip' }: NotaryAttestor,
+  attestor: NotaryAttestor,
   { context }: RegistrySession,
   load: RevocationLoader | undefined,
 ): Promise<RevocationPolicy> {
+  const { revocation: mode = 'skip' } = attestor
   if (mode === 'skip') return { mode }
-  if (load !== undefined) return { mode, source: await load(context) }
+  const awsSigner = load?.awsSigner
+  if (!hasSigningProfiles(attestor)) {
+    if (load !== undefined) return { mode, source: await load(context) }
+  } else if (awsSigner !== undefined) {
+    return {
+      mode: 'aws-signer',
+      listRevoked: (query) => context.limit(() => awsSigner(query, context.signal)),
+    }
+  }
   throw new AdmissionError('CONFIG_INVALID', 'revocation checking is not available here')
 }
 
-function policyOf({ certs, tsaCerts }: NotaryAttestor, revocation: RevocationPolicy): NotaryPolicy {
+function policyOf(attestor: NotaryAttestor, revocation: RevocationPolicy): NotaryPolicy {
+  const { certs, tsaCerts, trustedIdentities = ['*'] } = attestor
+  const roots = certificatesFromPem(certs)
   return {
     level: 'strict',
     trustStores: {
-      ca: certificatesFromPem(certs),
-      signingAuthority: [],
+      // A signing authority is believed about the time and the profile, which a CA's customer is not.
+      ...(hasSigningProfiles(attestor)
+        ? { ca: [], signingAuthority: roots.filter(isOfAwsSigner) }
+        : { ca: roots, signingAuthority: [] }),
       ...(tsaCerts === undefined ? {} : { tsa: certificatesFromPem(tsaCerts) }),
     },
-    trustedIdentities: [{ any: true }],
+    trustedIdentities: parseIdentities(trustedIdentities),
     revocation,
   }
 }

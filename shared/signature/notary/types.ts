@@ -1,7 +1,9 @@
 import type { Bytes } from '../../bytes.ts'
 import type { AdmissionError } from '../../errors.ts'
+import type { AwsSignerQuery } from '../../ports.ts'
 import type { RevocationSource } from '../revocation/types.ts'
 import type { Certificate } from '../x509/certificate.ts'
+import type { SigningJob } from './aws-signer.ts'
 import type { TrustedIdentity } from './identity.ts'
 
 /** Signature algorithms of the Notary Project, by their JOSE names. */
@@ -24,6 +26,8 @@ export interface NotaryEnvelope {
   signingTime: number
   /** No longer valid after this, milliseconds since the epoch. */
   expiry?: number
+  /** Set if the envelope names AWS Signer's plugin. */
+  signingJob?: SigningJob
   /** Leaf first, as received. */
   certificates: readonly Certificate[]
   /** RFC 3161 TimeStampToken over the signature, DER. */
@@ -43,6 +47,8 @@ export type VerificationLevel = 'strict' | 'permissive' | 'audit' | 'skip'
 export type RevocationPolicy =
   | { mode: 'skip' }
   | { mode: 'softfail' | 'strict'; source: RevocationSource }
+  /** AWS Signer is asked instead of OCSP and CRLs, and an unknown status is inconclusive. */
+  | { mode: 'aws-signer'; listRevoked(query: AwsSignerQuery): Promise<readonly string[]> }
 
 /** A parsed Notary Project trust policy. */
 export interface NotaryPolicy {

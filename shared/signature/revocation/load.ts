@@ -1,17 +1,26 @@
+import type { AwsSignerPort } from '../../ports.ts'
 import type { CallContext } from '../../registry/fetch.ts'
 import type { RevocationOptions } from './lookup.ts'
 import type { RevocationSource } from './types.ts'
 
-/** Returns the `RevocationSource` of a review. */
-export type RevocationLoader = (review: CallContext) => Promise<RevocationSource>
+export interface RevocationLoader {
+  /** Returns the `RevocationSource` of a review. */
+  (review: CallContext): Promise<RevocationSource>
+  /** What is asked instead about signatures of AWS Signer. */
+  awsSigner?: AwsSignerPort | undefined
+}
 
 /** An instance's loader, which imports the OCSP and CRL code on first use. */
-export function revocationLoader(options: RevocationOptions): RevocationLoader {
+export function revocationLoader({
+  awsSigner,
+  ...options
+}: RevocationOptions & Pick<RevocationLoader, 'awsSigner'>): RevocationLoader {
   let sourceFor: ((review: CallContext) => RevocationSource) | undefined
-  return async (review) => {
+  const load = async (review: CallContext) => {
     const { createRevocation } = await import('./lookup.ts')
     // Concurrent reviews share the first instance, and so its cache.
     sourceFor ??= createRevocation(options)
     return sourceFor(review)
   }
+  return Object.assign(load, { awsSigner })
 }

@@ -3,6 +3,7 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { countersign } from '#test/cli/harness.ts'
+import { AWS_ROOT } from '#test/fakes/aws-signer.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { clusterPolicy, connaisseur, imagePolicy, migrated, scratch, yamlOf } from './world.ts'
 
@@ -203,6 +204,13 @@ test.each<[string, object, string[]]>([
 ])('%s leaves nothing to tell', async (_, document, names) => {
   const { notes, policies } = await migrated([document])
   expect([notes, policies.map(({ name }) => name)]).toEqual([[], names])
+})
+
+test("AWS Signer's root, which has no profile in the source, fails closed and says what to add", async () => {
+  const source = entry({ certificates: { cert: pemOf(AWS_ROOT) } }, { type: 'Notary' })
+  const { text, admits } = await migrated([source])
+  expect(text).toContain('countersign.dev/notary-identities')
+  expect(await admits([{ image: 'nginx' }])).toEqual([false])
 })
 
 test('a Policy stays in its namespace', async () => {

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isTrustedIdentity } from '#shared/signature/notary/identity.ts'
+import { parseIdentities } from '#shared/signature/notary/parse-identities.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { type Attributes, mint } from '#test/fakes/pki.ts'
-import { parseIdentities } from './identities.ts'
 
 const subjectOf = (subject: Attributes) => parseCertificate(mint({ subject }).der).subject
 const BASE: Attributes = [
@@ -36,8 +36,11 @@ describe('trusted identities', () => {
       texts: ['*', 'x509.subject: C=US, ST=WA, O=A'],
       message: '* stands for everybody and must be alone',
     },
-    { texts: ['C=US, ST=WA, O=A'], message: 'expected * or x509.subject: …' },
-    { texts: [''], message: 'expected * or x509.subject: …' },
+    {
+      texts: ['C=US, ST=WA, O=A'],
+      message: "expected * or x509.subject: …, or a signing profile's ARN",
+    },
+    { texts: [''], message: "expected * or x509.subject: …, or a signing profile's ARN" },
     { texts: ['x509.subject: C=US, O=A'], message: 'C, ST, O are needed' },
     { texts: ['x509.subject:'], message: 'C, ST, O are needed' },
     { texts: ['x509.subject: C=US, ST=WA, O=A, O=B'], message: 'O occurs twice' },

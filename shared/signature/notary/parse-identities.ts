@@ -1,9 +1,10 @@
-import { fromHex, fromUtf8 } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import type { TrustedIdentity } from '#shared/signature/notary/identity.ts'
-import { ATTRIBUTE_NAMES } from '#shared/signature/x509/name.ts'
+import { fromHex, fromUtf8 } from '../../bytes.ts'
+import { AdmissionError } from '../../errors.ts'
+import { ATTRIBUTE_NAMES } from '../x509/name.ts'
+import { parseSigningProfile } from './aws-signer.ts'
+import type { TrustedIdentity } from './identity.ts'
 
-/** Identities of one trust policy, and the characters of one. */
+/** Identities of one attestor, and the characters of one: every signature is compared with all. */
 const MAX_TRUSTED_IDENTITIES = 100
 const MAX_IDENTITY_CHARS = 2048
 
@@ -17,8 +18,9 @@ const TYPES: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * The identities a trust policy names: `*` alone, or `x509.subject: C=US, ST=WA, O=Example` with at
- * least C, ST and O. Throws `POLICY_INVALID` for an empty list and anything ambiguous.
+ * Parses identities as a trust policy names them: `*` alone, `x509.subject: C=US, ST=WA, O=Example`
+ * with at least C, ST and O, or the ARN of a signing profile of AWS Signer. Throws `POLICY_INVALID` for an
+ * empty list and anything ambiguous.
  */
 export function parseIdentities(texts: readonly string[]): readonly TrustedIdentity[] {
   if (texts.length === 0 || texts.length > MAX_TRUSTED_IDENTITIES) {
@@ -31,7 +33,15 @@ export function parseIdentities(texts: readonly string[]): readonly TrustedIdent
 
 function parseIdentity(text: string): TrustedIdentity {
   if (text.length > MAX_IDENTITY_CHARS) throw invalid(`more than ${MAX_IDENTITY_CHARS} characters`)
-  if (!text.startsWith(PREFIX)) throw invalid(`expected * or ${PREFIX} …`)
+  if (text.startsWith('arn:')) {
+    const profile = parseSigningProfile(text)
+    if (profile !== undefined) return { any: false, profile }
+    throw invalid(
+      'expected arn:aws:signer:REGION:ACCOUNT:/signing-profiles/NAME, with or without /VERSION',
+    )
+  }
+  if (!text.startsWith(PREFIX))
+    throw invalid(`expected * or ${PREFIX} …, or a signing profile's ARN`)
   const subject = new Map<string, string>()
   for (const part of splitUnescaped(text.slice(PREFIX.length))) {
     const at = part.indexOf('=')
