@@ -42,6 +42,7 @@ const PURPOSES = {
     actions: ['kms:GetPublicKey'],
     isFor: verifies,
   },
+  'signer-revocation': { policy: ['Signer', 'signer-revocation'] },
   'registry-login': {
     policy: ['Registry', 'registry'],
     toggle: 'registries',

@@ -1,7 +1,8 @@
 import { listKeyReferences } from '#cli/common/pin-keys.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
-import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
+import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'
 import { formatArn, OWN, sortDistinct } from './arns.ts'
 import { allowAzureLogins } from './azure.ts'
 import { allowKeys, findFetchedKeys } from './keys.ts'
@@ -22,9 +23,17 @@ export function allowVerifying(config: Config, policies: readonly CompiledPolicy
   const references = [...policies.flatMap(listKeyReferences), ...(config.kms.additionalKeys ?? [])]
   return [
     ...allowPublicKeys('signing-keys', references, config),
+    ...allowAwsSigner(policies),
     ...allowRegistries(config),
     ...allowAzureLogins(config),
   ]
+}
+
+/** The call only reads. It names a job, whose ARN is not known ahead and may be another account's. */
+function allowAwsSigner(policies: readonly CompiledPolicy[]): Permission[] {
+  if (!policies.some(({ attestors }) => attestors.map(getDraft).some(asksAwsSigner))) return []
+  const actions = ['signer:GetRevocationStatus']
+  return [{ purpose: 'signer-revocation', actions, conditions: [], resources: ['*'] }]
 }
 
 /** Listing the bucket is not allowed, so a missing policy bundle is reported as access denied. */

@@ -37,6 +37,7 @@ export interface FunctionRequirements {
 export type Purpose =
   | 'sealing-key'
   | 'signing-keys'
+  | 'signer-revocation'
   | 'policy-key'
   | 'policy-bundle'
   | 'registry-login'

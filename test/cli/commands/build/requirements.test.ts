@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { describeRequirements } from '#cli/commands/build/requirements/describe.ts'
 import type { FunctionName, Purpose } from '#cli/commands/build/requirements/types.ts'
+import { notaryPolicy } from '#test/fakes/aws-signer.ts'
 import { describeProject, listGrants, load } from './grants.ts'
 import { ACCOUNT, ECR, KEY_ID, type Project } from './project.ts'
 
@@ -114,6 +115,28 @@ test.each([
     )
   },
 )
+
+test.each<[string, object | undefined, string[]]>([
+  ['a signing profile', notaryPolicy(), ['signer:GetRevocationStatus *']],
+  [
+    'one whose root is from an expression',
+    notaryPolicy({ notary: { certs: { expression: "'x'" } } }),
+    ['signer:GetRevocationStatus *'],
+  ],
+  [
+    'one without revocation',
+    notaryPolicy({ annotations: { 'countersign.dev/notary-revocation': 'skip' } }),
+    [],
+  ],
+  ['no signing profile', undefined, []],
+])('AWS Signer may be called only if a policy asks it: %s', async (_, policy, grants) => {
+  const project = policy
+    ? { policies: {}, files: { 'policies/signer.yaml': JSON.stringify(policy) } }
+    : {}
+  for (const name of ['mutate', 'validate'] as const) {
+    expect(await listGrants(project, /signer-revocation/, name)).toEqual(grants)
+  }
+})
 
 const LOGIN = 'ecr:GetAuthorizationToken *'
 const PUBLIC_LOGIN = 'ecr-public:GetAuthorizationToken sts:GetServiceBearerToken *'
