@@ -86,6 +86,7 @@ export function listAdmissionVariables(config: Config, { seals = true } = {}): s
   const { key } = config.outcomes
   const { vault } = config.kms
   return [
+    ...getVariables(config.kms.google ?? {}),
     ...(vault === undefined ? [] : [vault.tokenEnv]),
     ...getVariables(config.kms.azure ?? {}),
     ...config.clusters.flatMap(({ api = {}, events = {} }) => [api, events].flatMap(getVariables)),

@@ -29,6 +29,7 @@ export interface Config {
     additionalKeys?: readonly string[]
     azure?: AzureLogin
     vault?: { address: string; tokenEnv: string; mount: string; namespace?: string }
+    google?: GoogleKms
     /** Added by `--pin-keys`. Never present in the config file. */
     pinned?: PinnedKeys
   }
@@ -213,7 +214,7 @@ export type CredentialSource =
   | { kind: 'basic'; host: string; usernameEnv: string; passwordEnv: string; tokenHost?: string }
   | { kind: 'docker-config'; dockerConfigEnv: string }
   | ({ kind: 'amazon'; pullThroughCaches?: readonly string[] } & OwnHosts)
-  | ({ kind: 'google'; serviceAccountKeyEnv: string } & OwnHosts)
+  | ({ kind: 'google' } & GoogleLogin & OwnHosts)
   | ({ kind: 'azure' } & AzureLogin & OwnHosts)
   | ({ kind: 'github'; tokenEnv: string } & OwnHosts)
 
@@ -233,6 +234,21 @@ export interface AzureLogin {
 /** Restricts a provider to these registries. Absent means all that it operates. */
 interface OwnHosts {
   hosts?: readonly string[]
+}
+
+/** It has at most one of the first three. With none, application default credentials are used. */
+export interface GoogleLogin {
+  serviceAccountKeyEnv?: string
+  /** `projects/…/providers/…`, which trusts the AWS role. */
+  workloadIdentityProvider?: string
+  metadataServer?: boolean
+  /** The address of a service account. */
+  impersonate?: string
+}
+
+export interface GoogleKms extends GoogleLogin {
+  /** An origin. The global endpoint when absent. */
+  endpoint?: string
 }
 
 /** A pull secret that policies may name. */

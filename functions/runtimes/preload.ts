@@ -92,6 +92,13 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
       registries.credentials.some(({ kind }) => kind === 'amazon'),
       () => import('#functions/adapters/registry-credentials/amazon.ts'),
     ],
+    [kms.google !== undefined, () => import('#functions/adapters/kms/google/keys.ts')],
+    [
+      [kms.google ?? {}, ...registries.credentials].some(
+        (each) => 'workloadIdentityProvider' in each,
+      ),
+      () => import('#functions/adapters/google/aws-identity.ts'),
+    ],
   ]
 }
 

@@ -1,4 +1,4 @@
-import { type KeyObject, randomBytes, verify } from 'node:crypto'
+import { type KeyObject, randomBytes } from 'node:crypto'
 import { createServer, type IncomingMessage } from 'node:http'
 import { InjectedFailures } from '#cli/emulators/registry/failures.ts'
 import { answer, type RegistryReply } from '#cli/emulators/registry/routes.ts'
@@ -6,6 +6,7 @@ import type { RecordedRequest } from '#cli/emulators/registry/server.ts'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { type AzureAccount, FakeEntra } from './azure/entra.ts'
 import { FakeKeyVault } from './azure/key-vault.ts'
+import { checkAssertion } from './google/assertion.ts'
 import { checkSignature, type SigningCaller } from './sigv4-check.ts'
 
 /** The accounts that the fake providers accept. */
@@ -131,31 +132,8 @@ function ecr(call: Call, { accounts, logins, now }: Setup): Answer {
 
 /** The JWT bearer grant of Google's OAuth 2 endpoint. */
 function google({ body }: Call, { accounts, logins, now }: Setup): Answer {
-  const refuse = { status: 400, body: { error: 'invalid_grant', error_description: body } }
-  const form = new URLSearchParams(body)
-  if (form.get('grant_type') !== 'urn:ietf:params:oauth:grant-type:jwt-bearer') return refuse
-  const [head = '', claims = '', signature = ''] = (form.get('assertion') ?? '').split('.')
-  const { keyId, publicKey, email } = accounts.google
-  const [{ alg, kid }, { iss, aud, iat, exp, scope }] = [head, claims].map(decoded) as [
-    Record<string, unknown>,
-    Record<string, unknown>,
-  ]
-  const isRight =
-    alg === 'RS256' &&
-    kid === keyId &&
-    iss === email &&
-    aud === 'https://oauth2.googleapis.com/token' &&
-    typeof scope === 'string' &&
-    Math.abs(Number(iat) * 1000 - now()) < 1000 &&
-    Number(exp) > Number(iat) &&
-    Number(exp) <= Number(iat) + 3600 &&
-    verify(
-      'sha256',
-      Buffer.from(`${head}.${claims}`),
-      publicKey,
-      Buffer.from(signature, 'base64url'),
-    )
-  if (!isRight) return refuse
+  if (checkAssertion(new URLSearchParams(body), accounts.google, now()) === undefined)
+    return { status: 400, body: { error: 'invalid_grant', error_description: body } }
   return { status: 200, body: { access_token: logins.google, expires_in: 3599 } }
 }
 
@@ -163,13 +141,4 @@ function toReply(method: string, { status, body }: Answer): RegistryReply {
   const reply = method === 'POST' ? { status, body } : { status: 405, body: {} }
   const headers = { 'content-type': 'application/json' }
   return { status: reply.status, headers, body: Buffer.from(JSON.stringify(reply.body)) }
-}
-
-/** The JSON of a part of a JWT, or an empty object. */
-function decoded(part: string): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(Buffer.from(part, 'base64url').toString()))
-  } catch {
-    return {}
-  }
 }

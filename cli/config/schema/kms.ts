@@ -1,5 +1,6 @@
 import * as z from 'zod'
 import { AZURE_LOGIN } from './azure.ts'
+import { GOOGLE_KMS } from './google.ts'
 import { AWS_REGION, ENV_NAME, KMS_KEY, ORIGIN, set, text } from './values.ts'
 
 /** A path segment other than `.` and `..`. */
@@ -45,5 +46,8 @@ export const KMS = z.strictObject({
   ),
   vault: VAULT.exactOptional().describe(
     'The HashiCorp Vault or OpenBao server for hashivault:// and openbao:// keys.',
+  ),
+  google: GOOGLE_KMS.exactOptional().describe(
+    'The login for gcpkms:// keys. Defaults to application default credentials.',
   ),
 })

@@ -2,6 +2,7 @@ import * as z from 'zod'
 import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import { checkAzureProof, describeAzureOptions } from './azure.ts'
+import { checkGoogleLogin, describeGoogleLogin } from './google.ts'
 import {
   checkFields,
   checkFieldsOfKind,
@@ -20,6 +21,7 @@ import {
 const MAX_TAG_TTL_MS = 60_000
 
 const PROVIDER = z.enum(['amazon', 'azure', 'google', 'github'])
+const GOOGLE_LOGIN = describeGoogleLogin('google: ')
 const OPTIONAL_ENV = ENV_NAME.exactOptional()
 
 const AZURE_OPTIONS = describeAzureOptions('azure: ')
@@ -46,7 +48,7 @@ const CREDENTIAL = either(
       'Environment variable with a docker config.json (or .dockerconfigjson).',
     ),
     provider: PROVIDER.exactOptional().describe(
-      "Log in through a cloud: amazon (ECR, with the function's role), google (service account key), azure (an application) or github (token).",
+      "Log in through a cloud: amazon (ECR, with the function's role), google (a workload or service account), azure (an application) or github (token).",
     ),
     hosts: set(HOST)
       .min(1)
@@ -60,9 +62,7 @@ const CREDENTIAL = either(
       .describe(
         "amazon: ECR pull-through caches that the functions' roles may fill, as host/prefix. A host alone is a cache without a prefix.",
       ),
-    serviceAccountKeyEnv: OPTIONAL_ENV.describe(
-      "google: variable that holds the JSON of a service account's key.",
-    ),
+    ...GOOGLE_LOGIN,
     tenantEnv: OPTIONAL_ENV.describe('azure: variable with the directory (tenant) ID.'),
     clientIdEnv: OPTIONAL_ENV.describe('azure: variable with the application ID.'),
     ...AZURE_OPTIONS,
@@ -73,7 +73,7 @@ const CREDENTIAL = either(
 /** The required fields of each provider. `provider` and `hosts` are common to all. */
 const PROVIDER_FIELDS = {
   amazon: [],
-  google: ['serviceAccountKeyEnv'],
+  google: [],
   azure: ['tenantEnv', 'clientIdEnv'],
   github: ['tokenEnv'],
 }
@@ -87,6 +87,7 @@ function checkProvider(fields: Record<string, unknown>): Issue[] {
     'provider',
     'hosts',
     ...required,
+    ...(provider === 'google' ? Object.keys(GOOGLE_LOGIN) : []),
     ...(provider === 'amazon' ? ['pullThroughCaches'] : []),
     ...(provider === 'azure' ? Object.keys(AZURE_OPTIONS) : []),
   ]
@@ -95,6 +96,7 @@ function checkProvider(fields: Record<string, unknown>): Issue[] {
   const hosts: unknown[] = Array.isArray(fields.hosts) ? fields.hosts : []
   return [
     ...checkFieldsOfKind(`provider: ${provider}`, fields, { known, required }),
+    ...(provider === 'google' ? checkGoogleLogin(fields) : []),
     ...hosts.flatMap((host, index) =>
       typeof host === 'string' && !isHostOf(provider, host, cloud)
         ? [

@@ -1,5 +1,4 @@
 import type { Config } from '#functions/deployment/config.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import type { CloudKey, CloudKeyPort } from '#shared/ports.ts'
 import type { Platform } from '../ports.ts'
 import type { AzurePlatform } from './azure/login.ts'
@@ -12,17 +11,18 @@ export type CloudPlatform = Pick<Platform, 'env' | 'secrets' | 'fetch' | 'now'> 
 type Loader = (kms: CloudSettings, platform: CloudPlatform) => Promise<CloudKeyPort>
 
 /** Each adapter is imported on first use, and is given only the keys of its own service. */
-const LOADERS: Partial<Record<CloudKey['service'], Loader>> = {
+const LOADERS: Readonly<Record<CloudKey['service'], Loader>> = {
   azure: async ({ azure }, platform) =>
     (await import('./azure/keys.ts')).createAzureKeys(azure, platform),
+  google: async (kms, platform) =>
+    (await import('./google/keys.ts')).createGoogleKms(kms.google ?? {}, platform),
 }
 
 /** One port for the keys of Azure Key Vault and Google Cloud KMS. */
 export function createCloudKeys(kms: CloudSettings, platform: CloudPlatform): CloudKeyPort {
   const ports = new Map<string, CloudKeyPort>()
   const load = async ({ service }: CloudKey) => {
-    const loaded = ports.get(service) ?? (await LOADERS[service]?.(kms, platform))
-    if (loaded === undefined) throw new AdmissionError('CONFIG_INVALID', `no client for ${service}`)
+    const loaded = ports.get(service) ?? (await LOADERS[service](kms, platform))
     // Calls that loaded at the same time share the first adapter, and so its token.
     const port = ports.get(service) ?? loaded
     ports.set(service, port)

@@ -76,14 +76,15 @@ function read(body: Uint8Array, what: string): JsonObject | undefined {
 }
 
 /**
- * The error code in an OAuth 2 (`error`) or registry (`errors`) response. Free text
- * could contain anything and is omitted.
+ * The error code in an OAuth 2 (`error`), Google API (`error.status`) or registry (`errors`)
+ * response. Free text could contain anything and is omitted.
  */
 function getError(answer: JsonObject): string {
   const errors = getOwn(answer, 'errors')
   const first =
     Array.isArray(errors) && isJsonObject(errors[0]) ? getOwn(errors[0], 'code') : undefined
-  const found = getOwn(answer, 'error') ?? first
+  const error = getOwn(answer, 'error')
+  const found = (isJsonObject(error) ? getOwn(error, 'status') : error) ?? first
   const code = typeof found === 'string' ? found : ''
   return /^[A-Za-z_]{1,60}$/.test(code) ? code : ''
 }

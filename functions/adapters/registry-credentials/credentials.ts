@@ -135,10 +135,9 @@ function createProviders(sources: readonly ProviderSource[], platform: Platform)
           return api.service === 'ecr-public' ? login.catch(anonymousAt(host)) : login
         }
         case 'google': {
-          const { getGoogleCredentials } = await import('./google.ts')
-          const variable = source.serviceAccountKeyEnv
-          const key = await read(variable)
-          return cached(key, () => getGoogleCredentials({ call, now, key, variable }, signal))
+          const { logInToGoogle } = await import('../google/login.ts')
+          const request = { use: 'registry', platform, cache, read, signal } as const
+          return basic('oauth2accesstoken', (await logInToGoogle(source, request)).token)
         }
         case 'azure': {
           const { getAzureCredentials } = await import('./azure.ts')

@@ -49,7 +49,9 @@ const HOSTS: Readonly<Record<CloudProvider, (host: string, cloud: AzureCloudName
   // Only the login's own cloud is matched, so that its token is never sent to another.
   azure: (host, cloud) => ACR.exec(host)?.[1] === ACR_DOMAINS[cloud],
   google: (host) =>
-    /^(?:[a-z0-9][a-z0-9-]{0,50}-docker\.pkg\.dev|(?:[a-z0-9-]{1,63}\.)?gcr\.io)$/.test(host),
+    /^(?:[a-z0-9][a-z0-9-]{0,50}-docker\.pkg\.dev|docker\.[a-z0-9-]{1,50}\.rep\.pkg\.dev|(?:[a-z0-9-]{1,63}\.)?gcr\.io)$/.test(
+      host,
+    ),
   github: (host) => host === 'ghcr.io',
 }
 

@@ -33,6 +33,20 @@ describe('kms of the config', () => {
     })
   })
 
+  test.each([
+    { endpoint: 'https://cloudkms.storage.googleapis.com' },
+    { endpoint: 'http://cloudkms.googleapis.com' },
+    { impersonate: 'a@shop.iam.gserviceaccount.com/../b' },
+    { workloadIdentityProvider: 'pool' },
+  ])('refuses %j for Google', (google) => {
+    expect(errorsOf(configWith({ google }))).toEqual([`kms.google.${Object.keys(google)}`])
+  })
+
+  test("needs the variable with Google's key", () => {
+    const config = parseConfig(configWith({ google: { serviceAccountKeyEnv: 'KEY' } }))
+    expect(findMissingVariables(config, { SEAL: 's' })).toEqual(['KEY'])
+  })
+
   test('keeps what it says', () => {
     const kms = {
       region: 'eu-central-1',

@@ -90,8 +90,14 @@ describe('registries in the config', () => {
       registries: { credentials: [azure, { provider: 'google' }, { provider: 'github' }] },
       errors: [
         'registries.credentials[0]: give either clientSecretEnv, or tokenFileEnv, or awsRole',
-        'registries.credentials[1].serviceAccountKeyEnv: is required by provider: google',
         'registries.credentials[2].tokenEnv: is required by provider: github',
+      ],
+    },
+    {
+      name: 'two ways to log in to Google',
+      registries: { credentials: [{ ...GOOGLE_ENTRY, metadataServer: true }] },
+      errors: [
+        'registries.credentials[0].metadataServer: cannot be combined with serviceAccountKeyEnv',
       ],
     },
     {

@@ -5,6 +5,7 @@ import { policyKey } from '#shared/policy/types.ts'
 import { partitionOf } from '#shared/signature/keys/kms-reference.ts'
 import { listAzureLogins } from '../requirements/azure.ts'
 import { findFetchedKeys } from '../requirements/keys.ts'
+import { findGoogleErrors } from './google.ts'
 import { listClusters, type Selection } from './selection.ts'
 
 /** What neither Lambda nor Workers can serve. */
@@ -13,6 +14,7 @@ export function findCommonErrors(selection: Selection): Diagnostic[] {
     ...findPaths(selection),
     ...findOtherPartitions(selection),
     ...findAzureTokenFiles(selection),
+    ...findGoogleErrors(selection),
   ]
 }
 

@@ -63,6 +63,17 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
     },
     both: ['kms.azure.tokenFileEnv: only a server'],
   },
+  {
+    name: 'logins to Google that only a server has',
+    config: {
+      kms: { region: 'eu-west-1', google: { metadataServer: true } },
+      registries: { credentials: [{ provider: 'google' }] },
+    },
+    both: [
+      "kms.google: only a server has Google's metadata server",
+      'registries.credentials[0]: only a server has application default credentials',
+    ],
+  },
   { name: 'a policy bundle in R2', config: R2, lambda: ['policyBundle.r2: only a Worker'] },
   {
     name: 'private CAs',

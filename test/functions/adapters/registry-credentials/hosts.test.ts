@@ -17,6 +17,7 @@ const HOSTS = [
   'public.ecr.aws',
   'ecr-public.aws.com',
   'europe-docker.pkg.dev',
+  'docker.me-central2.rep.pkg.dev',
   'eu.gcr.io',
   'shop.azurecr.io',
   'shop.westeurope.geo.azurecr.io',

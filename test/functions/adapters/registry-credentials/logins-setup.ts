@@ -55,16 +55,20 @@ export const REGISTRIES = [
     auth: ({ ecr }: Internet['clouds']['logins']) =>
       ({ kind: 'bearer', username: 'AWS', password: ecr }) as const,
   })),
-  ...['europe-docker.pkg.dev', 'europe-west1-docker.pkg.dev', 'gcr.io', 'eu.gcr.io'].map(
-    (host) => ({
-      name: host,
-      host,
-      entry: GOOGLE_ENTRY,
-      asks: ['oauth2.googleapis.com/token'],
-      auth: ({ google }: Internet['clouds']['logins']) =>
-        ({ kind: 'bearer', username: 'oauth2accesstoken', password: google }) as const,
-    }),
-  ),
+  ...[
+    'europe-docker.pkg.dev',
+    'europe-west1-docker.pkg.dev',
+    'docker.europe-west3.rep.pkg.dev',
+    'gcr.io',
+    'eu.gcr.io',
+  ].map((host) => ({
+    name: host,
+    host,
+    entry: GOOGLE_ENTRY,
+    asks: ['oauth2.googleapis.com/token'],
+    auth: ({ google }: Internet['clouds']['logins']) =>
+      ({ kind: 'bearer', username: 'oauth2accesstoken', password: google }) as const,
+  })),
   ...['shop.azurecr.io', 'shop.westeurope.geo.azurecr.io'].map((host) => ({
     name: host,
     host,

@@ -295,14 +295,14 @@ describe('a provider that gives no credentials', () => {
     },
     { name: 'a key of another universe', key: googleKey({ universe_domain: 'evil.example' }) },
     {
-      name: 'workload identity federation',
+      name: 'federation with a token from a URL',
       key: JSON.stringify({ type: 'external_account', credential_source: { url: 's3cr3t' } }),
-      says: 'workload identity federation, which needs a metadata server or a token file; functions have neither',
+      says: 'has a credential_source that is neither a file nor AWS',
     },
     {
-      name: 'the credentials of a person',
+      name: "a part of a user's credentials",
       key: JSON.stringify({ type: 'authorized_user', refresh_token: 's3cr3t' }),
-      says: 'a user account; use a service account',
+      says: 'has no client_id',
     },
   ])('because of $name, which it does not repeat', async ({ key, says = '' }) => {
     const internet = await startInternet()

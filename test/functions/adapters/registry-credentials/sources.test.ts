@@ -221,7 +221,7 @@ describe('a secret', () => {
       case base64(`AWS:${logins.ecr}`):
         return /^((public\.ecr\.aws|ecr-public\.aws\.com)\/token$|\d{12}\.dkr[.-]ecr)/
       case base64(`oauth2accesstoken:${logins.google}`):
-        return /^([a-z0-9-]+-docker\.pkg\.dev|([a-z]+\.)?gcr\.io)\/token$/
+        return /^([a-z0-9-]+-docker\.pkg\.dev|docker\.[a-z0-9-]+\.rep\.pkg\.dev|([a-z]+\.)?gcr\.io)\/token$/
       case base64(`countersign:${GITHUB_TOKEN}`):
         return /^ghcr\.io\/token$/
       default:
@@ -271,6 +271,8 @@ describe('a secret', () => {
     'evil-docker.pkg.dev.example',
     'x.europe-docker.pkg.dev',
     'europe-npm.pkg.dev',
+    'npm.europe-west3.rep.pkg.dev',
+    'docker.a.b.rep.pkg.dev',
     'shop.azurecr.io.evil.example',
     'evilazurecr.io',
     'a.shop.azurecr.io',

@@ -1,0 +1,51 @@
+import { AdmissionError } from '#shared/errors.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
+import type { FetchPort } from '#shared/ports.ts'
+import { createAddressPolicy } from '#shared/registry/address.ts'
+import { createGuardedFetch } from '#shared/registry/fetch.ts'
+import { parseJsonObject } from '#shared/registry/json-object.ts'
+
+export const METADATA_HOST = 'metadata.google.internal'
+
+/**
+ * Asks the metadata server of GKE, Cloud Run or Compute Engine for the workload's token. Throws
+ * like a CloudCall.
+ */
+export async function askMetadataServer(
+  host: string,
+  scopes: readonly string[],
+  options: { fetch: FetchPort; now: () => number },
+  signal: AbortSignal,
+): Promise<JsonObject> {
+  const addresses = createAddressPolicy({ plainHttpHosts: [host] })
+  const url = new URL(
+    'computeMetadata/v1/instance/service-accounts/default/token',
+    addresses.baseUrl(host),
+  )
+  url.searchParams.set('scopes', scopes.join(','))
+  const callTimeoutMs = REGISTRY_CALL_TIMEOUT_MS
+  const fetch = createGuardedFetch({ ...options, random: Math.random, addresses, callTimeoutMs })
+  const { status, headers, body } = await fetch(
+    {
+      url,
+      headers: { 'metadata-flavor': 'Google' },
+      maxBytes: MAX_TOKEN_BYTES,
+      staysOnOrigin: true,
+    },
+    { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
+  )
+  const what = `Google's metadata server at ${host}`
+  if (status >= 400) {
+    const advice = 'check that the workload has a service account, or workload identity on GKE'
+    throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what}: answered ${status}; ${advice}`)
+  }
+  if (status !== 200 || headers.get('metadata-flavor') !== 'Google')
+    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: another server answered ${status}`)
+  try {
+    return parseJsonObject(body, what)
+  } catch {
+    // Drop the cause, which quotes the body.
+    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered 200 without JSON`)
+  }
+}
