@@ -6,6 +6,9 @@ import { parse } from 'yaml'
 import { countersign } from '#test/cli/harness.ts'
 import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
 
+/** Only extensions bind a reusable workflow to its caller, and the example's README tells of this. */
+const NOT_IN_KYVERNO = { severity: 'warning', path: expect.stringMatching(/additionalExtensions$/) }
+
 const startFolder = process.cwd()
 
 afterEach(() => {
@@ -15,7 +18,7 @@ afterEach(() => {
 
 describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) => {
   const folder = path.join(ROOT, 'examples', name)
-  const blocks = blocksOf(readPage(`examples/${name}/README.md`))
+  const blocks = blocksOf(readPage(`examples/${name}/README.md`)).filter(({ output }) => output)
 
   test.each([0, 10])(
     'denies one image and admits the other as its README shows, %i years from now',
@@ -29,8 +32,8 @@ describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) =>
         codes.push(code)
       }
       expect(codes).toEqual([1, 0])
-      const lint = await countersign(['lint', '--strict'])
-      expect(lint.code, lint.out).toBe(0)
+      const { findings } = JSON.parse((await countersign(['lint', '-o', 'json'])).out)
+      expect(findings).toMatchObject(name === 'github' ? [NOT_IN_KYVERNO, NOT_IN_KYVERNO] : [])
     },
   )
 })

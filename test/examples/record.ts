@@ -6,8 +6,13 @@ import path from 'node:path'
 import { toPem } from '#cli/crypto/pem.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
-import { createAuthorityCertificate } from '#cli/emulators/sigstore/certificate.ts'
-import { toBase64 } from '#shared/bytes.ts'
+import {
+  createAuthorityCertificate,
+  encodeUsage,
+  stampCertificate,
+} from '#cli/emulators/sigstore/certificate.ts'
+import { authorityOf } from '#test/fakes/fulcio.ts'
+import { attestationOf, withoutLogs } from '#test/fakes/github.ts'
 import { mint, mintRoot, NOTARY_NAME, VALID } from '#test/fakes/pki.ts'
 import { type PublishOptions, publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
@@ -83,20 +88,37 @@ const signedOn = (branch: string): PublishOptions => {
   const issuer = 'https://token.actions.githubusercontent.com'
   return { cosign: [workflow(sigstore, subject, issuer)], layout: 'dsse' }
 }
-// The emulator's own authorities expire within weeks, which `lint` would report.
-const ca = createAuthorityCertificate({
-  subject: 'Example CA',
-  key: sigstore.ca,
-  serial: 1,
-  from: validity[0].getTime() / 1000,
-  until: validity[1].getTime() / 1000,
-})
-const trustedRoot = JSON.stringify({ ...sigstore.trustedRoot(), timestampAuthorities: [] })
-write(
-  'examples/keyless/trusted-root.json',
-  trustedRoot.replace(toBase64(sigstore.caCertificate), toBase64(ca)),
-)
+
+/** The emulator's own authorities expire within weeks, which `lint` would report. */
+function lastingRoot(instance: LocalSigstore) {
+  const life = {
+    serial: 1,
+    from: validity[0].getTime() / 1000,
+    until: validity[1].getTime() / 1000,
+  }
+  const ca = createAuthorityCertificate({ ...life, subject: 'Example CA', key: instance.ca })
+  const issuer = 'Example TSA CA'
+  const tsaRoot = createAuthorityCertificate({ ...life, subject: issuer, key: instance.tsaCa })
+  const fields = { ...life, serial: 7, issuer, subject: 'Example TSA', key: instance.tsa }
+  const tsa = stampCertificate(fields, instance.tsaCa, encodeUsage('timeStamping'), true)
+  return {
+    ...instance.trustedRoot(),
+    certificateAuthorities: [authorityOf([{ der: ca }])],
+    timestampAuthorities: [authorityOf([{ der: tsa }, { der: tsaRoot }])],
+  }
+}
+const publicRoot = JSON.stringify({ ...lastingRoot(sigstore), timestampAuthorities: [] })
+write('examples/keyless/trusted-root.json', publicRoot)
 await writeLayout('keyless', signedOn('main'), signedOn('experiment'))
+
+const github = new LocalSigstore(sigstore.signedAt)
+const attestedIn = (repository: string): PublishOptions => {
+  const reusable = 'https://github.com/example/workflows/.github/workflows/build.yml@refs/tags/v1'
+  return { attestations: [attestationOf(github, { visibility: 'private', repository, reusable })] }
+}
+write('examples/github/trust/sigstore.json', publicRoot)
+write('examples/github/trust/github.json', JSON.stringify(withoutLogs(lastingRoot(github))))
+await writeLayout('github', attestedIn('example/shop'), attestedIn('stranger/shop'))
 
 const chainOf = (name: string) => {
   const root = mintRoot({ subject: NOTARY_NAME(`${name} CA`), keyName: `${name} CA`, validity })

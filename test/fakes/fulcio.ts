@@ -119,7 +119,7 @@ export class SignerWorld extends SigstoreWorld {
 
 /** An authority as a trusted root names it. */
 export function authorityOf(
-  chain: readonly Pick<Minted, 'der'>[],
+  chain: readonly { der: Uint8Array }[],
   validFor: Json = { start: '2025-01-01T00:00:00Z' },
 ): Json {
   const certificates = chain.map((each) => ({ rawBytes: Buffer.from(each.der).toString('base64') }))

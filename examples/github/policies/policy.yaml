@@ -1,0 +1,54 @@
+# Every image must have provenance from the release workflow of one GitHub repository.
+apiVersion: policies.kyverno.io/v1
+kind: ImageValidatingPolicy
+metadata:
+  name: built-on-github
+spec:
+  validationActions: [Deny]
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [pods, pods/ephemeralcontainers]
+  matchImageReferences:
+    - glob: "*"
+  # Containers are found automatically. Image volumes must be listed.
+  images:
+    - name: volumes
+      expression: object.spec.?volumes.orValue([]).filter(v, v.?image.reference.hasValue()).map(v, v.image.reference)
+  attestors:
+    # Sigstore's public instance attests for public repositories.
+    - name: sigstore
+      cosign:
+        keyless: &build # The workflow that attests: the repository's own, or a reusable one that it calls.
+          identities:
+            - issuer: https://token.actions.githubusercontent.com
+              subject: https://github.com/example/shop/.github/workflows/release.yml@refs/heads/main
+            - issuer: https://token.actions.githubusercontent.com
+              subject: https://github.com/example/workflows/.github/workflows/build.yml@refs/tags/v1
+          # Where it ran. Without these, any caller of the reusable workflow would pass.
+          additionalExtensions:
+            # A name can pass to another owner. The ID cannot: gh api users/example --jq .id
+            sourceRepositoryOwnerIdentifier: "1234567"
+            sourceRepositoryURI: https://github.com/example/shop
+            buildConfigURI: https://github.com/example/shop/.github/workflows/release.yml@refs/heads/main
+            runnerEnvironment: github-hosted
+    # GitHub's own instance attests for private and internal repositories.
+    - name: github
+      cosign:
+        keyless: *build
+        tuf:
+          mirror: https://tuf-repo.github.com
+  attestations:
+    - name: provenance
+      intoto:
+        type: https://slsa.dev/provenance/v1
+  variables:
+    - name: images
+      expression: images.map(name, images[name]).flatten()
+  validations:
+    - expression: >-
+        variables.images.all(image,
+          verifyAttestationSignatures(image, attestations.provenance, [attestors.sigstore, attestors.github]) > 0)
+      message: image has no provenance from the release workflow
