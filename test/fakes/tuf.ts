@@ -14,12 +14,14 @@ export interface TufKey {
   privateKey: KeyObject
 }
 
-/** Overrides for publishing faulty metadata. */
+/** Overrides for publishing unusual or faulty metadata. */
 export interface Publication {
   /** Expiry times by role, RFC 3339. */
   expires?: Partial<Record<TufRole, string>>
   /** Keys that sign a role instead of its own. */
   signedBy?: Partial<Record<TufRole, TufKey>>
+  /** The custom metadata of targets, by name. */
+  custom?: Record<string, JsonValue>
   /** Versions of roles instead of the next ones. */
   versions?: Partial<Record<TufRole, number>>
 }
@@ -85,7 +87,10 @@ export class TufRepository {
 
   /** New metadata of the other three roles for these targets, and the targets. */
   publish(targets: Readonly<Record<string, Uint8Array>>, options: Publication = {}): void {
-    const described = Object.entries(targets).map(([name, bytes]) => [name, describe(bytes)])
+    const described = Object.entries(targets).map(([name, bytes]) => [
+      name,
+      { ...describe(bytes), ...(options.custom?.[name] ? { custom: options.custom[name] } : {}) },
+    ])
     for (const [name, bytes] of Object.entries(targets)) {
       this.files.set(`targets/${hexDigest(bytes)}.${name}`, bytes)
     }

@@ -10,11 +10,11 @@ import { counted } from '#shared/apiserver/display/numbers.ts'
 import { readSources } from './inputs.ts'
 import { inOrder, type MigratedPolicy, migrate } from './migration.ts'
 import type { MigrationNote, NoteLevel } from './notes.ts'
-import type { MigrationSettings } from './plan.ts'
+import type { MigrationOptions } from './plan.ts'
 import { formatNote } from './policy.ts'
 import { versionParser } from './versions.ts'
 
-interface MigrateOptions extends Omit<MigrationSettings, 'secret'> {
+interface MigrateOptions extends MigrationOptions {
   out: string
   force?: true
   dryRun?: true
@@ -118,7 +118,7 @@ function formatReport(
 
 const HELP = `
 Reads Kyverno's ClusterPolicy and Policy with verifyImages, policy-controller's ClusterImagePolicy,
-and the Helm values of Connaisseur 2 and 3. Keys are also taken from Secrets among the input.
+and the Helm values of Connaisseur 2 and 3. Keys also come from Secrets and TrustRoots in the input.
 Each policy gets a test whose expected results are those of the original.
 
 Anything that cannot be translated is reported with its file and line, here and in the policy:
@@ -130,6 +130,6 @@ Exit codes: 0 everything is migrated, 1 a part fails closed or is omitted, 2 bad
 
 Examples:
   $ countersign migrate kyverno/
-  $ kubectl get clusterimagepolicies -o yaml | countersign migrate - --unmatched deny
+  $ kubectl get clusterimagepolicies,trustroots -o yaml | countersign migrate - --unmatched deny
   $ countersign migrate values.yaml --dry-run -o json
 `

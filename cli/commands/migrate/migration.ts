@@ -7,9 +7,15 @@ import { planConnaisseur } from './connaisseur/values.ts'
 import { findSecret } from './inputs.ts'
 import { planKyverno } from './kyverno/policy.ts'
 import { type MigrationNote, type Origin, stringAt } from './notes.ts'
-import { failClosed, type MigrationSettings, type PolicyPlan } from './plan.ts'
+import {
+  failClosed,
+  type MigrationOptions,
+  type MigrationSettings,
+  type PolicyPlan,
+} from './plan.ts'
 import { writePolicy } from './policy.ts'
 import { planPolicyController } from './policy-controller/policy.ts'
+import { readTrustRoots } from './policy-controller/trust-roots.ts'
 import { TestWriter } from './tests.ts'
 
 export interface MigratedPolicy {
@@ -36,10 +42,16 @@ export interface Migration {
 /** Translates all objects. They are read together, because one may refer to another. */
 export async function migrate(
   origins: readonly Origin[],
-  options: Omit<MigrationSettings, 'secret'>,
+  options: MigrationOptions,
 ): Promise<Migration> {
-  const plans = createPlans(origins, options)
-  const load = await loadOptions()
+  const trustRoots = await readTrustRoots(origins)
+  const plans = createPlans(origins, {
+    ...options,
+    trustRoots,
+    secret: (name, namespace) => findSecret(origins, name, namespace),
+  })
+  const remotes = [...trustRoots.values()].filter((each) => 'mirror' in each)
+  const load = await loadOptions(remotes.map(({ mirror }) => mirror))
   const tests = new TestWriter()
   const policies: MigratedPolicy[] = []
   const files: Migration['files'] = []
@@ -62,15 +74,12 @@ export async function migrate(
     })
   }
   for (const [name, text] of tests.files()) files.push([`tests/${name}`, text])
+  for (const { root } of remotes) if (root !== undefined) files.push([root.file, root.text])
   const notes = [...origins, ...plans.map(({ origin }) => origin)].flatMap((each) => each.notes)
   return { policies, notes, files }
 }
 
-function createPlans(origins: readonly Origin[], options: Omit<MigrationSettings, 'secret'>) {
-  const settings: MigrationSettings = {
-    ...options,
-    secret: (name, namespace) => findSecret(origins, name, namespace),
-  }
+function createPlans(origins: readonly Origin[], settings: MigrationSettings) {
   const plans = [
     ...origins.flatMap((each) => objectPlans(each, settings)),
     ...planPolicyController(origins, settings),
@@ -143,11 +152,20 @@ function toSlug(name: string): string {
   return plain.replaceAll(/^-|-$/g, '') || 'policy'
 }
 
-/** Loads as any config would that has the key services; the notes say which those are. */
-async function loadOptions(): Promise<LoadOptions> {
+/** Loads as any config would that has the key services and mirrors; the notes say which those are. */
+async function loadOptions(mirrors: readonly string[]): Promise<LoadOptions> {
   const now = Date.now()
   const { options } = await loadTrust([], '', now)
-  return { ...options, now, kmsRegion: 'us-east-1', kmsVault: { address: 'https://vault.invalid' } }
+  // The public root stands in for those that `countersign trust` has yet to fetch.
+  const trustedRoot = (mirror = '') =>
+    options.trustedRoot(mirror === '' || mirrors.includes(mirror) ? undefined : mirror)
+  return {
+    ...options,
+    trustedRoot,
+    now,
+    kmsRegion: 'us-east-1',
+    kmsVault: { address: 'https://vault.invalid' },
+  }
 }
 
 /** Each note once, by file and position. */

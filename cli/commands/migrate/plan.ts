@@ -63,13 +63,33 @@ export interface PolicyPlan {
   examples: readonly { image: string; isAdmitted: boolean }[]
 }
 
-/** What the command line and the other input documents say. */
-export interface MigrationSettings {
+/** The lists of a Sigstore trusted root. */
+export type RootParts = Record<
+  'certificateAuthorities' | 'tlogs' | 'ctlogs' | 'timestampAuthorities',
+  readonly unknown[]
+>
+
+/** A TUF repository. The config needs `root`, which is absent for Sigstore's public instance. */
+export interface RemoteRoot {
+  mirror: string
+  root?: { file: string; text: string }
+}
+
+/** What a TrustRoot stands for, or why it cannot be used and what to do. */
+export type TrustRoot = RemoteRoot | { parts: RootParts } | { error: string }
+
+/** What the command line says. */
+export interface MigrationOptions {
   namespace?: string
   unmatched?: string
   newestAttestation?: true
   kyvernoVersion?: SourceVersion
   connaisseurVersion?: SourceVersion
+}
+
+/** What the command line and the other input documents say. */
+export interface MigrationSettings extends MigrationOptions {
+  trustRoots: ReadonlyMap<string, TrustRoot>
   /** The entries of a Secret among the input. Without a namespace, the name must be unique. */
   secret: (name: string, namespace?: string) => Readonly<Record<string, string>> | undefined
 }

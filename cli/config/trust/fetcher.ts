@@ -21,6 +21,8 @@ export interface FetcherOptions {
   /** The folder for temporary downloads. */
   folder: string
   signal: AbortSignal
+  /** Answers in place of the network. */
+  answer?: ((address: string) => Response) | undefined
   /** The HTTP error class of tuf-js, which relies on 403 or 404 to detect the newest root. */
   httpError: new (
     message: string,
@@ -32,7 +34,12 @@ export interface FetcherOptions {
  * A fetcher that stops at the length tuf-js allows, or after `TUF_DOWNLOAD_MS`. A target's declared
  * length is capped at `MAX_TRUSTED_ROOT_BYTES`.
  */
-export function createFetcher({ folder, signal, httpError }: FetcherOptions): MirrorFetcher {
+export function createFetcher({
+  folder,
+  signal,
+  answer,
+  httpError,
+}: FetcherOptions): MirrorFetcher {
   const fetcher: MirrorFetcher = {
     downloadBytes: async (url, maxLength) => Buffer.from(await download(url, maxLength)),
     async downloadFile(url, maxLength, handler) {
@@ -47,7 +54,8 @@ export function createFetcher({ folder, signal, httpError }: FetcherOptions): Mi
     if (!response.ok) throw refused(name, response.status)
     return attempt(name, () => readUpTo(response, maxLength, name))
   }
-  const get = (address: string) =>
+  const get = async (address: string) =>
+    answer?.(address) ??
     fetch(address, { signal: AbortSignal.any([signal, AbortSignal.timeout(TUF_DOWNLOAD_MS)]) })
   const attempt = async <T>(name: string, work: () => Promise<T>): Promise<T> => {
     try {

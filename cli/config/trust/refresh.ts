@@ -5,7 +5,9 @@ import type { Updater } from 'tuf-js'
 import { readBytesIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { createFetcher, type MirrorFetcher } from './fetcher.ts'
+import { decodeJson, isRecord } from '#shared/json.ts'
+import { dig } from '#shared/signature/untrusted.ts'
+import { createFetcher, type FetcherOptions, type MirrorFetcher } from './fetcher.ts'
 import { metadataFolder, type RepositoryState, ROLES, readState } from './metadata.ts'
 import { TRUSTED_ROOT } from './seed.ts'
 
@@ -49,11 +51,39 @@ export function fetchTargets(
   names: readonly string[],
 ): Promise<Uint8Array[]> {
   return withTempFolder(async (scratch) => {
-    const targets = await download(scratch, request, names)
+    const targets = await download(scratch, request, async () => names)
     if (Array.isArray(targets)) return targets
     const code = targets.status === 'refused' ? 'HTTP_REFUSED' : 'HTTP_UNAVAILABLE'
     const message = `the TUF repository ${request.mirror} is ${targets.status}: ${targets.reason}`
     throw new AdmissionError(code, message)
+  })
+}
+
+/**
+ * Targets of a repository in memory, verified through TUF from the given root. `read` takes a path
+ * from `/`, and `choose` the verified metadata by name. Throws `CONFIG_INVALID`.
+ */
+export function readTargets(
+  root: Uint8Array,
+  read: (file: string) => Uint8Array | undefined,
+  choose: (listed: Record<string, unknown>) => readonly string[],
+): Promise<{ name: string; metadata: unknown; bytes: Uint8Array }[]> {
+  const answer = (address: string) => {
+    const bytes = read(decodeURIComponent(new URL(address).pathname))
+    return new Response(bytes && new Uint8Array(bytes), { status: bytes ? 200 : 404 })
+  }
+  const request = { mirror: 'memory://repository', root, answer, signal: AbortSignal.any([]) }
+  return withTempFolder(async (scratch) => {
+    let chosen: { name: string; metadata: unknown }[] = []
+    const targets = await download(scratch, request, async () => {
+      const verified = decodeJson(await readFile(path.join(scratch, 'targets.json')))
+      const listed = dig(verified, 'signed', 'targets')
+      if (isRecord(listed))
+        chosen = choose(listed).map((name) => ({ name, metadata: listed[name] }))
+      return chosen.map(({ name }) => name)
+    })
+    if (!Array.isArray(targets)) throw new AdmissionError('CONFIG_INVALID', targets.reason)
+    return chosen.map((each, index) => ({ ...each, bytes: targets[index] ?? new Uint8Array() }))
   })
 }
 
@@ -68,20 +98,20 @@ async function withTempFolder<T>(work: (scratch: string) => Promise<T>): Promise
 
 async function download(
   scratch: string,
-  { mirror, root, signal }: Omit<RefreshRequest, 'file'>,
-  names: readonly string[],
+  { mirror, root, signal, answer }: Omit<RefreshRequest, 'file'> & Pick<FetcherOptions, 'answer'>,
+  getNames: () => Promise<readonly string[]>,
 ): Promise<Uint8Array[] | Failure> {
   await mkdir(path.join(scratch, 'targets'))
   await writeFile(path.join(scratch, 'root.json'), root)
   // Both are large, and few commands need them.
   const { Updater } = await import('tuf-js')
   const { DownloadHTTPError } = await import('tuf-js/dist/error.js')
-  const fetcher = createFetcher({ folder: scratch, signal, httpError: DownloadHTTPError })
+  const fetcher = createFetcher({ folder: scratch, signal, answer, httpError: DownloadHTTPError })
   const updater = createUpdater(Updater, { scratch, mirror, fetcher })
   try {
     await updater.refresh()
     const targets: Uint8Array[] = []
-    for (const name of names) targets.push(await resolveTarget(updater, name))
+    for (const name of await getNames()) targets.push(await resolveTarget(updater, name))
     return targets
   } catch (thrown) {
     return failure(thrown, fetcher)
@@ -96,7 +126,7 @@ async function refreshIn(scratch: string, request: RefreshRequest): Promise<Refr
     const bytes = await readBytesIfThere(path.join(kept, `${role}.json`))
     if (bytes !== undefined) await writeFile(path.join(scratch, `${role}.json`), bytes)
   }
-  const targets = await download(scratch, request, [TRUSTED_ROOT])
+  const targets = await download(scratch, request, async () => [TRUSTED_ROOT])
   if (!Array.isArray(targets)) return targets
   const [trustedRoot = new Uint8Array()] = targets
   const state = await readState(scratch)

@@ -2,7 +2,7 @@ import type { Attestation } from '../../signature/types.ts'
 import { nonBlank, object, oneKind, optional, required, type Shape } from './shape.ts'
 
 /** The short names that cosign and Kyverno accept for predicate types. */
-const ALIASES: Readonly<Record<string, string>> = {
+export const ALIASES: Readonly<Record<string, string>> = {
   custom: 'https://cosign.sigstore.dev/attestation/v1',
   slsaprovenance: 'https://slsa.dev/provenance/v0.2',
   slsaprovenance02: 'https://slsa.dev/provenance/v0.2',

@@ -11,14 +11,9 @@ import {
 } from '#shared/policy/document/shape.ts'
 import type { Origin } from '../notes.ts'
 import { type Demand, failClosed, type MigrationSettings, requireAll } from '../plan.ts'
-import {
-  given,
-  isPublicSigstore,
-  keyFromSecret,
-  pemBlocks,
-  privateSigstore,
-  toCosignKey,
-} from '../signers.ts'
+import { given, keyFromSecret, pemBlocks, toCosignKey } from '../signers.ts'
+import { repeatsPredicateType } from './cue.ts'
+import { translateTrust } from './trust.ts'
 
 const word = optional(text)
 const unread = optional(anything)
@@ -72,21 +67,19 @@ export function authorityDemand(
   settings: MigrationSettings,
   at: Origin,
 ): Demand {
-  const { key, keyless, ctlog, source: [source, ...more] = [], attestations = [] } = authority
+  const { key, keyless, source: [source, ...more] = [], attestations = [] } = authority
   if ([key, keyless, authority.static].filter(Boolean).length !== 1) {
     return failClosed(at, 'an authority needs one of key, keyless and static: name one')
   }
   if (authority.static !== undefined) return authority.static.action === 'pass'
-  if (keyless?.trustRootRef || ctlog?.trustRootRef || authority.rfc3161timestamp?.trustRootRef) {
+  if (authority.signatureFormat === 'bundle' && (key !== undefined || attestations.length === 0)) {
     return failClosed(
       at,
-      'a TrustRoot is not read: write the attestor with trustedRoot or tuf.mirror',
+      'policy-controller verifies bundles only as keyless attestations: remove signatureFormat',
     )
   }
-  const bundleError = authority.signatureFormat === 'bundle' && whyNoBundle(authority)
-  if (bundleError) return failClosed(at, bundleError)
-  const own = [keyless?.url, ctlog?.url].find((url) => !isPublicSigstore(url))
-  if (own !== undefined) return failClosed(at, privateSigstore(own))
+  const trust = translateTrust(authority, settings.trustRoots, at)
+  if (trust === false) return false
   if (more.length > 0)
     return failClosed(at.at('source'), 'only one source is supported: remove the others')
   if (source?.signaturePullSecrets?.length) {
@@ -98,9 +91,9 @@ export function authorityDemand(
       tagPrefix: source?.tagPrefix,
       PullSecrets: source?.signaturePullSecrets,
     }),
-    // A key needs a log entry only if the authority names a log.
+    ...trust.fields,
     ctlog: given({
-      insecureIgnoreTlog: (key !== undefined && !ctlog?.url) || undefined,
+      insecureIgnoreTlog: trust.ignoresLog || undefined,
       insecureIgnoreSCT: keyless?.insecureIgnoreSCT || undefined,
     }),
   })
@@ -114,20 +107,11 @@ export function authorityDemand(
   if (attestations.length === 0) return { by }
   return requireAll(
     attestations.map(({ name, predicateType: type, policy }, index) => {
-      if (policy !== undefined) return failClosed(at.at('attestations', index, 'policy'), NO_CUE)
+      if (policy !== undefined && !repeatsPredicateType(policy, type)) {
+        return failClosed(at.at('attestations', index, 'policy'), NO_CUE)
+      }
       return { by, attestation: { name: name || 'attestation', fields: { intoto: { type } } } }
     }),
-  )
-}
-
-/** Outside of bundles, `rfc3161timestamp` does nothing without a `trustRootRef`. */
-function whyNoBundle({ key, attestations = [], rfc3161timestamp }: Authority): string | undefined {
-  if (key !== undefined || attestations.length === 0) {
-    return 'policy-controller verifies bundles only as keyless attestations: remove signatureFormat'
-  }
-  return (
-    rfc3161timestamp &&
-    'policy-controller requires a timestamp in place of a log entry: remove rfc3161timestamp to require the entry'
   )
 }
 

@@ -105,7 +105,7 @@ export async function migrated(documents: readonly object[], flags: readonly str
       ),
     )
   }
-  return { code: ran.code, ...report, text: texts.join('---\n'), admits, expectSound }
+  return { code: ran.code, folder, ...report, text: texts.join('---\n'), admits, expectSound }
 }
 
 export const keys = (...whose: string[]) => ({
