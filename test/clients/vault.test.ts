@@ -1,0 +1,80 @@
+import { beforeAll, expect, test } from 'vitest'
+import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import { countersign } from '#test/cli/harness.ts'
+import { freePort } from '#test/cluster/parts/ports.ts'
+import { runningPod, storedNamespace } from '#test/fakes/running.ts'
+import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
+import { cosign, describeSigning, hosts, newImage, passes, workspace } from './parts/signing.ts'
+
+describeSigning('rotating a key in Vault', ['vault'], () => {
+  const env = { VAULT_ADDR: '', VAULT_TOKEN: 'root-of-a-test' }
+
+  async function post(path: string, body: object = {}): Promise<void> {
+    const response = await fetch(`${env.VAULT_ADDR}/v1/${path}`, {
+      method: 'POST',
+      headers: { 'x-vault-token': env.VAULT_TOKEN },
+      body: JSON.stringify(body),
+    })
+    expect(response.ok, await response.text()).toBe(true)
+  }
+
+  beforeAll(async () => {
+    const address = `127.0.0.1:${await freePort()}`
+    env.VAULT_ADDR = `http://${address}`
+    const flags = [`-dev-listen-address=${address}`, `-dev-root-token-id=${env.VAULT_TOKEN}`]
+    // The token is valid only some time after the server reports that it is healthy.
+    const mount = () => post('sys/mounts/transit', { type: 'transit' }).then(() => true)
+    await workspace.serve('vault', ['server', '-dev', '-dev-no-store-token', ...flags], mount)
+  })
+
+  /** Audits Pods with these images, and has Vault confirm every signature. */
+  async function audit(key: string, images: readonly string[], allVersions: boolean) {
+    const expression = 'images.containers.all(image, verifyImageSignatures(image, [attestors.ci]) > 0)'
+    const annotations = allVersions ? { 'countersign.dev/all-key-versions': 'ci' } : {}
+    workspace.write('policies/signed.json', {
+      ...policyDocument({ attestors: [keyAttestor('ci', { kms: key })], validations: [{ expression }] }),
+      metadata: { name: 'signed', annotations },
+    })
+    const config = workspace.write('countersign.yaml', {
+      policies: 'policies',
+      endpoint: 'https://admission.shop.test',
+      outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
+      kms: { verifyRemotely: true, vault: { address: env.VAULT_ADDR, tokenEnv: 'VAULT_TOKEN' } },
+      registries: { plainHttp: Object.values(hosts) },
+      clusters: [{ name: 'prod', tokens: ['a'.repeat(64)] }],
+    })
+    const pods = images.map((image, at) => runningPod(`web-${at}`, [[image, image]]))
+    const items = [storedNamespace('shop'), ...pods]
+    const dump = workspace.write('dump.json', { apiVersion: 'v1', kind: 'List', items })
+    const { out, err } = await countersign(['audit', '--config', config, '-f', dump, '-o', 'json'], { env })
+    expect(out, err).not.toBe('')
+    const { attestors, clusters }: AuditReport = JSON.parse(out)
+    const findings = clusters.flatMap(({ workloads }) => workloads.flatMap((each) => each.findings))
+    return {
+      versions: Object.fromEntries((attestors[0]?.versions ?? []).map((each) => [each.version, each.images])),
+      findings: findings.map(({ type, pods, reasons }) => `${type} ${pods}: ${reasons[0]?.reason}`),
+    }
+  }
+
+  test.each(['ecdsa-p256', 'rsa-2048'])('what cosign signed with a key of %s', async (type) => {
+    const key = `hashivault://${type}`
+    const [old, both, recent] = [await newImage(), await newImage(), await newImage()]
+    const images = [old, both, recent]
+    await post(`transit/keys/${type}`, { type })
+    await passes(cosign(2, `sign --yes --tlog-upload=false --key ${key} ${old} ${both}`, env))
+    await post(`transit/keys/${type}/rotate`)
+    const offline = '--yes --use-signing-config=false --tlog-upload=false'
+    await passes(cosign(3, `sign ${offline} --key ${key} ${both} ${recent}`, env))
+
+    expect(await audit(key, images, false)).toEqual({
+      versions: { 2: 2 },
+      findings: [expect.stringMatching(/^fail web-0: .+ by version 1 .+all-key-versions/)],
+    })
+    expect(await audit(key, images, true)).toEqual({ versions: { 1: 1, 2: 2 }, findings: [] })
+    await post(`transit/keys/${type}/config`, { min_decryption_version: 2 })
+    expect(await audit(key, images, true)).toEqual({
+      versions: { 2: 2 },
+      findings: [expect.stringMatching(/^fail web-0: .+ matches no enabled version/)],
+    })
+  })
+})
