@@ -3,7 +3,7 @@ import type { ContextPorts } from '#shared/cluster/types.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createInstanceState, type InstanceState } from '#shared/engine/instance.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
-import type { createLive } from './adapters/live.ts'
+import type { openLive } from './adapters/live.ts'
 import { logError } from './adapters/log.ts'
 import { createKms, findMissingVariables, loadKeyRing, type Platform } from './adapters/ports.ts'
 import { withSecrets } from './adapters/variables.ts'
@@ -58,7 +58,7 @@ export function mountPhases(services: Services, phases: Phases): App {
 }
 
 /** Loads the registry client and verifier on first use. */
-export type LiveLoader = () => Promise<{ createLive: typeof createLive }>
+export type LiveLoader = () => Promise<{ openLive: typeof openLive }>
 
 /**
  * Creates the app that a runtime serves. Missing variables are logged once and fail only the
@@ -106,9 +106,10 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
       live: async () => {
         const known = loaded.get(config.kms)
         if (known !== undefined) return known
-        const { createLive } = await live()
+        const { openLive } = await live()
+        const own = await openLive(config, platform, kms)
         // Concurrent requests share the instance that was created first.
-        const made = loaded.get(config.kms) ?? createLive(config, platform, kms)
+        const made = loaded.get(config.kms) ?? own
         loaded.set(config.kms, made)
         return made
       },

@@ -43,6 +43,21 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
   }
 }
 
+/** `createLive` with the config's mirrors. */
+export async function openLive(config: Config, platform: Platform, kms: KmsPort): Promise<Live> {
+  return withMirrors(createLive(config, platform, kms), config, platform)
+}
+
+/** Adds the config's mirrors. Their code is loaded only if there are any. */
+export async function withMirrors(
+  live: Live,
+  config: Config | undefined,
+  platform: Pick<Platform, 'log' | 'now'>,
+): Promise<Live> {
+  const rules = config?.registries.mirrors
+  return rules ? (await import('./mirrors.ts')).addMirrors(live, rules, platform) : live
+}
+
 function createLazyPullSecrets(
   config: Config,
   platform: Platform,

@@ -1,6 +1,7 @@
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import type { ExceptionOptions, LabelSelector } from '#shared/policy/types.ts'
 import type { CloudPublicKey, KmsKey, KmsPublicKey } from '#shared/ports.ts'
+import type { MirrorRule } from '#shared/registry/mirrors/rules.ts'
 import type { EventStatus } from '#shared/reports/event.ts'
 import type { RevocationMode } from '#shared/signature/revocation/types.ts'
 
@@ -38,6 +39,7 @@ export interface Config {
     plainHttp: readonly string[]
     credentials: readonly CredentialSource[]
     secrets?: readonly SecretSource[]
+    mirrors?: readonly MirrorRule[]
     /** `TAG_TTL_MS` when absent. */
     tagCacheSeconds?: number
   }

@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
-import { createLive } from '#functions/adapters/live.ts'
+import { openLive } from '#functions/adapters/live.ts'
 import { createKms, type Platform } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
@@ -53,7 +53,7 @@ export async function auditClusters(
   const judged = proposed?.map(ignoreBackground) ?? own
   const options: ClusterOptions = {
     getPlan: createPlanner(judged, proposed && own.map(ignoreBackground)),
-    live: deduplicateCalls(live ?? createLive(config, platform, createKms(platform))),
+    live: deduplicateCalls(live ?? (await openLive(config, platform, createKms(platform)))),
     context: createContextPorts(config, platform),
     tally: new AttestorTally(),
     now,

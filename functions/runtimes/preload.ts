@@ -81,6 +81,7 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
   return [
     [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
     [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), loadKms],
+    [registries.mirrors !== undefined, () => import('#functions/adapters/mirrors.ts')],
     [hasTrust, () => import('#shared/signature/sigstore/attestor.ts')],
     [hasStatement, () => import('#shared/signature/attestation/statement.ts')],
     [

@@ -105,7 +105,7 @@ export async function resolvePins(pins: readonly Pin[], resolver: Resolver): Pro
   await Promise.all(
     [...requested].map(async ([image, by]) => {
       try {
-        digests.set(image, await findDigest(image, by, resolver))
+        digests.set(image, await findDigest(image, by, pins, resolver))
       } catch (thrown) {
         failures.set(image, { image, error: toAdmissionError(thrown, 'resolving') })
       }
@@ -137,17 +137,22 @@ function byPolicy(
 /**
  * Resolves with each policy's logins until one succeeds; every policy then verifies that digest
  * with its own. Throws the first error.
+ *
+ * A mirror may answer only if every pin of the tag is written. A tag that stays in the object is
+ * resolved again by the node, which may not see what the mirror has.
  */
 export async function findDigest(
   image: string,
   policies: readonly CompiledPolicy[],
+  pins: readonly Pin[],
   resolver: Resolver,
 ): Promise<string> {
+  const purpose = pins.some((pin) => pin.image === image && !pin.isWritten) ? 'pin' : 'write'
   const logins = new Map(policies.map((policy) => [JSON.stringify(policy.credentials), policy]))
   const errors: unknown[] = []
   for (const policy of logins.values()) {
     try {
-      return (await resolver.resolve(image, policy, 'pin')).descriptor.digest
+      return (await resolver.resolve(image, policy, purpose)).descriptor.digest
     } catch (thrown) {
       errors.push(thrown)
     }

@@ -11,6 +11,7 @@ import type { Program } from '../cel/run/program.ts'
 import { getChildren } from '../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
+import type { Attestation } from '../signature/types.ts'
 import { attestorValues } from './attestor-values.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
 import { compileGlob, type Glob } from './glob.ts'
@@ -76,6 +77,12 @@ export async function createRuntime(expressions: readonly CheckedExpression[]): 
     }
   }
   return runtime
+}
+
+/** Marks an attestation as only counted, unless the policy extracts a payload. */
+export function markIfCounted(policy: CompiledPolicy, attestation: Attestation): Attestation {
+  const isRead = everyExpression(policy).some(({ ast }) => calls('extractPayload', ast))
+  return { ...attestation, isOnlyCounted: !isRead }
 }
 
 function calls(fn: string, node: Node): boolean {

@@ -21,9 +21,12 @@ export class SessionBudget {
   readonly attestations: AttestationBudget
   calls = 0
   #bytes = 0
+  readonly #options: BudgetOptions
 
-  constructor({ signal, breaker, tries, maxAttestationBytes }: BudgetOptions) {
-    this.attestations = new AttestationBudget(maxAttestationBytes)
+  constructor(options: BudgetOptions, whole?: SessionBudget) {
+    const { signal, breaker, tries, maxAttestationBytes } = options
+    this.#options = options
+    this.attestations = whole?.attestations ?? new AttestationBudget(maxAttestationBytes)
     // Made on first use: most reviews are answered from memory.
     let limit: LimitFunction | undefined
     this.context = {
@@ -36,10 +39,19 @@ export class SessionBudget {
       onRequest: () => {
         this.#spend(0)
         this.calls++
+        if (whole !== undefined) whole.calls++
       },
       onBytes: (count) => this.#spend(count),
       ...(breaker && { breaker }),
     }
+  }
+
+  /**
+   * A budget with connections and bytes of its own, whose calls count here too. Attestations stay
+   * in this one, since their limit is what the memory of an instance allows.
+   */
+  split(): SessionBudget {
+    return new SessionBudget(this.#options, this)
   }
 
   /**

@@ -18,6 +18,7 @@ import type {
   RegistrySession,
   Repository,
   ResolvedImage,
+  ResolvePurpose,
 } from './types.ts'
 
 export interface SessionOptions extends RegistryApiOptions {
@@ -47,7 +48,7 @@ export function toRepository(reference: ImageReference): Repository {
 class Session implements DirectSession {
   readonly #options: SessionOptions
   readonly #budget: SessionBudget
-  /** The request's sessions with named credentials, by those names. */
+  /** The request's other sessions, by the names of their credentials or their mirror's host. */
   readonly #named: Map<string, RegistrySession>
   readonly #api: RegistryApi
   readonly #scope: string
@@ -104,7 +105,15 @@ class Session implements DirectSession {
     return new Session({ ...this.#options, cluster: scope, authFor }, this.#budget, new Map())
   }
 
-  async resolve(reference: ImageReference, purpose?: 'pin'): Promise<ResolvedImage> {
+  forMirror(host: string): RegistrySession {
+    const key = `mirror ${host}`
+    const session =
+      this.#named.get(key) ?? new Session(this.#options, this.#budget.split(), this.#named)
+    this.#named.set(key, session)
+    return session
+  }
+
+  async resolve(reference: ImageReference, purpose?: ResolvePurpose): Promise<ResolvedImage> {
     const repository = toRepository(reference)
     const requested = reference.digest ?? reference.tag ?? 'latest'
     const keyOf = (name: string) => this.#keyOf('resolve', repository, name)
@@ -114,7 +123,7 @@ class Session implements DirectSession {
     const learn = () => recent?.learn(key, keyOf, ask) ?? ask()
     const current = () => this.#once(key, () => this.#shared(key, learn, () => 0))
     // A digest cannot move. What a tag meant is good only where that digest is also what will run.
-    const descriptor = await (purpose === 'pin' || isDigest(requested)
+    const descriptor = await (purpose !== undefined || isDigest(requested)
       ? this.#once(`recent ${key}`, () => this.#known(key) ?? current())
       : current())
     // The next question is about the pinned image.

@@ -64,6 +64,12 @@ export type CredentialProvider = (typeof CREDENTIAL_PROVIDERS)[number]
 export const CREDENTIAL_PROVIDERS = ['default', 'amazon', 'azure', 'google', 'github'] as const
 
 /**
+ * Why a tag is resolved. `pin`: the object is judged with the digest. `write`: the digest is also
+ * written into it, so that it is what runs.
+ */
+export type ResolvePurpose = 'pin' | 'write'
+
+/**
  * The registry as one request sees it: identical calls are made once, all of them end with the
  * request's signal, at most `MAX_CONCURRENT_CALLS` are under way. Throws AdmissionError only.
  */
@@ -72,7 +78,7 @@ export interface RegistrySession {
    * Tag or digest → manifest descriptor, once for each. A tag is asked for by HEAD first. Only one
    * that is to be pinned may get the digest that it had some seconds ago.
    */
-  resolve(reference: ImageReference, purpose?: 'pin'): Promise<ResolvedImage>
+  resolve(reference: ImageReference, purpose?: ResolvePurpose): Promise<ResolvedImage>
   /** A manifest by digest or tag, hashed. Undefined when the registry answers 404. */
   manifest(repository: Repository, reference: string): Promise<Manifest | undefined>
   /** A blob by descriptor: size and digest checked, at most `maxBytes`. */
@@ -93,6 +99,15 @@ export interface RegistrySession {
    */
   withCredentials(names: CredentialNames): RegistrySession
   /**
+   * Present if there are mirrors. Runs `search` on sessions that read the repository from one
+   * source each, its mirrors if `mayMirror` and then itself, until one search does not throw.
+   */
+  searchSources?<T>(
+    repository: Repository,
+    search: (session: RegistrySession, mirror?: Repository) => Promise<T>,
+    mayMirror: boolean,
+  ): Promise<T>
+  /**
    * Runs `ask`, which fills a cache. Where reviews share questions and another one is at this
    * question, it waits for that one and then looks at what is `cached` first.
    */
@@ -107,6 +122,11 @@ export interface RegistrySession {
 export interface DirectSession extends RegistrySession {
   /** The same request with credentials from outside the config. It shares only within `scope`. */
   withLogin(scope: string, credentials: CredentialsPort): RegistrySession
+  /**
+   * The same request at a mirror's host. It has connections and bytes of its own, so that a broken
+   * mirror does not use up the origin's.
+   */
+  forMirror(host: string): RegistrySession
 }
 
 export interface SessionSettings {

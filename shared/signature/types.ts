@@ -164,7 +164,11 @@ export type Verification =
   | { status: 'inconclusive'; error: AdmissionError; candidates: readonly Candidate[] }
 
 /** `attestations[]` of a policy: in-toto statements by their predicate type, or referrers by their artifact type. */
-export type Attestation = { name: string } & ({ intoto: string } | { referrer: string })
+export type Attestation = {
+  name: string
+  /** Set at run time if nothing reads the payload, so that an older one is as good as the newest. */
+  isOnlyCounted?: boolean
+} & ({ intoto: string } | { referrer: string })
 
 /** A blob of a registry that held a verified attestation. */
 export interface AttestedBlob {
@@ -249,6 +253,8 @@ export interface Verifier {
     blob: AttestedBlob,
     registry: RegistrySession,
   ): Promise<Bytes>
+  /** Set if it searches mirrors, where `Attestation.isOnlyCounted` matters. */
+  readonly hasMirrors?: true
   /** KMS requests made so far by this instance. */
   readonly kmsCalls: number
 }

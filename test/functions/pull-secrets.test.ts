@@ -55,6 +55,15 @@ async function serve(options: TenantOptions = {}) {
 }
 
 describe('a pull secret', () => {
+  test('goes to the origin, and not to a mirror that it would open too', async () => {
+    const { host } = world.registry
+    const mirrors = [{ origin: `${host}/private`, endpoints: [`${host}/private/cache`] }]
+    const { validate, calls } = await serve({ registries: { mirrors } })
+    expect(await validate()).toBe('admitted')
+    const atMirror = calls.filter(({ url }) => decodeURIComponent(url).includes('private/cache/'))
+    expect(new Set(atMirror.map(({ user }) => user))).toEqual(new Set(['']))
+  })
+
   test('pins and verifies a private image, but admits no unsigned one', async () => {
     const { send, validate, logs } = await serve()
     const { patch } = await send('mutate', podIn('a', ['regcred'], image.tagged))

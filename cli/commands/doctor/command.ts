@@ -21,6 +21,7 @@ import { readToken, TOKEN_VARIABLE } from '../webhooks/token.ts'
 import { loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
 import { pickTestImage } from './image.ts'
+import { checkMirrors } from './mirrors.ts'
 import { checkPullSecrets } from './pull-secrets.ts'
 import { checkSecrets } from './secrets.ts'
 import type { ClientIdentity, Diagnosis, DiagnosisStatus, ProbeTarget } from './types.ts'
@@ -71,6 +72,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
   const diagnoses = [
     ...(await checkSecrets(config, target.cluster, io)),
     ...(await checkPullSecrets(config, target.cluster, io)),
+    ...(await checkMirrors(config, options.image, io)),
     ...(await runChecks(target, image)),
   ]
   const { name } = target.cluster
@@ -193,6 +195,9 @@ With ValidatingPolicies, "routes" fails unless their paths reach the validate fu
 
 If the config has secrets, it reads those of this cluster with your AWS credentials. One that is
 missing or malformed fails the check. It warns if you may not read one.
+
+With registries.mirrors, it asks each mirror of --image for that image, from this machine and with
+the config's logins. It warns of one that fails or lacks it.
 
 Without staleWebhooks: evaluate, a webhook that names a policy which the functions lack denies
 everything. Where other policies are deployed, "names" says whether the webhooks of these files can

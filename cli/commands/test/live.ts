@@ -5,7 +5,7 @@ import { findUnusableVariables } from '#cli/common/stored-variables.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { createLive } from '#functions/adapters/live.ts'
+import { openLive, withMirrors } from '#functions/adapters/live.ts'
 import {
   createKms,
   createLazyVault,
@@ -76,14 +76,15 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
   })
   const http = config && !offline ? createContextPorts(config, platform).http : undefined
   if (config !== undefined && !offline && !options.usesDockerCredentials) {
+    const { mirrors, ...direct } = config.registries
     const registries = {
-      ...config.registries,
+      ...(options.layouts ? direct : config.registries),
       plainHttp: plainHttpHosts,
       allow: allowedHosts,
       // Tags are not cached, so that a command sees an image that was just pushed.
       tagCacheSeconds: 0,
     }
-    const live = createLive({ ...config, registries }, platform, createKms(platform))
+    const live = await openLive({ ...config, registries }, platform, createKms(platform))
     return { live, notes: [], ...(http !== undefined && { http }) }
   }
   const docker = offline ? ANONYMOUS : await readDockerCredentials(env)
@@ -115,7 +116,9 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       },
     }),
   }
-  return { live, notes: docker.notes, ...(http !== undefined && { http }) }
+  // Recorded images lie under their own names.
+  const mirrored = offline || options.layouts ? live : await withMirrors(live, config, platform)
+  return { live: mirrored, notes: docker.notes, ...(http !== undefined && { http }) }
 }
 
 /** Returns the hosts that the registry client may contact, and the fetch to use. */

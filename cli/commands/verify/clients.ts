@@ -4,6 +4,7 @@ import type { Io } from '#cli/common/io.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { withMirrors } from '#functions/adapters/live.ts'
 import {
   createKms,
   createLazyVault,
@@ -88,7 +89,13 @@ export async function openClients(
     allowedHosts: config?.revocation?.allow ?? [],
     awsSigner: createLazyAwsSigner(platform, Date.now),
   }
-  return { registry, verifier: createVerifier({ now: Date.now, kms, thorough: true, revocation }) }
+  const live = {
+    registry,
+    verifier: createVerifier({ now: Date.now, kms, thorough: true, revocation }),
+  }
+  return withMirrors(live, config, {
+    log: ({ host, reason }) => options.warn(`mirror ${host} failed: ${reason}`),
+  })
 }
 
 /** The settings that admission would need to read a registry that this command can read. */

@@ -2,6 +2,7 @@ import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createInstanceState } from '#shared/engine/instance.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
+import { markIfCounted } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { LocatedImage, RegistrySession, ResolvedImage } from '#shared/registry/types.ts'
 import type { Check, Demands } from './demands.ts'
@@ -43,7 +44,9 @@ export async function examineImage(
   }
   const found = await Promise.all(
     checks.map(async (check) => {
-      const { attestor, attestation } = check
+      const { attestor, policy } = check
+      const attestation =
+        check.attestation && (policy ? markIfCounted(policy, check.attestation) : check.attestation)
       // No verdict passes from one login to another: the checks all begin before any is cached, and
       // the validations have another scope.
       const context = { cluster: `${CLUSTER} checks`, registry: sessionOf(check), signal }

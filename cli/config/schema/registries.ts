@@ -3,6 +3,7 @@ import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/h
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import { checkAzureProof, describeAzureOptions } from './azure.ts'
 import { checkGoogleLogin, describeGoogleLogin } from './google.ts'
+import { checkMirrors, MIRRORS } from './mirrors.ts'
 import {
   checkFields,
   checkFieldsOfKind,
@@ -135,28 +136,33 @@ const PULL_SECRET = z.strictObject({
   ),
 })
 
-export const REGISTRIES = z.strictObject({
-  allow: set(HOST)
-    .min(1)
-    .exactOptional()
-    .describe(
-      'Non-public hosts that may be contacted: IP addresses, single-label names, .internal and the like.',
+export const REGISTRIES = z
+  .strictObject({
+    allow: set(HOST)
+      .min(1)
+      .exactOptional()
+      .describe(
+        'Non-public hosts that may be contacted: IP addresses, single-label names, .internal and the like.',
+      ),
+    plainHttp: set(HOST).default([]).describe('Registries without TLS, for development.'),
+    tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
+      .exactOptional()
+      .describe(
+        `How long mutate pins a tag to the same digest before resolving it again, or 0 to resolve it every time. Defaults to ${TAG_TTL_MS / 1000}.`,
+      ),
+    credentials: listBy(['host'], CREDENTIAL)
+      .default([])
+      .describe(
+        'Registry credentials. Each has host with usernameEnv and passwordEnv, or dockerConfigEnv, or provider. Hosts are compared exactly.',
+      ),
+    mirrors: MIRRORS.exactOptional().describe(
+      'Registries to read images and signatures from, before the registry that an image names.',
     ),
-  plainHttp: set(HOST).default([]).describe('Registries without TLS, for development.'),
-  tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
-    .exactOptional()
-    .describe(
-      `How long mutate pins a tag to the same digest before resolving it again, or 0 to resolve it every time. Defaults to ${TAG_TTL_MS / 1000}.`,
-    ),
-  credentials: listBy(['host'], CREDENTIAL)
-    .default([])
-    .describe(
-      'Registry credentials. Each has host with usernameEnv and passwordEnv, or dockerConfigEnv, or provider. Hosts are compared exactly.',
-    ),
-  secrets: listBy(['name'], PULL_SECRET)
-    .min(1)
-    .exactOptional()
-    .describe(
-      'Pull secrets that policies name (credentials.secrets, source.PullSecrets), instead of Kubernetes Secrets.',
-    ),
-})
+    secrets: listBy(['name'], PULL_SECRET)
+      .min(1)
+      .exactOptional()
+      .describe(
+        'Pull secrets that policies name (credentials.secrets, source.PullSecrets), instead of Kubernetes Secrets.',
+      ),
+  })
+  .check(checkFields(checkMirrors))

@@ -25,11 +25,18 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
   )
 
   const shared = (session: RegistrySession, credentials?: CredentialNames): RegistrySession => ({
-    async resolve(reference) {
+    async resolve(reference, purpose) {
       const repository = toRepository(reference)
+      // A mirror's digest for a tag must not reach a caller that leaves the tag as it is.
+      const mayMirror = purpose === 'write' && session.searchSources !== undefined
       const descriptor = await descriptors(
-        [credentials, repository, reference.digest ?? reference.tag],
-        async () => (await session.resolve(reference)).descriptor,
+        [
+          credentials,
+          repository,
+          reference.digest ?? reference.tag,
+          ...(mayMirror ? [purpose] : []),
+        ],
+        async () => (await session.resolve(reference, mayMirror ? purpose : undefined)).descriptor,
       )
       // The next call will be for the pinned image.
       void descriptors([credentials, repository, descriptor.digest], async () => descriptor)
@@ -48,6 +55,7 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
     maxAttestationBytes: session.maxAttestationBytes,
     referrers: (...call) => referrers([credentials, call], () => session.referrers(...call)),
     withCredentials: (names) => shared(session.withCredentials(names), names),
+    ...(session.searchSources && { searchSources: session.searchSources.bind(session) }),
     context: session.context,
     get calls() {
       return session.calls

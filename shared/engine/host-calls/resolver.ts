@@ -5,10 +5,11 @@ import { parseReference } from '../../image/reference.ts'
 import type { JsonValue } from '../../json.ts'
 import { lazy } from '../../lazy.ts'
 import { BREAKER_OPEN_MS } from '../../limits/registry.ts'
+import { markIfCounted } from '../../policy/prepare.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
-import type { RegistrySession, ResolvedImage } from '../../registry/types.ts'
+import type { RegistrySession, ResolvedImage, ResolvePurpose } from '../../registry/types.ts'
 import type {
   Attestation,
   AttestationVerification,
@@ -81,7 +82,11 @@ export class Resolver {
   }
 
   /** Resolves an image once per request, with the policy's credentials. Throws AdmissionError. */
-  async resolve(image: string, policy: CompiledPolicy, purpose?: 'pin'): Promise<ResolvedImage> {
+  async resolve(
+    image: string,
+    policy: CompiledPolicy,
+    purpose?: ResolvePurpose,
+  ): Promise<ResolvedImage> {
     const session = await this.#open(policy)
     return session.resolve(parseReference(image), purpose)
   }
@@ -151,7 +156,10 @@ export class Resolver {
       return { status: 'unusable', error: toAdmissionError(thrown, 'reading an attestor') }
     }
     try {
-      const attestation = requireAttestation(query)
+      let attestation = requireAttestation(query)
+      if (attestation && (await this.#live()).verifier.hasMirrors) {
+        attestation = markIfCounted(policy, attestation)
+      }
       const requested = attestation && { ...attestation, name: '' }
       const id = JSON.stringify([policy.credentials, image, attestor.hash, requested])
       const found = this.#found.get(id) ?? this.#verifyOnce(policy, image, attestor, attestation)

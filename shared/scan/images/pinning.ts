@@ -61,7 +61,7 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
     if (hasDigest(view, image) !== false) return
     if (run.settings.services === undefined) return standIn(image, NO_REGISTRY)
     try {
-      digests.set(image, await findDigest(image, by, run.resolver))
+      digests.set(image, await findDigest(image, by, pins, run.resolver))
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'resolving')
       if (error.code === 'REGISTRY_NOT_FOUND')

@@ -52,6 +52,22 @@ registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
     return [code, of('validate')?.status, of('image-review')?.status]
   }
 
+  test.each([
+    { name: 'has the image', prefix: 'shop', image: true, status: 'ok', says: 'has the image' },
+    { name: 'lacks it', prefix: 'typo', image: true, status: 'warn', says: 'typo/signed: tag 1.0' },
+    { name: 'is not asked without --image', prefix: 'shop', status: 'skip', says: 'no mirror' },
+  ])('a mirror that $name: $status', async ({ prefix, image, status, says }) => {
+    const { host } = world.registry
+    const mirrors = [{ origin: `${host}/upstream`, endpoints: [`${host}/${prefix}`] }]
+    const registries = JSON.stringify({ plainHttp: [host], mirrors })
+    const spec = `  matchImageReferences: [{ glob: "${host}/upstream/*" }]`
+    await writeFile(path.join(folder, 'policies/names.yaml'), policyText(world.keys, { spec }))
+    await writeFile(path.join(folder, 'countersign.yaml'), `${CONFIG}registries: ${registries}\n`)
+    const args = image ? ['--image', `${host}/upstream/signed:1.0`] : []
+    const { of } = await doctor(await deploy(), ...args)
+    expect(of('mirrors')).toMatchObject({ status, found: expect.stringContaining(says) })
+  })
+
   const answers = (status: number): InjectedFailure => ({ kind: 'status', status })
   const BASIC = { ...answers(401), headers: { 'www-authenticate': 'Basic realm="r"' } }
 

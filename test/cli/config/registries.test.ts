@@ -208,3 +208,34 @@ describe('registries in the config', () => {
     })
   })
 })
+
+describe('mirrors in the config', () => {
+  const ECR = '111122223333.dkr.ecr.eu-west-1.amazonaws.com'
+
+  test.each([
+    ['a Harbor project', 'docker.io', 'harbor.example.com/hub', {}, undefined],
+    [
+      'a private host that is allowed',
+      'ghcr.io/shop',
+      'cache:5000',
+      { allow: ['cache:5000'] },
+      undefined,
+    ],
+    ['ECR with a login', 'quay.io', `${ECR}/quay`, { credentials: [AMAZON] }, undefined],
+    ['ECR without one', 'quay.io', `${ECR}/quay`, {}, 'endpoints[0]: needs a login'],
+    ['a private host that is not allowed', 'ghcr.io', 'cache.internal', {}, 'to registries.allow'],
+    ['a URL', 'docker.io', 'https://harbor.example.com', {}, 'expected host or host/prefix'],
+    ['a wildcard', '*.gcr.io', 'harbor.example.com', {}, 'expected host or host/prefix'],
+    [
+      'an origin without a registry',
+      'library',
+      'harbor.example.com',
+      {},
+      'must start with a registry',
+    ],
+    ['the origin as its own mirror', 'ghcr.io', 'ghcr.io', {}, 'is the origin itself'],
+  ])('%s', (_, origin, endpoint, rest, says) => {
+    const errors = errorsOf({ ...rest, mirrors: [{ origin, endpoints: [endpoint] }] })
+    expect(errors).toEqual(says ? [expect.stringContaining(says)] : [])
+  })
+})

@@ -15,8 +15,17 @@ export function allowRegistries({ registries }: Config): Permission[] {
   const read = isForAll
     ? [formatArn('ecr', '*', '*', 'repository/*')]
     : privateHosts.map((host) => formatRepositories(host, '*'))
+  // A mirror without a prefix is more likely a replica, and the right would cover every repository.
+  const mirrors = (registries.mirrors ?? [])
+    .flatMap(({ endpoints }) => endpoints)
+    .filter((endpoint) => {
+      const [host = '', prefix] = endpoint.split('/')
+      const isOurs = isForAll ? findEcrApi(host)?.service === 'ecr' : privateHosts.includes(host)
+      return isOurs && prefix !== undefined
+    })
   const caches = providers
     .flatMap(({ pullThroughCaches = [] }) => pullThroughCaches)
+    .concat(mirrors)
     .map((cache) => {
       const [host = '', ...prefix] = cache.split('/')
       return formatRepositories(host, [...prefix, '*'].join('/'))

@@ -96,7 +96,7 @@ async function compose(
     trustingFetch: offline ? async () => ports.fetch : trustingFetch,
   }
   const app = createApp(deployment, platform, ALL_PHASES, async () => ({
-    createLive: () => clients.live,
+    openLive: async () => clients.live,
   }))
   return { mutate: app, validate: app, close: () => undefined }
 }

@@ -176,6 +176,22 @@ test.each([
 })
 
 test.each([
+  { name: 'with a prefix may be filled', endpoint: `${ECR}/hub`, fills: ['hub/*'] },
+  { name: 'without a prefix is only read', endpoint: ECR, fills: [] },
+  { name: 'that is elsewhere needs no right', endpoint: 'harbor.example.com/hub', fills: [] },
+])('ECR: a mirror $name', async ({ endpoint, fills }) => {
+  const mirrors = [{ origin: 'docker.io', endpoints: [endpoint] }]
+  const config = { registries: { ...amazon({ hosts: [ECR] }).registries, mirrors } }
+  expect(await listGrants({ config }, /registry/)).toEqual([
+    LOGIN,
+    `${READ} ${REPOSITORY}/*`,
+    ...fills.map(
+      (each) => `ecr:BatchImportUpstreamImage ecr:CreateRepository ${REPOSITORY}/${each}`,
+    ),
+  ])
+})
+
+test.each([
   { config: amazon({ pullThroughCaches: ['ghcr.io/cache'] }), says: 'not in a private ECR' },
   { config: amazon({ pullThroughCaches: [`${ECR}/*`] }), says: 'expected host/prefix' },
   {

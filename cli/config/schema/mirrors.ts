@@ -1,0 +1,83 @@
+import * as z from 'zod'
+import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
+import { createAddressPolicy } from '#shared/registry/address.ts'
+import { HOST, type Issue, listBy, set, text } from './values.ts'
+
+/** Mirrors of one origin. Each that hangs delays the next by a second, and validate has five. */
+const MAX_ENDPOINTS = 3
+
+const PREFIX = text(
+  /^(\[[0-9a-f:]{2,45}\]|[a-z0-9]+(-+[a-z0-9]+)*(\.[a-z0-9]+(-+[a-z0-9]+)*)*)(:[0-9]{1,5})?(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*$/,
+  'expected host or host/prefix in lower case, without https://, wildcards or a tag',
+)
+
+export const MIRRORS = listBy(
+  ['origin'],
+  z.strictObject({
+    origin: PREFIX.describe(
+      'The start of image names, as host or host/prefix, such as docker.io. The longest match decides.',
+    ),
+    endpoints: set(PREFIX)
+      .min(1)
+      .max(MAX_ENDPOINTS)
+      .describe(
+        'What takes the place of origin, as host or host/prefix, in the order of asking. Their logins come from credentials.',
+      ),
+    askOrigin: z
+      .boolean()
+      .exactOptional()
+      .describe(
+        'False never calls the origin: what only it can tell is inconclusive. Defaults to true.',
+      ),
+  }),
+).min(1)
+
+const WITH_MIRRORS = z.object({
+  mirrors: MIRRORS,
+  allow: z.array(HOST).default([]),
+  plainHttp: z.array(HOST).default([]),
+  credentials: z.array(z.record(z.string(), z.unknown())).default([]),
+})
+
+/** Finds mirrors that could never answer. A fallback to the origin would hide such a mistake. */
+export function checkMirrors(fields: Record<string, unknown>): Issue[] {
+  const registries = WITH_MIRRORS.safeParse(fields).data
+  if (registries === undefined) return []
+  return registries.mirrors.flatMap(({ origin, endpoints }, index) => [
+    // Without a dot or a port, an image name would begin with a repository of Docker Hub.
+    ...(/^(localhost(\/|$)|[^/]*[.:])/.test(origin)
+      ? []
+      : [
+          {
+            path: ['mirrors', index, 'origin'],
+            message: 'must start with a registry, such as docker.io',
+          },
+        ]),
+    ...endpoints.flatMap((endpoint, at) => {
+      const message =
+        endpoint === origin ? 'is the origin itself' : whyUnusable(endpoint, registries)
+      return message === undefined ? [] : [{ path: ['mirrors', index, 'endpoints', at], message }]
+    }),
+  ])
+}
+
+function whyUnusable(
+  endpoint: string,
+  { allow, plainHttp, credentials }: z.output<typeof WITH_MIRRORS>,
+): string | undefined {
+  const [host = ''] = endpoint.split('/')
+  try {
+    createAddressPolicy({ allowedHosts: allow, plainHttpHosts: plainHttp }).baseUrl(host)
+  } catch {
+    return `is not a public host: add ${host} to registries.allow, or to registries.plainHttp if it has no TLS`
+  }
+  const mayLogIn = credentials.some(
+    ({ provider, hosts, ...entry }) =>
+      entry.host === host ||
+      'dockerConfigEnv' in entry ||
+      (provider === 'amazon' && (!Array.isArray(hosts) || hosts.includes(host))),
+  )
+  return findEcrApi(host)?.service === 'ecr' && !mayLogIn
+    ? `needs a login: add {provider: amazon, hosts: [${host}]} to registries.credentials`
+    : undefined
+}

@@ -1,0 +1,37 @@
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import type { LogPort } from '#shared/ports.ts'
+import { createRouteFinder, type MirrorRule } from '#shared/registry/mirrors/rules.ts'
+import { readThroughMirrors } from '#shared/registry/mirrors/session.ts'
+import { verifyThroughMirrors } from '#shared/signature/mirrors.ts'
+
+/** How often a failing mirror is logged, milliseconds: every review would otherwise add lines. */
+const FAILURE_LOG_INTERVAL_MS = 60_000
+
+export interface MirrorPorts {
+  log: LogPort
+  /** Epoch milliseconds. */
+  now?: () => number
+  /** See `FallbackOptions`. */
+  headStartMs?: number
+}
+
+/** The same registry client and verifier, reading through the mirrors of `registries.mirrors`. */
+export function addMirrors(
+  live: Live,
+  rules: readonly MirrorRule[],
+  { log, now = Date.now, headStartMs }: MirrorPorts,
+): Live {
+  const findRoute = createRouteFinder(rules)
+  const quietUntil = new Map<string, number>()
+  const onFailure = (host: string, reason: string) => {
+    if (now() < (quietUntil.get(host) ?? 0)) return
+    quietUntil.set(host, now() + FAILURE_LOG_INTERVAL_MS)
+    log({ level: 'warn', event: 'mirror-failed', host, reason })
+  }
+  const options = { findRoute, onFailure, ...(headStartMs !== undefined && { headStartMs }) }
+  return {
+    ...live,
+    registry: readThroughMirrors(live.registry, options),
+    verifier: verifyThroughMirrors(live.verifier, findRoute),
+  }
+}

@@ -1,0 +1,99 @@
+import { AdmissionError, toAdmissionError } from '../../errors.ts'
+import type { Repository } from '../types.ts'
+import { formatRepository, type Route } from './rules.ts'
+
+/**
+ * How long a mirror is waited for before the next source is asked as well, milliseconds. A call's
+ * own timeout would leave the origin no time, and a cache that is filling must not be given up.
+ */
+const MIRROR_HEAD_START_MS = 1000
+
+export interface FallbackOptions {
+  /** Default `MIRROR_HEAD_START_MS`. */
+  headStartMs?: number
+  /** Told when a mirror fails or is slow, which a fallback would otherwise hide. */
+  onFailure(host: string, reason: string): void
+}
+
+/** One question for the sources of a route. */
+export interface Question<T> {
+  /** Throws unless the mirror has the answer: what a mirror lacks proves nothing. */
+  atMirror(mirror: Repository): Promise<T>
+  atOrigin(): Promise<T>
+}
+
+/** Asks mirrors in order and then the origin, for one request. */
+export class Fallback {
+  readonly #options: FallbackOptions
+  /** The hosts that have used up a head start in this request, and get no other. */
+  readonly #slow = new Set<string>()
+
+  constructor(options: FallbackOptions) {
+    this.#options = options
+  }
+
+  /** The first answer. Without one it throws the origin's error, with what each mirror said. */
+  ask<T>(route: Route, question: Question<T>): Promise<T> {
+    const { mirrors } = route
+    const { headStartMs = MIRROR_HEAD_START_MS, onFailure } = this.#options
+    const errors: AdmissionError[] = []
+    let [started, failed, isAnswered] = [0, 0, false]
+    let timer: ReturnType<typeof setTimeout> | undefined
+    return new Promise((resolve, reject) => {
+      const startNext = () => {
+        clearTimeout(timer)
+        const at = started++
+        const mirror = mirrors[at]
+        const answer = mirror ? question.atMirror(mirror) : askOrigin(route, question.atOrigin)
+        if (mirror !== undefined) {
+          const { host } = mirror
+          const passOver = () => {
+            this.#slow.add(host)
+            onFailure(host, `${formatRepository(mirror)}: no answer in ${headStartMs} ms`)
+            startNext()
+          }
+          timer = setTimeout(passOver, this.#slow.has(host) ? 0 : headStartMs)
+        }
+        const succeed = (value: T) => {
+          isAnswered = true
+          clearTimeout(timer)
+          resolve(value)
+        }
+        answer.then(succeed, (thrown: unknown) => {
+          if (isAnswered) return
+          const error = toAdmissionError(thrown, 'reading a registry')
+          errors[at] = error
+          if (mirror && isFailure(error)) onFailure(mirror.host, error.message)
+          if (mirror && at === started - 1) startNext()
+          if (++failed > mirrors.length)
+            reject(combine(errors[mirrors.length] ?? error, mirrors, errors))
+        })
+      }
+      startNext()
+    })
+  }
+}
+
+/** Asks the origin, or throws `REGISTRY_FORBIDDEN_ADDRESS` if the config rules that out. */
+async function askOrigin<T>(route: Route, ask: () => Promise<T>): Promise<T> {
+  if (route.askOrigin) return ask()
+  const message = `only ${formatRepository(route.origin)} itself can tell, and registries.mirrors has askOrigin: false for it`
+  throw new AdmissionError('REGISTRY_FORBIDDEN_ADDRESS', message)
+}
+
+/** A mirror that lacks something is in order, and so is one whose caller's key service is down. */
+function isFailure({ code }: AdmissionError): boolean {
+  return code.startsWith('REGISTRY_') && code !== 'REGISTRY_NOT_FOUND'
+}
+
+function combine(
+  origin: AdmissionError,
+  mirrors: readonly Repository[],
+  errors: readonly AdmissionError[],
+): AdmissionError {
+  const others = mirrors.flatMap(({ host }, at) => {
+    const message = errors[at]?.message
+    return message === origin.message ? [] : `mirror ${host}: ${message}`
+  })
+  return new AdmissionError(origin.code, [origin.message, ...others].join('; '), { cause: origin })
+}

@@ -1,0 +1,122 @@
+import { AdmissionError, toAdmissionError } from '../errors.ts'
+import type { ImageReference } from '../image/types.ts'
+import { type FindRoute, formatRepository } from '../registry/mirrors/rules.ts'
+import { toRepository } from '../registry/session.ts'
+import type { LocatedImage, RegistrySession, Repository } from '../registry/types.ts'
+import { getStore } from './content.ts'
+import { withSource } from './layouts/source.ts'
+import type {
+  AttestationVerification,
+  Attestor,
+  Candidate,
+  Verification,
+  VerificationContext,
+  Verifier,
+} from './types.ts'
+
+type Verdict = Verification | AttestationVerification
+type Inconclusive = Extract<Verdict, { status: 'inconclusive' }>
+
+/**
+ * A verifier that searches mirrors before the origin. A mirror may be incomplete or out of date, so
+ * it can only show that a valid signature exists. That there is none, and which attestation is the
+ * newest, only the origin can tell.
+ */
+export function verifyThroughMirrors(verifier: Verifier, findRoute: FindRoute): Verifier {
+  /** The origin's cached verdict, or else a mirror's success. */
+  function recall<V extends Verdict>(
+    reference: ImageReference,
+    attestor: Attestor,
+    { cluster, mayMirror }: { cluster: string; mayMirror: boolean },
+    get: (scope: string) => V | undefined,
+  ): V | undefined {
+    const route = mayMirror ? findRoute(findStore(reference, attestor)) : undefined
+    const mirrored = (route?.mirrors ?? []).map((mirror) => get(toScope(cluster, mirror)))
+    return get(cluster) ?? mirrored.find((verdict) => verdict?.status === 'verified')
+  }
+
+  return {
+    ...verifier,
+    hasMirrors: true,
+    get kmsCalls() {
+      return verifier.kmsCalls
+    },
+    locate(reference, attestor) {
+      const { digest } = reference
+      const repository = toRepository(reference)
+      // A mirror may hold signatures without the image, and each search reads what it needs.
+      return digest !== undefined && findRoute(repository) !== undefined
+        ? { reference, repository, descriptor: { digest } }
+        : verifier.locate(reference, attestor)
+    },
+    recall: (reference, attestor, cluster) =>
+      recall(reference, attestor, { cluster, mayMirror: true }, (scope) =>
+        verifier.recall(reference, attestor, scope),
+      ),
+    recallAttestation: (reference, attestation, attestor, cluster) =>
+      recall(
+        reference,
+        attestor,
+        { cluster, mayMirror: attestation.isOnlyCounted === true },
+        (scope) => verifier.recallAttestation(reference, attestation, attestor, scope),
+      ),
+    verifyImage: (image, attestor, context) =>
+      search(image, attestor, { ...context, findRoute, mayMirror: true }, (located, at) =>
+        verifier.verifyImage(located, attestor, at),
+      ),
+    verifyAttestation: (image, attestation, attestor, context) =>
+      search(
+        image,
+        attestor,
+        { ...context, findRoute, mayMirror: attestation.isOnlyCounted === true },
+        (located, at) => verifier.verifyAttestation(located, attestation, attestor, at),
+      ),
+  }
+}
+
+interface SearchOptions extends VerificationContext {
+  findRoute: FindRoute
+  mayMirror: boolean
+}
+
+async function search<V extends Verdict>(
+  image: LocatedImage,
+  attestor: Attestor,
+  { findRoute, mayMirror, ...context }: SearchOptions,
+  verify: (image: LocatedImage, context: VerificationContext) => Promise<V>,
+): Promise<V | Inconclusive> {
+  const store = findStore(image.reference, attestor)
+  if (context.registry.searchSources === undefined || findRoute(store) === undefined) {
+    return verify(image, context)
+  }
+  const { digest } = image.descriptor
+  const isOwn = formatRepository(store) === formatRepository(image.repository)
+  // The type and size that one source stated must not reject a Notary signature at another.
+  const located = { ...image, descriptor: { digest } }
+  let candidates: readonly Candidate[] = []
+  const searchOne = async (registry: RegistrySession, mirror?: Repository) => {
+    // A registry that hides the image from this login would show no signatures either.
+    if (mirror === undefined && isOwn) await registry.resolve({ ...image.reference, digest })
+    const cluster = mirror ? toScope(context.cluster, mirror) : context.cluster
+    const verdict = await verify(located, { ...context, cluster, registry })
+    if (verdict.candidates.length > 0) candidates = verdict.candidates
+    if (verdict.status === 'inconclusive') throw verdict.error
+    if (verdict.status === 'verified' || mirror === undefined) return verdict
+    throw new AdmissionError('REGISTRY_NOT_FOUND', verdict.reason)
+  }
+  try {
+    return await context.registry.searchSources(store, searchOne, mayMirror)
+  } catch (thrown) {
+    return { status: 'inconclusive', error: toAdmissionError(thrown, 'verifying'), candidates }
+  }
+}
+
+/** The repository of the attestor's signatures, whose own name decides which mirrors it has. */
+function findStore(reference: ImageReference, attestor: Attestor): Repository {
+  return getStore(withSource({ repository: toRepository(reference), digest: '' }, attestor))
+}
+
+/** A mirror's verdicts are cached apart, so that none is taken for the origin's. */
+function toScope(cluster: string, mirror: Repository): string {
+  return JSON.stringify([cluster, 'mirror', formatRepository(mirror)])
+}

@@ -1,0 +1,351 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { attest, type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
+import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
+import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
+import { addMirrors } from '#functions/adapters/mirrors.ts'
+import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
+import type { Live } from '#shared/engine/host-calls/types.ts'
+import { createImageReview } from '#shared/engine/image-review.ts'
+import { createInstanceState } from '#shared/engine/instance.ts'
+import { parseReference } from '#shared/image/reference.ts'
+import type { CredentialsPort } from '#shared/ports.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import type { MirrorRule } from '#shared/registry/mirrors/rules.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
+import { mint } from '#test/fakes/pki.ts'
+import { signNotary } from '#test/fakes/publish.ts'
+import {
+  admit,
+  callFor,
+  type KeyName,
+  NO_KMS,
+  type PushedImage,
+  podWith,
+  requestFor,
+  said,
+} from '#test/fakes/world.ts'
+import {
+  byKey,
+  byNotary,
+  image,
+  only,
+  PROVENANCE,
+  policy,
+  root,
+  useWorld,
+  VERIFIED,
+  validity,
+  world,
+} from './attestations/setup.ts'
+
+useWorld()
+
+const COUNT = 'verifyImageSignatures(images.containers[0], [attestors.release])'
+const SIGNED = only('images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)')
+const UNPINNED = { validationConfigurations: { mutateDigest: false, verifyDigest: false } }
+const DOWN: InjectedFailure = { kind: 'status', status: 503 }
+
+let first: LocalRegistry
+let second: LocalRegistry
+let logged: unknown[]
+
+beforeAll(async () => {
+  ;[first, second] = await Promise.all([startRegistry(), startRegistry()])
+})
+afterAll(() => Promise.all([first.close(), second.close()]))
+beforeEach(() => {
+  logged = []
+  for (const { failures } of [first, second]) failures.clear()
+})
+
+interface Setting extends Partial<MirrorRule> {
+  headStartMs?: number
+}
+
+/** Clients with a login for each host, named after it. The origin is `world.registry`. */
+function createLive({ headStartMs = 60_000, ...rule }: Setting = {}): Live {
+  for (const { requests } of [world.registry, first, second]) requests.length = 0
+  const now = () => world.clock.now
+  const loginAs =
+    (username: string): CredentialsPort =>
+    async (host) => ({ kind: 'basic', username, password: host })
+  const registry = createRegistryClient({
+    fetch,
+    now,
+    random: () => 0,
+    tagTtlMs: 10_000,
+    credentials: loginAs('config'),
+    credentialsFor: () => loginAs('policy'),
+    plainHttpHosts: [world.registry.host, first.host, second.host],
+  })
+  const verifier = createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) })
+  const rules = [{ origin: world.registry.host, endpoints: [`${first.host}/cache`], ...rule }]
+  return addMirrors({ registry, verifier }, rules, {
+    log: (line) => logged.push(line),
+    now,
+    headStartMs,
+  })
+}
+
+function createEngine(texts: readonly string[], setting?: Setting) {
+  const live = createLive(setting)
+  return world.engine(texts, { live: async () => live })
+}
+
+async function decide(name: string, options: object = SIGNED, setting?: Setting) {
+  const engine = await createEngine([policy(options)], setting)
+  return said((await admit(engine, podWith([name]))).validated)
+}
+
+/** Puts the image, or under its tag one with another text, into a mirror. */
+async function copy(one: PushedImage, to = first, text = one.target.repository) {
+  const target = { url: to.url, repository: `cache/${one.target.repository}` }
+  return { ...one, target, descriptor: await pushImage(target, { text, tag: '1.0' }) }
+}
+
+async function sign(one: PushedImage, by: KeyName = 'release', layout: SignatureLayout = 'tag') {
+  await signImage(one.target, one, [world.signers[by]], layout)
+  return one
+}
+
+describe('a mirror that has everything', () => {
+  test.each(['tag', 'dsse', 'oci11'] as const)(
+    'is all that is asked for the layout %s, and the Pod keeps its name',
+    async (layout) => {
+      const one = await sign(await copy(await image()), 'release', layout)
+      const spec = { matchImageReferences: [{ glob: `${world.registry.host}/*` }] }
+      const engine = await createEngine([policy({ ...SIGNED, spec })])
+      const { final, validated } = await admit(engine, podWith([one.tagged]))
+      expect([said(validated), world.registry.requests]).toEqual(['admitted', []])
+      expect(final.spec).toMatchObject(podWith([one.pinned]).spec as object)
+      expect(JSON.stringify(final)).not.toContain(first.host)
+    },
+  )
+
+  test('serves Notary signatures, counted attestations and image data', async () => {
+    const one = await copy(await image())
+    await signNotary(one.target, one.descriptor, [mint({ issuer: root, validity }), root])
+    await attest(one.target, one, world.signers.release, PROVENANCE)
+    const notary = 'verifyImageSignatures(images.containers[0], [attestors.notary]) > 0'
+    const data = 'getImageData(images.containers[0]).repository.startsWith("attested/")'
+    const options = {
+      attestors: [byKey('release'), byNotary(root)],
+      ...only(`${VERIFIED} && ${notary} && ${data}`),
+    }
+    expect([await decide(one.pinned, options), world.registry.requests]).toEqual(['admitted', []])
+  })
+
+  test("serves an attestor's signature repository by that repository's name", async () => {
+    const one = await image()
+    await sign({ ...one, target: { url: first.url, repository: 'cache/signatures' } })
+    const source = { repository: `${world.registry.host}/signatures` }
+    const attestors = [{ name: 'release', cosign: { ...byKey('release').cosign, source } }]
+    expect([await decide(one.pinned, { ...SIGNED, attestors }), world.registry.requests]).toEqual([
+      'admitted',
+      [],
+    ])
+  })
+
+  test('is asked once while its verdict is cached', async () => {
+    const one = await sign(await copy(await image()))
+    const engine = await createEngine([policy(SIGNED)])
+    await admit(engine, podWith([one.pinned]))
+    const { mutated } = await admit(engine, podWith([one.pinned]))
+    expect(mutated.record?.calls).toMatchObject({ registry: 0, cacheHits: 1 })
+  })
+})
+
+describe('a mirror that lacks the signature', () => {
+  const LACKING: [string, (one: PushedImage) => Promise<unknown>][] = [
+    ['no image', async () => undefined],
+    ['no signature', (one) => copy(one)],
+    ['a stale .sig tag', async (one) => sign(await copy(one), 'other')],
+    ['a stale list of referrers', async (one) => sign(await copy(one), 'other', 'dsse')],
+  ]
+
+  describe.each(LACKING)('with %s', (_, prepare) => {
+    test('leaves it to the origin, and is no failure', async () => {
+      const one = await sign(await image())
+      await prepare(one)
+      expect([await decide(one.tagged), logged]).toEqual(['admitted', []])
+    })
+
+    test.each([
+      { name: 'is down', failure: DOWN, setting: {} },
+      { name: 'hides the image', failure: { ...DOWN, status: 404 }, setting: {} },
+      { name: 'may not be asked', failure: DOWN, setting: { askOrigin: false } },
+    ])(
+      'proves no absence if the origin $name, now or from the cache',
+      async ({ failure, setting }) => {
+        const one = await sign(await image())
+        await prepare(one)
+        world.registry.failures.add(failure)
+        const spec = { validationConfigurations: { required: false } }
+        const engine = await createEngine([policy({ ...only(`${COUNT} == 0`), spec })], setting)
+        for (const _ of [1, 2]) {
+          const text = said((await admit(engine, podWith([one.pinned]))).validated)
+          expect(text).toContain('could not verify')
+          expect(text).toContain(`mirror ${first.host}: no `)
+        }
+        expect(world.registry.requests.length === 0).toBe('askOrigin' in setting)
+      },
+    )
+  })
+
+  test('is followed by the next one', async () => {
+    const one = await sign(await copy(await image(), second))
+    const endpoints = [`${first.host}/cache`, `${second.host}/cache`]
+    expect([await decide(one.tagged, SIGNED, { endpoints }), world.registry.requests]).toEqual([
+      'admitted',
+      [],
+    ])
+  })
+
+  test("does not show in the origin's rejection", async () => {
+    const one = await copy(await image())
+    const text = await decide(one.tagged)
+    expect(text).toContain(`no signature found for ${one.reference}:`)
+    expect(text).not.toContain(first.host)
+  })
+})
+
+describe('a broken mirror', () => {
+  test.each<[string, InjectedFailure]>([
+    ['is down', { kind: 'down' }],
+    ['throttles', { kind: 'status', status: 429 }],
+    ['refuses the login', { kind: 'status', status: 403 }],
+    ['sends a web page', { kind: 'status', status: 200, body: '<html>' }],
+    ['sends other content', { kind: 'wrong-bytes' }],
+    ['sends endless bodies', { kind: 'endless' }],
+    ['hangs', { kind: 'stall' }],
+  ])('that %s gives way to the origin, and is logged once', async (_, failure) => {
+    // More images than a request has connections.
+    const images = await Promise.all(Array.from({ length: 8 }, async () => sign(await image())))
+    for (const one of images) await sign(await copy(one))
+    first.failures.add(failure)
+    const engine = await createEngine(
+      [policy(SIGNED)],
+      failure.kind === 'stall' ? { headStartMs: 20 } : {},
+    )
+    const request = new AbortController()
+    const pod = podWith(images.map(({ pinned }) => pinned))
+    const decision = await engine.validate(requestFor(pod), callFor({ signal: request.signal }))
+    request.abort()
+    expect(said(decision)).toBe('admitted')
+    expect(logged).toMatchObject([{ level: 'warn', event: 'mirror-failed', host: first.host }])
+  })
+})
+
+describe('a tag that the mirror has at a signed digest, and the origin at an unsigned one', () => {
+  const prepare = async () => sign(await copy(await image(), first, 'older'))
+
+  test('is pinned to the digest that was verified', async () => {
+    const one = await prepare()
+    const { final, validated } = await admit(
+      await createEngine([policy(SIGNED)]),
+      podWith([one.tagged]),
+    )
+    expect(said(validated)).toBe('admitted')
+    expect(final.spec).toMatchObject(
+      podWith([`${one.tagged}@${one.descriptor.digest}`]).spec as object,
+    )
+  })
+
+  test.each([
+    { name: 'under mutateDigest: false', spec: UNPINNED, call: {} },
+    { name: 'in audit mode', spec: {}, call: { pin: 'nothing' } },
+  ] as const)(
+    "is the origin's $name, also after it was pinned elsewhere",
+    async ({ spec, call }) => {
+      const one = await prepare()
+      const live = createLive()
+      const engineFor = (text: string) => world.engine([text], { live: async () => live })
+      await admit(await engineFor(policy(SIGNED)), podWith([one.tagged]))
+      const engine = await engineFor(policy({ ...SIGNED, spec }))
+      const expected = `no signature found for ${one.reference}: neither tag sha256-${one.digest.slice(7, 14)}`
+      const { validated } = await admit(engine, podWith([one.tagged]), {
+        mutate: call,
+        validate: call,
+      })
+      expect(said(validated)).toContain(expected)
+      expect(
+        said(await engine.validate(requestFor(podWith([one.tagged])), callFor(call))),
+      ).toContain(expected)
+    },
+  )
+
+  test("is the origin's in an ImageReview", async () => {
+    const one = await prepare()
+    const live = createLive()
+    const instance = createInstanceState({
+      policies: await world.load([
+        policy({ ...SIGNED, spec: { validationConfigurations: { verifyDigest: false } } }),
+      ]),
+      live: async () => live,
+      outcomes: { onMissing: 'verify', lifetimeMs: 0 },
+      now: () => world.clock.now,
+    })
+    const review = { images: [one.tagged], annotations: {}, namespace: 'shop' }
+    expect(said(await createImageReview(instance)(review, 'uid', callFor()))).toContain(
+      `no signature found for ${one.reference}: neither tag sha256-${one.digest.slice(7, 14)}`,
+    )
+  })
+
+  test('keeps both digests apart in a scan', async () => {
+    const one = await prepare()
+    const session = deduplicateCalls(createLive()).registry.session(new AbortController().signal)
+    const reference = parseReference(one.tagged)
+    expect((await session.resolve(reference, 'write')).descriptor.digest).toBe(
+      one.descriptor.digest,
+    )
+    expect((await session.resolve(reference, 'pin')).descriptor.digest).toBe(one.digest)
+  })
+})
+
+describe('an attestation that the origin has superseded', () => {
+  async function prepare() {
+    const one = await image()
+    const mirrored = await copy(one)
+    await attest(mirrored.target, mirrored, world.signers.release, PROVENANCE)
+    const predicate = { builder: { id: 'withdrawn' } }
+    await attest(one.target, one, world.signers.release, { ...PROVENANCE, predicate })
+    return one
+  }
+
+  test.each([
+    { name: 'answers', says: 'built elsewhere' },
+    { name: 'is down', failure: DOWN, says: 'could not verify' },
+  ])('is not read if the origin $name, even after it was counted', async ({ failure, says }) => {
+    const one = await prepare()
+    if (failure) world.registry.failures.add(failure)
+    const live = createLive()
+    const run = async (text: string) =>
+      said(
+        (await admit(await world.engine([text], { live: async () => live }), podWith([one.pinned])))
+          .validated,
+      )
+    expect(await run(policy(only(VERIFIED)))).toBe('admitted')
+    expect(await run(policy())).toContain(says)
+  })
+})
+
+test.each([
+  { name: "the config's", credentials: undefined, user: 'config' },
+  { name: "a policy's", credentials: { secrets: ['team'] }, user: 'policy' },
+])('with $name login at the origin, each host gets only its own', async ({ credentials, user }) => {
+  const one = await sign(await image())
+  const challenge = { ...DOWN, status: 401, headers: { 'www-authenticate': 'Basic realm="r"' } }
+  for (const { failures } of [world.registry, first]) failures.add(challenge, { times: 1 })
+  expect(await decide(one.tagged, { ...SIGNED, spec: { credentials } })).toBe('admitted')
+  const loginsAt = ({ requests }: LocalRegistry) => [
+    ...new Set(
+      requests.flatMap(({ headers }) =>
+        headers.authorization ? atob(headers.authorization.slice(6)) : [],
+      ),
+    ),
+  ]
+  expect(loginsAt(first)).toEqual([`config:${first.host}`])
+  expect(loginsAt(world.registry)).toEqual([`${user}:${world.registry.host}`])
+})

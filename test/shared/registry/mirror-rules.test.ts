@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest'
+import { parseReference } from '#shared/image/reference.ts'
+import { createRouteFinder, formatRepository } from '#shared/registry/mirrors/rules.ts'
+import { toRepository } from '#shared/registry/session.ts'
+
+const findRoute = createRouteFinder([
+  { origin: 'docker.io', endpoints: ['harbor.example.com/hub', 'cache:5000'] },
+  { origin: 'ghcr.io', endpoints: ['harbor.example.com/ghcr'] },
+  { origin: 'ghcr.io/shop', endpoints: ['docker.io/shop-copy'] },
+])
+
+test.each([
+  ['nginx', ['harbor.example.com/hub/library/nginx', 'cache:5000/library/nginx']],
+  ['index.docker.io/shop/api', ['harbor.example.com/hub/shop/api', 'cache:5000/shop/api']],
+  ['GHCR.io:443/other/api', ['harbor.example.com/ghcr/other/api']],
+  ['ghcr.io/shop/api', ['registry-1.docker.io/shop-copy/api']],
+  ['ghcr.io/shopping/api', ['harbor.example.com/ghcr/shopping/api']],
+  ['ghcr.io.example.com/shop/api', undefined],
+  ['ghcr.io:5000/shop/api', undefined],
+])('%s has the mirrors %j', (image, mirrors) => {
+  const route = findRoute(toRepository(parseReference(image)))
+  expect(route?.mirrors.map(formatRepository)).toEqual(mirrors)
+})
