@@ -84,7 +84,9 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       // Tags are not cached, so that a command sees an image that was just pushed.
       tagCacheSeconds: 0,
     }
-    const live = await openLive({ ...config, registries }, platform, createKms(platform))
+    // Without clusters, no command reads their pull secrets.
+    const local = { ...config, registries, clusters: [] }
+    const live = await openLive(local, platform, createKms(platform))
     return { live, notes: [], ...(http !== undefined && { http }) }
   }
   const docker = offline ? ANONYMOUS : await readDockerCredentials(env)
