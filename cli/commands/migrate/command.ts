@@ -7,6 +7,7 @@ import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
 import { counted } from '#shared/apiserver/display/numbers.ts'
+import { listHints } from './hints.ts'
 import { readSources } from './inputs.ts'
 import { inOrder, type MigratedPolicy, migrate } from './migration.ts'
 import type { MigrationNote, NoteLevel } from './notes.ts'
@@ -80,8 +81,9 @@ async function run(io: Io, paths: readonly string[], options: MigrateOptions): P
   }
   const policies = migration.policies.map((each) => ({ ...each, file: path.join(out, each.file) }))
   const complete = notes.every(({ level }) => level === 'note')
-  print(io, options.output, { complete, written: !dryRun, policies, notes }, () =>
-    formatReport(policies, notes, options),
+  const hints = listHints(sources.origins, options.kyvernoVersion)
+  print(io, options.output, { complete, written: !dryRun, policies, notes, hints }, () =>
+    formatReport(policies, notes, hints, options),
   )
   return complete ? 0 : 1
 }
@@ -99,6 +101,7 @@ async function refuseChanges(files: readonly NewContent[]): Promise<void> {
 function formatReport(
   policies: readonly MigratedPolicy[],
   notes: readonly MigrationNote[],
+  hints: readonly string[],
   { out, dryRun }: MigrateOptions,
 ): string {
   const count = (level: NoteLevel) => notes.filter((note) => note.level === level).length
@@ -106,6 +109,7 @@ function formatReport(
   const hasTests = !dryRun && policies.some(({ cases }) => cases > 0)
   const lines = [
     ...notes.map(formatNote),
+    ...hints,
     ...policies.map(({ file, actions, closed, cases }) => {
       const facts = [...actions, counted(cases, 'test case'), ...(closed ? ['fails closed'] : [])]
       return `${dryRun ? 'would write' : 'wrote'} ${file} (${facts.join(', ')})`

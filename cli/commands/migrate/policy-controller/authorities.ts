@@ -83,7 +83,10 @@ export function authorityDemand(
   if (more.length > 0)
     return failClosed(at.at('source'), 'only one source is supported: remove the others')
   if (source?.signaturePullSecrets?.length) {
-    at.at('source').report('note', 'these Secrets must be in registries.secrets of the config')
+    at.at('source').report(
+      'note',
+      'these Secrets must be in registries.secrets of the config, and then serve every namespace; to keep them apart, remove PullSecrets and list them among the imagePullSecrets of each Pod',
+    )
   }
   const common = given({
     source: given({

@@ -232,3 +232,17 @@ test.each<[string, object, boolean]>([
   const { code, out } = await countersign(['lint', file])
   expect([code, out.includes('countersign migrate')]).toEqual([1, isNamed])
 })
+
+test.each<[string, object, string[], boolean]>([
+  ['policy-controller', PASSING, [], true],
+  ['Kyverno of an unknown release', clusterPolicy({}), [], true],
+  ['Kyverno 1.18', clusterPolicy({}), ['--kyverno-version=1.18'], true],
+  ['Kyverno 1.17', clusterPolicy({}), ['--kyverno-version=1.17'], false],
+  ['Connaisseur', connaisseur([{ pattern: 'reg.example/*' }]), [], false],
+])('pull secrets are mentioned if %s uses them', async (_, document, flags, isMentioned) => {
+  const source = path.join(await scratch(), 'source.yaml')
+  await writeFile(source, yamlOf([document]))
+  const { out } = await countersign(['migrate', source, '--dry-run', ...flags])
+  expect(out).toContain('would write')
+  expect(out.includes('clusters[].pullSecrets')).toBe(isMentioned)
+})
