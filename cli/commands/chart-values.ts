@@ -71,6 +71,7 @@ async function readNamedFiles(config: Config, folder: string): Promise<Map<strin
       if (section?.caFile && section.ca) files.set(normalize(section.caFile), section.ca)
     }
   }
+  for (const { caFile, ca = '' } of config.registries.tls ?? []) files.set(normalize(caFile), ca)
   return files
 }
 

@@ -31,12 +31,17 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
   const folder = path.dirname(file)
   try {
     const read = async (name: string) => (await readText(name, 'CONFIG_INVALID')).text
-    const [{ clusters }, { policyBundle }, trust] = await awaitAll([
+    const [{ clusters, registries }, { policyBundle }, trust] = await awaitAll([
       withAuthorities(checked, folder, read),
       withBundleKey(checked, folder, read),
       loadTrust(checked.trust ?? [], folder, now),
     ])
-    const config = { ...checked, clusters, ...(policyBundle !== undefined && { policyBundle }) }
+    const config = {
+      ...checked,
+      clusters,
+      registries,
+      ...(policyBundle !== undefined && { policyBundle }),
+    }
     const policyOptions = getPolicyOptions(config, trust, now)
     const notes = () => [
       ...yaml.lookalikes,
@@ -95,8 +100,8 @@ export function checkConfig(yaml: YamlFile): Config {
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
- * Inlines each cluster's CA files into the config, for embedding in function bundles. Throws
- * `CONFIG_INVALID` listing every file that is missing or has no certificate.
+ * Inlines the CA files of registries and clusters into the config, for embedding in function bundles.
+ * Throws `CONFIG_INVALID` listing every file that is missing or has no certificate.
  */
 async function withAuthorities(
   config: Config,
@@ -104,8 +109,21 @@ async function withAuthorities(
   read: (file: string) => Promise<string>,
 ): Promise<Config> {
   const errors: Diagnostic[] = []
-  const clusters: ClusterConfig[] = []
+  const readCa = async (file: string, section: string) => {
+    try {
+      return { ca: extractCertificates(await read(resolveFrom(folder, file))) }
+    } catch (thrown) {
+      const { message } = toAdmissionError(thrown, 'reading the certificates')
+      errors.push({ path: `${section}.caFile`, message })
+      return {}
+    }
+  }
   // Sequential, so that errors are reported in config order.
+  const tls = []
+  for (const [index, entry] of (config.registries.tls ?? []).entries())
+    tls.push({ ...entry, ...(await readCa(entry.caFile, `registries.tls[${index}]`)) })
+  const registries = { ...config.registries, ...(tls.length > 0 && { tls }) }
+  const clusters: ClusterConfig[] = []
   for (const [index, cluster] of config.clusters.entries()) {
     const inlined = { ...cluster }
     // Only the controller needs the endpoint's CA in its bundle.
@@ -118,17 +136,12 @@ async function withAuthorities(
     ] as const) {
       const section = cluster[key]
       if (!section?.caFile) continue
-      try {
-        const ca = extractCertificates(await read(resolveFrom(folder, section.caFile)))
-        Object.assign(inlined, { [key]: { ...section, ca } })
-      } catch (thrown) {
-        const { message } = toAdmissionError(thrown, 'reading the certificates')
-        errors.push({ path: `clusters[${index}].${key}.caFile`, message })
-      }
+      const contents = await readCa(section.caFile, `clusters[${index}].${key}`)
+      Object.assign(inlined, { [key]: { ...section, ...contents } })
     }
     clusters.push(inlined)
   }
-  if (errors.length === 0) return { ...config, clusters }
+  if (errors.length === 0) return { ...config, clusters, registries }
   const lines = errors.map(({ path: where, message }) => `${where}: ${message}`)
   throw new AdmissionError('CONFIG_INVALID', lines.join('\n'), { errors })
 }

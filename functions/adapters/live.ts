@@ -32,6 +32,7 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
       maxAttestationBytes: platform.maxAttestationBytes,
       tagTtlMs: (config.registries.tagCacheSeconds ?? TAG_TTL_MS / 1000) * 1000,
       sharesQuestions: platform.sharesQuestions,
+      privateCas: config.registries.tls,
       plainHttpHosts: config.registries.plainHttp,
       allowedHosts: config.registries.allow ?? [],
     }),

@@ -37,6 +37,8 @@ export interface Config {
   registries: {
     allow?: readonly string[]
     plainHttp: readonly string[]
+    /** `ca` has the contents of `caFile`, once read. */
+    tls?: readonly { host: string; caFile: string; ca?: string }[]
     credentials: readonly CredentialSource[]
     secrets?: readonly SecretSource[]
     mirrors?: readonly MirrorRule[]

@@ -72,7 +72,14 @@ export class RegistryApi {
       // It is not kept, so it does not count against the review's bytes.
       const context = { ...this.#context, onBytes: () => undefined }
       const response = await this.#options.fetch(
-        { url, headers, authorization, maxBytes: length, target: targetOf(repository, url) },
+        {
+          url,
+          headers,
+          authorization,
+          maxBytes: length,
+          target: targetOf(repository, url),
+          registry: repository.host,
+        },
         context,
       )
       return response.status === 206 ? response.body : undefined
@@ -210,7 +217,7 @@ export class RegistryApi {
 
   #fetch(repository: Repository, request: GuardedRequest): Promise<GuardedResponse> {
     const target = targetOf(repository, request.url)
-    return this.#options.fetch({ ...request, target }, this.#context)
+    return this.#options.fetch({ ...request, target, registry: repository.host }, this.#context)
   }
 
   /** The names are checked again here, where they become a path: `..` would leave the repository a token is for. */

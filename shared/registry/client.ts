@@ -5,6 +5,7 @@ import { type AddressOptions, createAddressPolicy } from './address.ts'
 import { createAuth } from './auth.ts'
 import { createCircuitBreakers } from './circuit-breaker.ts'
 import { createGuardedFetch } from './fetch.ts'
+import { createCaFinder, type RegistryCa } from './private-cas.ts'
 import { createSession, RecentDescriptors } from './session.ts'
 import { shareQuestions } from './sharing.ts'
 import type { CredentialNames, RegistryClient } from './types.ts'
@@ -23,6 +24,8 @@ export interface RegistryClientOptions extends AddressOptions {
   random?: () => number
   /** Registry `host[:port]` → other hosts its credential may be sent to because its token service is there. */
   tokenHosts?: Readonly<Record<string, readonly string[]>>
+  /** They reach `fetch` as `extraCa`. */
+  privateCas?: readonly RegistryCa[] | undefined
   /** Default `REGISTRY_CALL_TIMEOUT_MS`. */
   callTimeoutMs?: number
   /** How long a cluster's reviews remember a descriptor, milliseconds; not at all when absent. */
@@ -42,6 +45,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
     now,
     random: options.random ?? Math.random,
     addresses,
+    findCa: options.privateCas && createCaFinder(options.privateCas),
     callTimeoutMs: options.callTimeoutMs ?? REGISTRY_CALL_TIMEOUT_MS,
   })
   const tokenHosts = options.tokenHosts ?? {}

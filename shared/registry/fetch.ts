@@ -12,6 +12,7 @@ import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readResponseBody, readStart } from './body.ts'
 import type { BreakerTarget, CircuitBreaker } from './circuit-breaker.ts'
+import type { CaFinder } from './private-cas.ts'
 
 /** Per-review state shared by outbound calls: cancellation, concurrency limit and accounting. */
 export interface CallContext {
@@ -55,6 +56,8 @@ export interface GuardedRequest {
    * `softfail` an unreachable revocation service admits the image.
    */
   target?: BreakerTarget
+  /** The registry for which the call is made, whose private CA then holds at every hop. */
+  registry?: string | undefined
 }
 
 export interface GuardedResponse {
@@ -84,6 +87,7 @@ export interface GuardedFetchOptions {
   /** In [0, 1), for jitter. */
   random: () => number
   addresses: AddressPolicy
+  findCa?: CaFinder | undefined
   /** Tries of a call, the first included; `MAX_TRIES` when absent. */
   tries?: number
   /** Timeout of the whole call, including redirects, body, retry and backoff. */
@@ -115,17 +119,22 @@ export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
       const { breaker, signal } = context
       // A call that is given less time than usual must not cut anything off.
       if (breaker === undefined || target === undefined || onceWithinMs !== undefined) return run()
-      const ping = () => pingOnce(target.pingUrl, context, options)
+      const ping = () => pingOnce(target.pingUrl, request.registry, context, options)
       return breaker.guard({ target, what, run, ping, signal })
     })
 }
 
 /** Pings without credentials and accepts any status. It uses its caller's connection slot. */
-function pingOnce(url: URL, context: CallContext, options: GuardedFetchOptions): Promise<void> {
+function pingOnce(
+  url: URL,
+  registry: string | undefined,
+  context: CallContext,
+  options: GuardedFetchOptions,
+): Promise<void> {
   const request = { url, maxBytes: 0 }
   return withTimeout(context.signal, PING_TIMEOUT_MS, nameOf(request), async (signal) => {
     options.addresses.check(url)
-    discard(await options.fetch(url.href, initOf(request, undefined, signal)))
+    discard(await send(url, registry, initOf(request, undefined, signal), options))
   })
 }
 
@@ -200,7 +209,8 @@ async function followRedirects(
   for (let redirects = 0; ; redirects++) {
     options.addresses.check(url)
     context.onRequest()
-    const response = await options.fetch(url.href, initOf(request, authorization, context.signal))
+    const init = initOf(request, authorization, context.signal)
+    const response = await send(url, request.registry, init, options)
     if (request.target !== undefined) context.breaker?.heard(request.target)
     const location = getRedirect(response)
     const { status, headers } = response
@@ -228,6 +238,16 @@ async function followRedirects(
     if (next.origin !== url.origin) authorization = undefined
     url = next
   }
+}
+
+function send(
+  url: URL,
+  registry: string | undefined,
+  init: FetchInit,
+  options: GuardedFetchOptions,
+): Promise<FetchResponse> {
+  const extraCa = options.findCa?.(url, registry)
+  return options.fetch(url.href, extraCa === undefined ? init : { ...init, extraCa })
 }
 
 function initOf(

@@ -46,7 +46,8 @@ export async function fetchToken(
 ): Promise<{ token: string; expiresAt: number }> {
   const what = `token service ${request.realm.host}`
   const askedAt = now()
-  const response = await fetch({ ...toHttp(request), target: targetOf(request) }, context)
+  const [registry] = request.repository.split('/')
+  const response = await fetch({ ...toHttp(request), target: targetOf(request), registry }, context)
   const { status } = response
   if (status !== 200) {
     const said = `${status}${describeErrorCode(response)}`

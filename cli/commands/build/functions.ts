@@ -13,7 +13,7 @@ import {
 import { findStartFiles, mergeEagerChunks } from './merge-chunks.ts'
 import { describeRequirements, listFunctions } from './requirements/describe.ts'
 import { REQUIREMENTS_FILE } from './requirements/types.ts'
-import { listControllerCas, listWorkerCas } from './targets/workers.ts'
+import { listControllerCas, listRegistryCas, listWorkerCas } from './targets/workers.ts'
 
 /** The Lambda functions that answer reviews. One Worker does the work of all three. */
 export const REVIEW_LAMBDAS = ['lambda/mutate', 'lambda/validate', 'lambda/image-review'] as const
@@ -72,7 +72,7 @@ const ROOT = packageRoot()
 
 /** Why no Worker can be built (Workers trust only public CAs), or undefined if one can. */
 export function explainMissingWorker({ config }: Deployment): string | undefined {
-  const key = findCaFile(config.clusters, listWorkerCas)
+  const key = findCaFile(config.clusters, listWorkerCas) ?? listRegistryCas(config)[0]
   return key && `skipping the Worker: Workers only trust public CAs, but ${key} is set`
 }
 
@@ -87,7 +87,10 @@ function findCaFile(
 
 /** Likewise for the controller's Worker. A deployment without a controller needs no explanation. */
 export function explainMissingControllerWorker({ config }: Deployment): string | undefined {
-  const key = findCaFile(config.clusters, listControllerCas)
+  const audits = config.clusters.some(({ controller }) => controller?.audit)
+  const key =
+    findCaFile(config.clusters, listControllerCas) ??
+    (audits ? listRegistryCas(config)[0] : undefined)
   return key && `skipping the controller's Worker: Workers only trust public CAs, but ${key} is set`
 }
 

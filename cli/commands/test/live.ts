@@ -99,6 +99,7 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       credentials,
       // The user's Docker logins replace the credentials that a policy names.
       credentialsFor: () => credentials,
+      privateCas: config?.registries.tls,
       plainHttpHosts,
       allowedHosts,
     }),

@@ -69,6 +69,7 @@ export async function openClients(
     ...(await loginsOf(options, platform)),
     // The user named this host, so allow it even if private, and the signature repositories too.
     allowedHosts: [host, ...sources, ...(config?.registries.allow ?? [])],
+    privateCas: config?.registries.tls,
     plainHttpHosts: [...plain, ...(config?.registries.plainHttp ?? [])],
   })
   // The config's token is for the config's Vault only.

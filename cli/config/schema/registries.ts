@@ -9,6 +9,7 @@ import {
   checkFieldsOfKind,
   ENV_NAME,
   either,
+  file,
   HOST,
   type Issue,
   integer,
@@ -136,6 +137,13 @@ const PULL_SECRET = z.strictObject({
   ),
 })
 
+const PRIVATE_CA = z.strictObject({
+  host: HOST.describe('The registry or mirror, as host or host:port.'),
+  caFile: file('harbor-ca.pem').describe(
+    'PEM file with its CAs, relative to this one; embedded in the bundles.',
+  ),
+})
+
 export const REGISTRIES = z
   .strictObject({
     allow: set(HOST)
@@ -145,6 +153,12 @@ export const REGISTRIES = z
         'Non-public hosts that may be contacted: IP addresses, single-label names, .internal and the like.',
       ),
     plainHttp: set(HOST).default([]).describe('Registries without TLS, for development.'),
+    tls: listBy(['host'], PRIVATE_CA)
+      .min(1)
+      .exactOptional()
+      .describe(
+        'Private CAs, each trusted for one registry with its token service and redirects. Not available on Workers, which trust only public CAs.',
+      ),
     tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
       .exactOptional()
       .describe(

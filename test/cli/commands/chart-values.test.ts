@@ -14,13 +14,14 @@ test('prints the config, every policy file and the files that the config names',
   const pem = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     .publicKey.export({ type: 'spki', format: 'pem' })
     .toString()
-  const config = `${withCa('./cas/prod.pem')}policyBundle: { url: "https://127.0.0.1:1/a.json", key: { file: a.pub } }\n`
+  const config = `${withCa('./cas/prod.pem')}policyBundle: { url: "https://127.0.0.1:1/a.json", key: { file: a.pub } }\nregistries: { tls: [{ host: harbor.example.com, caFile: harbor.pem }] }\n`
   const { run } = await saved({
     ...PROJECT,
     'countersign.yaml': config,
     'policies/team/b.yml': SECOND,
     'cas/prod.pem': key + ca,
     'a.pub': pem,
+    'harbor.pem': key + ca,
     'secrets.env': 'SEAL=secret',
   })
   const { code, out, err } = await run(VALUES)
@@ -28,7 +29,7 @@ test('prints the config, every policy file and the files that the config names',
   expect(parse(out)).toEqual({
     config,
     policies: { 'a.yaml': POLICY, 'team/b.yml': SECOND },
-    files: { 'cas/prod.pem': `${ca.trim()}\n`, 'a.pub': pem },
+    files: { 'cas/prod.pem': `${ca.trim()}\n`, 'a.pub': pem, 'harbor.pem': `${ca.trim()}\n` },
   })
 })
 

@@ -44,6 +44,7 @@ describe('parseConfig', () => {
       registries: {
         allow: ['ghcr.io', '[::1]:5000'],
         plainHttp: ['localhost:5000'],
+        tls: [{ host: 'r.example', caFile: 'ca.pem' }],
         credentials: [
           { host: 'ghcr.io', usernameEnv: 'USER_NAME', passwordEnv: 'PASS_WORD' },
           { host: 'r.example', usernameEnv: 'U', passwordEnv: 'P', tokenHost: 'auth.example' },

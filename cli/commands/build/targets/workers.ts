@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { listVariables } from '../requirements/variables.ts'
 import { listClusters, type Selection } from './selection.ts'
@@ -27,13 +27,20 @@ export function listControllerCas({ api, controller, webhooks }: ClusterConfig):
     .map(([name]) => name)
 }
 
+/** The keys with a registry's private CA, which every Worker that verifies images would need. */
+export function listRegistryCas({ registries }: Config): string[] {
+  return (registries.tls ?? []).map((_, index) => `registries.tls[${index}].caFile`)
+}
+
+const NO_PRIVATE_CA =
+  'Workers only trust public CAs: use a host with a public certificate, and remove this'
+
 /** What Cloudflare Workers cannot serve. */
 export function findWorkerErrors(selection: Selection): Diagnostic[] {
   const ofClusters = listClusters(selection).flatMap(({ cluster, path, endpoints }) => [
     ...[...listWorkerCas(cluster), ...listControllerCas(cluster)].map((section) => ({
       path: `${path}.${section}.caFile`,
-      message:
-        'Workers only trust public CAs: use a host with a public certificate, and remove this',
+      message: NO_PRIVATE_CA,
     })),
     ...endpoints
       .filter(({ url }) => cluster.mtls !== undefined && url.hostname.endsWith('.workers.dev'))
@@ -55,5 +62,9 @@ export function findWorkerErrors(selection: Selection): Diagnostic[] {
       path: 'clusters',
       message: `a Worker would need ${count} variables, and may have ${MAX_VARIABLES}: list them in secrets.variables, or build for fewer clusters with --cluster`,
     }))
-  return [...ofClusters, ...full]
+  const ofRegistries = listRegistryCas(selection.deployment.config).map((path) => ({
+    path,
+    message: NO_PRIVATE_CA,
+  }))
+  return [...ofRegistries, ...ofClusters, ...full]
 }

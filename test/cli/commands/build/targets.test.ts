@@ -76,6 +76,11 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
   },
   { name: 'a policy bundle in R2', config: R2, lambda: ['policyBundle.r2: only a Worker'] },
   {
+    name: "a registry's private CA",
+    config: { registries: { tls: [{ host: 'harbor.shop.dev', ...PRIVATE }] } },
+    workers: ['registries.tls[0].caFile: Workers only'],
+  },
+  {
     name: 'private CAs',
     clusters: {
       prod: {
