@@ -19,6 +19,7 @@ const RARE_PARTS = {
   'the ECR client': 'AmazonEC2ContainerRegistry',
   'the S3 client': 'AmazonS3',
   'the EventBridge client': 'AWSEvents',
+  'the client of AWS Signer': 'com.amazonaws.signerdata',
   'the kubernetes event sink': 'PolicyViolation',
   'the signer of the AWS SDK': 'AWS4-HMAC-SHA256',
   'the client of Vault': 'x-vault-token',
