@@ -1,5 +1,7 @@
+import type { Bytes } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { CloudKey, CloudKeyPort, CloudPublicKey } from '../../ports.ts'
+import { ecdsaSignatureToRaw } from '../der.ts'
 import { computeDigest, importVerifyingKey, type VerifyingKey } from './key.ts'
 import { nameCloudKey } from './kms-reference.ts'
 import { type FetchedKey, TRUST_OLDER } from './kms-service.ts'
@@ -13,8 +15,9 @@ export async function fetchCloudKey(
   const answer = await port.getPublicKey(target, signal)
   const { version, expiresAt } = answer
   const versioned = { ...target, version }
+  const key = await importCloudKey(answer, target)
   return {
-    key: await importCloudKey(answer, target),
+    key,
     version,
     ...(expiresAt !== undefined && { expiresAt }),
     async explain() {
@@ -22,7 +25,8 @@ export async function fetchCloudKey(
       if (target.version !== undefined || version === '1') return undefined
       return `signature does not match the latest version (${version}) of this key; ${TRUST_OLDER}`
     },
-    async verify({ message, signature, algorithm: used }, until) {
+    async verify({ message, signature: stored, algorithm: used }, until) {
+      const signature = unwrapSignature(stored, key, target)
       const algorithm = answer.algorithms.find(
         ({ scheme, hash }) => scheme === used.scheme && hash === used.hash,
       )
@@ -56,7 +60,8 @@ export async function importCloudKey(
   const pss = hasPss ? await importVerifyingKey(spki, 'RSASSA_PSS') : plain
   return {
     ...plain,
-    async verify(message, signature, expected) {
+    async verify(message, stored, expected) {
+      const signature = unwrapSignature(stored, plain, target)
       for (const { scheme, hash } of algorithms) {
         if (expected !== undefined && expected !== hash) continue
         const key = scheme === 'RSASSA_PSS' ? pss : plain
@@ -66,4 +71,15 @@ export async function importCloudKey(
       return undefined
     },
   }
+}
+
+/**
+ * cosign 2 and 3.0 store the two halves of an RSA signature from Azure as if they were ECDSA's r
+ * and s: https://github.com/sigstore/sigstore/issues/2354.
+ */
+function unwrapSignature(signature: Bytes, { name }: VerifyingKey, target: CloudKey): Bytes {
+  const [family, bits] = name.split(' ')
+  const bytes = Number(bits) / 8
+  if (target.service !== 'azure' || family !== 'RSA' || signature.length === bytes) return signature
+  return ecdsaSignatureToRaw(signature, bytes / 2) ?? signature
 }

@@ -6,6 +6,7 @@ import { type CloudPlatform, createCloudKeys } from '#functions/adapters/kms/clo
 import type { AzureLogin } from '#functions/deployment/config.ts'
 import { utf8 } from '#shared/bytes.ts'
 import type { AzureKey } from '#shared/ports.ts'
+import { ecdsaSignatureToDer } from '#shared/signature/der.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { NO_KMS } from '#test/fakes/world.ts'
 import { AZURE, AZURE_ENTRY, ENV, START, startInternet } from '../registry-credentials/setup.ts'
@@ -59,6 +60,22 @@ test.each([
       return port.verify?.(key, { algorithm, digest, signature }, signal())
     })
     expect(await Promise.all(verdicts)).toEqual([true, false])
+  }
+})
+
+test("an RSA signature verifies as it is, and in cosign's DER, here and in the vault", async () => {
+  const { keyVault, port, now } = await start()
+  const { privateKey } = keyVault.addVersion('release', 2048)
+  const keys = createKmsKeys({ port: NO_KMS, cloudPort: port, now, verifyRemotely: true })
+  const reference = `azurekms://${VAULT}/release`
+  const key = await keys.publicKey(reference, signal())
+  const plain = new Uint8Array(sign('sha256', MESSAGE, privateKey))
+  for (const signature of [plain, ecdsaSignatureToDer(plain, 128)!]) {
+    const algorithm = (await key.verify(MESSAGE, signature))!
+    expect(
+      await keys.confirm(reference, { message: MESSAGE, signature, algorithm }, signal()),
+    ).toBe(true)
+    expect(await key.verify(utf8('other'), signature)).toBeUndefined()
   }
 })
 
