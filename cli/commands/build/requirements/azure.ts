@@ -13,9 +13,16 @@ export function listAzureLogins({ kms, registries }: Config): (AzureLogin & { pa
   ]
 }
 
+/** The login that reads the policy bundle's key. A controller needs it even without audits. */
+export function findBundleLogin({ kms, policyBundle }: Config): AzureLogin | undefined {
+  const key = policyBundle?.key
+  return key && 'kms' in key && key.kms.startsWith('azurekms:') ? kms.azure : undefined
+}
+
 /** What `awsRole` needs. The call has no resource, so the token's audience limits it. */
-export function allowAzureLogins(config: Config): Permission[] {
-  const logins = listAzureLogins(config).filter(({ awsRole }) => awsRole)
+export function allowAzureLogins(config: Config, verifies: boolean): Permission[] {
+  const used = verifies ? listAzureLogins(config) : [findBundleLogin(config)]
+  const logins = used.filter((login) => login !== undefined).filter(({ awsRole }) => awsRole)
   if (logins.length === 0) return []
   const values = sortDistinct(logins.map((login) => getAzureCloud(login).audience))
   return [

@@ -6,6 +6,7 @@ import { toImageReviewCluster } from '#functions/deployment/image-review-policie
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { sortDistinct } from './arns.ts'
+import { allowAzureLogins } from './azure.ts'
 import { allowEvents, allowPolicyBundle, allowSealing, allowVerifying } from './permissions.ts'
 import { allowSecrets } from './secrets.ts'
 import type { FunctionName, FunctionRequirements, Requirements, Schedule } from './types.ts'
@@ -63,6 +64,7 @@ function describeFunction(deployment: Deployment, name: FunctionName): FunctionR
       // Validate verifies too: whatever no seal covers.
       ...(clusters.length === 0 ? [] : allowVerifying(config, policies)),
       ...allowPolicyBundle(config),
+      ...allowAzureLogins(config, clusters.length > 0),
       // The controller's login to EKS needs no permission: the cluster's access entry names the role.
       ...(name === 'controller' ? [] : allowEvents(config, name)),
       ...allowSecrets(config, listAllVariables(config, name)),

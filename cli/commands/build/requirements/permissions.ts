@@ -4,7 +4,6 @@ import type { ReviewPhase } from '#shared/engine/types.ts'
 import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
 import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'
 import { formatArn, OWN, sortDistinct } from './arns.ts'
-import { allowAzureLogins } from './azure.ts'
 import { allowKeys, findFetchedKeys } from './keys.ts'
 import { allowRegistries } from './registries.ts'
 import type { Permission, Purpose } from './types.ts'
@@ -25,7 +24,6 @@ export function allowVerifying(config: Config, policies: readonly CompiledPolicy
     ...allowPublicKeys('signing-keys', references, config),
     ...allowAwsSigner(policies),
     ...allowRegistries(config),
-    ...allowAzureLogins(config),
   ]
 }
 

@@ -1,6 +1,7 @@
-import { isStored, listAdmissionVariables } from '#functions/adapters/ports.ts'
+import { getVariables, isStored, listAdmissionVariables } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { sortDistinct } from './arns.ts'
+import { findBundleLogin } from './azure.ts'
 import type { FunctionName } from './types.ts'
 
 /** The variables of the config that a function reads from its environment. */
@@ -21,6 +22,7 @@ export function listAllVariables(config: Config, name: FunctionName): string[] {
   const forAudit = { policies, endpoint, kms, registries, outcomes, clusters: audited }
   return sortDistinct([
     ...listControllerLogins(config),
+    ...getVariables(findBundleLogin(config) ?? {}),
     ...(audited.length === 0 ? [] : listAdmissionVariables(forAudit, { seals: false })),
   ])
 }

@@ -138,6 +138,19 @@ test.each<[string, object | undefined, string[]]>([
   }
 })
 
+test.each([
+  { key: 'azurekms://shop.vault.azure.net/bundles/0a1b', logsIn: true },
+  { key: 'awskms:///alias/bundles', logsIn: false },
+])('a controller that only syncs, with the bundle key $key', async ({ key, logsIn }) => {
+  const policyBundle = { s3: 's3://bundles/prod.json', key: { kms: key } }
+  const config = { ...kms({ azure: { ...AZURE, awsRole: true } }), policyBundle }
+  const clusters = { prod: controller({ sync: true, webhookTokenEnv: 'WEBHOOK' }) }
+  const { permissions, variables } = (await describeProject({ config, clusters })).functions
+    .controller!
+  expect(variables.includes('TENANT')).toBe(logsIn)
+  expect(permissions.some(({ purpose }) => purpose === 'azure-login')).toBe(logsIn)
+})
+
 const LOGIN = 'ecr:GetAuthorizationToken *'
 const PUBLIC_LOGIN = 'ecr-public:GetAuthorizationToken sts:GetServiceBearerToken *'
 const READ = 'ecr:BatchGetImage ecr:GetDownloadUrlForLayer'
