@@ -8,7 +8,15 @@ import { findAzureTokens } from './azure-login.ts'
 
 /** The clouds' keys for a command, which may also use the logins of the person who runs it. */
 export function openCloudKeys(kms: CloudSettings, platform: CloudPlatform): CloudKeyPort {
-  return createCloudKeys(kms, { ...platform, azureTokens: findAzureTokens(kms.azure, platform) })
+  return createCloudKeys(kms, withUserLogins(kms, platform))
+}
+
+/** A platform on which a function's code finds those logins too. */
+export function withUserLogins<Given extends CloudPlatform>(
+  kms: CloudSettings,
+  platform: Given,
+): Given {
+  return { ...platform, azureTokens: findAzureTokens(kms.azure, platform) }
 }
 
 /** Signs with the user's own logins. Those of the config are the functions', which only read. */

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { Command } from 'commander'
-import { openCloudKeys } from '#cli/common/cloud-keys.ts'
+import { openCloudKeys, withUserLogins } from '#cli/common/cloud-keys.ts'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
@@ -70,7 +70,7 @@ async function make(io: Io, options: BundleOptions, now: number): Promise<ExitCo
   const deployment = pinKeys ? await withKeys(io, read, now) : read
   if (warnings.length > 0) io.err(`notes on ${policies}:\n${listErrors(warnings)}`)
   const text = await signBundle(createPayload(deployment, times), signer)
-  const context = { config: read.config, platform: createPlatform(io), now }
+  const context = { config: read.config, platform: createPlatform(io, read.config), now }
   const verdict = await verifyBundle(out, utf8(text), context)
   // Never write a policy bundle that the functions would refuse.
   if (verdict.verdict === 'refused') throw new CommandError(verdict.reason)
@@ -87,7 +87,11 @@ async function check(
 ): Promise<ExitCode> {
   const { config } = await readConfig(options.config)
   getSettings(config, options.config)
-  const verdict = await getVerdict(options.check, { config, platform: createPlatform(io), now })
+  const verdict = await getVerdict(options.check, {
+    config,
+    platform: createPlatform(io, config),
+    now,
+  })
   report(io, options.output, verdict)
   return verdict.verdict === 'accepted' ? 0 : 1
 }
@@ -140,8 +144,13 @@ async function withKeys(io: Io, read: Deployment, now: number): Promise<Deployme
   })
 }
 
-function createPlatform(io: Io): Platform {
-  return { env: io.env, log: () => undefined, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
+function createPlatform({ env }: Io, { kms }: Config): Platform {
+  return withUserLogins(kms, {
+    env,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+  })
 }
 
 function report(io: Io, format: Format, verdict: PolicyBundleVerdict): void {

@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises'
-import { openCloudKeys } from '#cli/common/cloud-keys.ts'
+import { openCloudKeys, withUserLogins } from '#cli/common/cloud-keys.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { findUnusableVariables } from '#cli/common/stored-variables.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
@@ -86,7 +86,7 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
     }
     // Without clusters, no command reads their pull secrets.
     const local = { ...config, registries, clusters: [] }
-    const live = await openLive(local, platform, createKms(platform))
+    const live = await openLive(local, withUserLogins(config.kms, platform), createKms(platform))
     return { live, notes: [], ...(http !== undefined && { http }) }
   }
   const docker = offline ? ANONYMOUS : await readDockerCredentials(env)
