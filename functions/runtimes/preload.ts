@@ -82,6 +82,11 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
     [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
     [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), loadKms],
     [registries.mirrors !== undefined, () => import('#functions/adapters/mirrors.ts')],
+    [kms.azure !== undefined, () => import('#functions/adapters/kms/azure/keys.ts')],
+    [
+      [kms.azure ?? {}, ...registries.credentials].some((each) => 'awsRole' in each),
+      () => import('#functions/adapters/aws/web-identity.ts'),
+    ],
     [hasTrust, () => import('#shared/signature/sigstore/attestor.ts')],
     [hasStatement, () => import('#shared/signature/attestation/statement.ts')],
     [
