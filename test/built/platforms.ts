@@ -34,6 +34,10 @@ const HOSTS = [
   '*.s3-fips.eu-central-1.amazonaws.com',
   '*.dkr.ecr.eu-central-1.amazonaws.com',
   '*.example.com',
+  'login.microsoftonline.com',
+  '*.vault.azure.net',
+  '*.managedhsm.azure.net',
+  '*.westeurope.geo.azurecr.io',
 ]
 
 /** The local KMS takes any credentials, and nobody may look for others. */

@@ -38,7 +38,7 @@ export class FakeKeyVault {
       typeof kind === 'string'
         ? generateKeyPairSync('ec', { namedCurve: kind })
         : generateKeyPairSync('rsa', { modulusLength: kind })
-    const versions = this.#keys.get(name) ?? []
+    const versions = this.#keys.get(name.toLowerCase()) ?? []
     const added = {
       version: randomBytes(16).toString('hex'),
       privateKey,
@@ -46,7 +46,7 @@ export class FakeKeyVault {
       attributes: { enabled: true, created: 1_700_000_000 + versions.length },
       jwk: {},
     }
-    this.#keys.set(name, [...versions, added])
+    this.#keys.set(name.toLowerCase(), [...versions, added])
     return added
   }
 
@@ -63,7 +63,7 @@ export class FakeKeyVault {
     }
     if (!url.searchParams.has('api-version')) return fail(400, 'BadParameter')
     const [, name = '', version, action] =
-      /^\/keys\/([^/]+)\/?([^/]*)\/?(sign|verify)?$/.exec(url.pathname) ?? []
+      /^\/keys\/([^/]+)\/?([^/]*?)\/?(sign|verify)?$/.exec(url.pathname) ?? []
     const versions = this.#keys.get(name.toLowerCase()) ?? []
     const getKid = (each: FakeKeyVersion) => `${url.origin}/keys/${name}/${each.version}`
     if (version === 'versions') return list(url, versions, getKid)
