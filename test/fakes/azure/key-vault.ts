@@ -38,6 +38,8 @@ export class FakeKeyVault {
       typeof kind === 'string'
         ? generateKeyPairSync('ec', { namedCurve: kind })
         : generateKeyPairSync('rsa', { modulusLength: kind })
+    // A curve builds its tables on first use, which must not count against a call's timeout.
+    CURVES[kind as keyof typeof CURVES]?.Point.BASE.multiply(2n)
     const versions = this.#keys.get(name.toLowerCase()) ?? []
     const added = {
       version: randomBytes(16).toString('hex'),
