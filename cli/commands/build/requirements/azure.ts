@@ -1,6 +1,7 @@
 import { getAzureCloud } from '#functions/adapters/registry-credentials/azure-clouds.ts'
 import type { AzureLogin, Config } from '#functions/deployment/config.ts'
 import { sortDistinct } from './arns.ts'
+import { findBundleLogins } from './keys.ts'
 import type { Permission } from './types.ts'
 
 /** Each login to Azure, with its place in the config. */
@@ -13,15 +14,9 @@ export function listAzureLogins({ kms, registries }: Config): (AzureLogin & { pa
   ]
 }
 
-/** The login that reads the policy bundle's key. A controller needs it even without audits. */
-export function findBundleLogin({ kms, policyBundle }: Config): AzureLogin | undefined {
-  const key = policyBundle?.key
-  return key && 'kms' in key && key.kms.startsWith('azurekms:') ? kms.azure : undefined
-}
-
 /** What `awsRole` needs. The call has no resource, so the token's audience limits it. */
 export function allowAzureLogins(config: Config, verifies: boolean): Permission[] {
-  const used = verifies ? listAzureLogins(config) : [findBundleLogin(config)]
+  const used = verifies ? listAzureLogins(config) : [findBundleLogins(config).azure]
   const logins = used.filter((login) => login !== undefined).filter(({ awsRole }) => awsRole)
   if (logins.length === 0) return []
   const values = sortDistinct(logins.map((login) => getAzureCloud(login).audience))

@@ -22,6 +22,18 @@ export function findFetchedKeys(references: readonly string[], { kms }: Config):
     .filter((key) => !pinned.has(getPlace(key)))
 }
 
+/** The login that reads the policy bundle's key. A controller needs it even without audits. */
+export function findBundleLogins({
+  kms: { azure, google },
+  policyBundle,
+}: Config): Pick<Config['kms'], 'azure' | 'google'> {
+  const reference = policyBundle && 'kms' in policyBundle.key ? policyBundle.key.kms : ''
+  return {
+    ...(azure && reference.startsWith('azurekms:') && { azure }),
+    ...(google && reference.startsWith('gcpkms:') && { google }),
+  }
+}
+
 /**
  * Allows the actions on these keys. IAM does not follow an alias in a resource, so aliases get a
  * statement for each account and region: with one for all, each alias would count in all of them.

@@ -1,7 +1,7 @@
 import { getVariables, isStored, listAdmissionVariables } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { sortDistinct } from './arns.ts'
-import { findBundleLogin } from './azure.ts'
+import { findBundleLogins } from './keys.ts'
 import type { FunctionName } from './types.ts'
 
 /** The variables of the config that a function reads from its environment. */
@@ -22,7 +22,7 @@ export function listAllVariables(config: Config, name: FunctionName): string[] {
   const forAudit = { policies, endpoint, kms, registries, outcomes, clusters: audited }
   return sortDistinct([
     ...listControllerLogins(config),
-    ...getVariables(findBundleLogin(config) ?? {}),
+    ...Object.values(findBundleLogins(config)).flatMap(getVariables),
     ...(audited.length === 0 ? [] : listAdmissionVariables(forAudit, { seals: false })),
   ])
 }

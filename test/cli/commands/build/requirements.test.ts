@@ -140,13 +140,18 @@ test.each<[string, object | undefined, string[]]>([
 
 test.each([
   { key: 'azurekms://shop.vault.azure.net/bundles/0a1b', logsIn: true },
+  { key: 'gcpkms://projects/p/locations/eu/keyRings/r/cryptoKeys/k/versions/1', logsIn: false },
   { key: 'awskms:///alias/bundles', logsIn: false },
 ])('a controller that only syncs, with the bundle key $key', async ({ key, logsIn }) => {
   const policyBundle = { s3: 's3://bundles/prod.json', key: { kms: key } }
-  const config = { ...kms({ azure: { ...AZURE, awsRole: true } }), policyBundle }
+  const config = {
+    ...kms({ azure: { ...AZURE, awsRole: true }, google: { serviceAccountKeyEnv: 'GOOGLE' } }),
+    policyBundle,
+  }
   const clusters = { prod: controller({ sync: true, webhookTokenEnv: 'WEBHOOK' }) }
   const { permissions, variables } = (await describeProject({ config, clusters })).functions
     .controller!
+  expect(variables.includes('GOOGLE')).toBe(key.startsWith('gcpkms'))
   expect(variables.includes('TENANT')).toBe(logsIn)
   expect(permissions.some(({ purpose }) => purpose === 'azure-login')).toBe(logsIn)
 })
