@@ -73,9 +73,9 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
   const attestors = policies
     .flatMap((policy) => policy.attestors)
     .map((each) => (each.kind === 'unresolved' ? each.draft : each))
-  const hasKmsKey = attestors.some(
-    (each) => each.kind === 'cosign-key' && 'kms' in each.key && each.key.kms.startsWith('awskms:'),
-  )
+  const keys = attestors.flatMap((each) => ('key' in each && 'kms' in each.key ? each.key.kms : []))
+  const hasKmsKey = keys.some((each) => each.startsWith('awskms:'))
+  const hasCloudKey = keys.some((each) => /^(?:azure|gcp)kms:/.test(each))
   const hasTrust = attestors.some((each) => each.kind !== 'notary' && each.trust !== undefined)
   const hasStatement = policies.some((each) => each.attestations.some((one) => 'intoto' in one))
   return [
@@ -86,6 +86,11 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
     [
       [kms.azure ?? {}, ...registries.credentials].some((each) => 'awsRole' in each),
       () => import('#functions/adapters/aws/web-identity.ts'),
+    ],
+    [hasCloudKey, () => import('#shared/signature/keys/kms-cloud.ts')],
+    [
+      attestors.some((each) => 'allVersions' in each),
+      () => import('#shared/signature/keys/kms-versions.ts'),
     ],
     [hasTrust, () => import('#shared/signature/sigstore/attestor.ts')],
     [hasStatement, () => import('#shared/signature/attestation/statement.ts')],
