@@ -366,6 +366,18 @@ describe('createVault', () => {
     },
   )
 
+  test.each([
+    { oldest: 1, older: [10, 9, 1] },
+    { oldest: 9, older: [10, 9] },
+    { oldest: 11, older: undefined },
+  ])('lists no version below min_decryption_version $oldest', async ({ oldest, older }) => {
+    const keys = Object.fromEntries([1, 9, 10, 11].map((each) => [each, { public_key: 'a' }]))
+    const data = { type: 'ed25519', latest_version: 11, min_decryption_version: oldest, keys }
+    const port = portOf({ fetch: async () => Response.json({ data }) })
+    const answer = await port.getPublicKey(keyOf(), SIGNAL())
+    expect(answer.older?.map(({ version }) => version)).toEqual(older)
+  })
+
   test('gives a key or an AdmissionError, whatever Vault answers', async () => {
     const key = fc.record({
       type: fc.oneof(fc.constant('ed25519'), fc.anything()),
@@ -386,7 +398,7 @@ describe('createVault', () => {
         const answer: unknown = await port.getPublicKey(keyOf(), SIGNAL()).catch((thrown) => thrown)
         if (answer instanceof AdmissionError) expect(answer.code).toBe('KMS_UNAVAILABLE')
         else {
-          expect(answer).toEqual({
+          expect({ ...Object(answer), older: undefined }).toEqual({
             type: expect.any(String),
             version: expect.any(Number),
             publicKey: expect.any(String),
