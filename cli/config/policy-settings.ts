@@ -19,7 +19,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
   return {
     ...(region !== undefined && { kmsRegion: region }),
     kmsEndpoints: endpoints,
-    hasAzureLogin: config.kms.azure !== undefined,
+    cloudsWithoutLogin: (['azure', 'google'] as const).filter((cloud) => !config.kms[cloud]),
     ...(vault !== undefined && { kmsVault: vault }),
     registries: getKnownRegistries(config.registries),
     ...trust.options,

@@ -6,7 +6,7 @@ import { addMisspelledIdentityNotes, readNotaryIdentities } from '../document/no
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
 import { isJsonMode, type PolicyDocument, readPolicy } from '../document/schema.ts'
-import { addAzureLoginNotes, readAllKeyVersions } from '../document/service-keys.ts'
+import { addCloudLoginNotes, readAllKeyVersions } from '../document/service-keys.ts'
 import { addNote, Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
 import { addUnmatchableErrors } from '../document/unmatchable.ts'
 import {
@@ -99,7 +99,7 @@ export async function compilePolicy(
   addAttestorNotes(spec, specPath, compiled, notes)
   if (options.now !== undefined) addExpiryNotes(policy, options.now, specPath, notes)
   addAttestationNotes(spec, specPath, notes)
-  if (options.hasAzureLogin === false) addAzureLoginNotes(spec, specPath, notes)
+  addCloudLoginNotes(spec, options.cloudsWithoutLogin ?? [], specPath, notes)
   addRevocationNotes(policy, shared.revocation, specPath, notes)
   addMisspelledIdentityNotes(value, path, notes)
   const policies = [policy]

@@ -17,8 +17,8 @@ export interface LoadOptions {
   kmsEndpoints?: readonly string[]
   /** The Vault server for `hashivault://` references. Without it they are rejected. */
   kmsVault?: VaultSettings
-  /** If false, `azurekms://` references get a warning. */
-  hasAzureLogin?: boolean
+  /** References to keys in these clouds get a warning. */
+  cloudsWithoutLogin?: readonly ('azure' | 'google')[]
   /**
    * The credentials that policies may name. If undefined, names are not checked at load time and an
    * unknown one fails every call.

@@ -42,18 +42,26 @@ function whyNoVersions(attestor: AttestorFields | undefined): string | undefined
   }
 }
 
-/** For a config without `kms.azure`. It is no error, because a pinned key needs no login. */
-export function addAzureLoginNotes(
+const CLOUDS = {
+  azure: { scheme: 'azurekms:', name: 'Azure' },
+  google: { scheme: 'gcpkms:', name: 'Google Cloud' },
+}
+
+/** For a config without a cloud's login. It is no error, because a pinned key needs none. */
+export function addCloudLoginNotes(
   { attestors }: PolicySpec,
+  cloudsWithoutLogin: readonly (keyof typeof CLOUDS)[],
   path: Path,
   notes: Diagnostics,
 ): void {
   for (const [index, attestor] of attestors.entries()) {
-    if (!('cosign' in attestor && attestor.cosign.key?.kms?.startsWith('azurekms:'))) continue
+    const reference = 'cosign' in attestor ? attestor.cosign.key?.kms : undefined
+    const cloud = cloudsWithoutLogin.find((each) => reference?.startsWith(CLOUDS[each].scheme))
+    if (cloud === undefined) continue
     addNote(
       notes,
       [...path, 'attestors', index, 'cosign', 'key', 'kms'],
-      'the functions have no login to Azure, so this key verifies nothing: set kms.azure in the config, or build with --pin-keys',
+      `the config gives the functions no login to ${CLOUDS[cloud].name} for this key: set kms.${cloud}, or build with --pin-keys`,
     )
   }
 }

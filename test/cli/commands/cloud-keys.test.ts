@@ -170,6 +170,13 @@ describe('signing', () => {
 test.each([
   ['a key in Azure without a login', KEY, {}, 'warning', 'kms.azure'],
   [
+    'a key in Google Cloud without a login',
+    'gcpkms://projects/p/locations/l/keyRings/r/cryptoKeys/k',
+    {},
+    'warning',
+    'kms.google',
+  ],
+  [
     'a host that is not Key Vault',
     'azurekms://vault.example.com/release',
     {},
