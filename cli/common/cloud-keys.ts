@@ -8,7 +8,8 @@ import { findAzureTokens } from './azure-login.ts'
 
 /** The clouds' keys for a command, which may also use the logins of the person who runs it. */
 export function openCloudKeys(kms: CloudSettings, platform: CloudPlatform): CloudKeyPort {
-  return createCloudKeys(kms, withUserLogins(kms, platform))
+  const google = findGoogleLogin(kms, platform)
+  return createCloudKeys({ ...kms, google }, withUserLogins(kms, platform))
 }
 
 /** A platform on which a function's code finds those logins too. */
@@ -17,6 +18,13 @@ export function withUserLogins<Given extends CloudPlatform>(
   platform: Given,
 ): Given {
   return { ...platform, azureTokens: findAzureTokens(kms.azure, platform) }
+}
+
+/** Without the config's key, application default credentials are used, and impersonate nobody. */
+function findGoogleLogin({ google = {} }: CloudSettings, { env, secrets }: CloudPlatform) {
+  const { serviceAccountKeyEnv: name, endpoint } = google
+  if (name === undefined || env[name] || secrets?.has(name)) return google
+  return endpoint === undefined ? {} : { endpoint }
 }
 
 /** Signs with the user's own logins. Those of the config are the functions', which only read. */

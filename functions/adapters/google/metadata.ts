@@ -34,7 +34,7 @@ export async function askMetadataServer(
       staysOnOrigin: true,
     },
     { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
-  )
+  ).catch(addAdvice)
   const what = `Google's metadata server at ${host}`
   if (status >= 400) {
     const advice = 'check that the workload has a service account, or workload identity on GKE'
@@ -48,4 +48,11 @@ export async function askMetadataServer(
     // Drop the cause, which quotes the body.
     throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered 200 without JSON`)
   }
+}
+
+/** The name resolves only inside Google Cloud, so this is usually a command on someone's desk. */
+function addAdvice(thrown: unknown): never {
+  if (!(thrown instanceof AdmissionError) || !thrown.message.includes('ENOTFOUND')) throw thrown
+  const advice = 'outside Google Cloud, run "gcloud auth application-default login"'
+  throw new AdmissionError(thrown.code, `${thrown.message}; ${advice}`, { cause: thrown })
 }

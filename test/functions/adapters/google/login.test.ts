@@ -7,6 +7,7 @@ import { CredentialCache } from '#functions/adapters/registry-credentials/cache.
 import { readSecret } from '#functions/adapters/variables.ts'
 import type { GoogleLogin } from '#functions/deployment/config.ts'
 import type { AdmissionError } from '#shared/errors.ts'
+import type { FetchPort } from '#shared/ports.ts'
 import {
   ACCOUNT,
   AWS_ROLE,
@@ -30,9 +31,10 @@ interface Setup {
   login?: GoogleLogin
   env?: Record<string, string>
   files?: Record<string, string | object>
+  fetch?: FetchPort
 }
 
-async function start({ login = {}, env = {}, files = {} }: Setup) {
+async function start({ login = {}, env = {}, files = {}, fetch }: Setup) {
   const clock = { now: Date.now() }
   const now = () => clock.now
   const google = await startGoogle(now)
@@ -47,7 +49,7 @@ async function start({ login = {}, env = {}, files = {} }: Setup) {
     writeFileSync(path.join(folder, name), typeof content === 'string' ? content : place(content))
   }
   for (const [name, content] of Object.entries(files)) write(name, content)
-  const platform = { env: JSON.parse(place(env)), fetch: google.fetch, now }
+  const platform = { env: JSON.parse(place(env)), fetch: fetch ?? google.fetch, now }
   const cache = new CredentialCache(now)
   const read = async (name: string) => readSecret(platform.env, name)
   /** What the token grants, or the code and message of the error. */
@@ -267,6 +269,12 @@ describe('a login to Google', () => {
     expect(told).toMatch(/^REGISTRY_UNAUTHORIZED: /)
     expect(told).toContain(says)
     expect(told).not.toContain('s3cr3t')
+  })
+
+  test("says how to log in where the metadata server's name does not resolve", async () => {
+    const fetch = () => Promise.reject(Object.assign(new TypeError(), { code: 'ENOTFOUND' }))
+    const { logIn } = await start({ ...METADATA, fetch })
+    expect(await logIn()).toMatch(/^REGISTRY_UNREACHABLE: .*gcloud auth application-default login/)
   })
 
   const flavor = { 'metadata-flavor': 'Google' }
