@@ -26,6 +26,8 @@ interface Running {
 /** The names under which tests answer. For a Lambda function any other host has a certificate that is not its own. */
 const HOSTS = [
   'ghcr.io',
+  '*.googleapis.com',
+  'docker.europe-west3.rep.pkg.dev',
   'public.ecr.aws',
   'registry-1.docker.io',
   'registry.k8s.io',
