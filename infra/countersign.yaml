@@ -61,8 +61,8 @@ kms:
 #     - dockerConfigEnv: DOCKER_CONFIG_JSON
 #     # Cloud credentials are sent only to that cloud's own registries.
 #     - provider: amazon # ECR, with the role of the function: ecr:GetAuthorizationToken
-#     - provider: google # Artifact and Container Registry, with a service account key
-#       serviceAccountKeyEnv: GOOGLE_KEY
+#     - provider: google # Artifact and Container Registry
+#       serviceAccountKeyEnv: GOOGLE_KEY # or workloadIdentityProvider, or metadataServer
 #     - provider: azure # Container Registry, with an application
 #       tenantEnv: AZURE_TENANT_ID
 #       clientIdEnv: AZURE_CLIENT_ID
