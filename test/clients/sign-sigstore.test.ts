@@ -49,10 +49,16 @@ describeSigning(
     const STAMPED = '--use-signed-timestamps'
     let services: Awaited<ReturnType<typeof serveSigstore>>
     let keyless: string
+    let issuers: Record<'lenient' | 'spiffe', OidcIssuer>
 
     beforeAll(async () => {
       await prepare()
-      services = await serveSigstore(workspace, issuer.url)
+      issuers = { lenient: await startIssuer(), spiffe: await startIssuer() }
+      for (const { close } of Object.values(issuers)) workspace.onClose(close)
+      services = await serveSigstore(workspace, issuer.url, {
+        [issuers.lenient.url]: { Type: 'email', SkipEmailVerification: true },
+        [issuers.spiffe.url]: { Type: 'spiffe', SPIFFETrustDomain: 'example.com' },
+      })
       const { fulcio, rekor, timestamps: timestamp, trustedRoot } = services
       workspace.write('root.json', trustedRoot)
       const config = signingConfigOf({ fulcio, oidc: issuer.url, logs: [[rekor, 2]], timestamp })
@@ -70,6 +76,31 @@ describeSigning(
       const another = `verify ${image} ${keyless.replace(EMAIL, 'other@example.com')}`
       expect((await countersign(another)).code).toBe(1)
       expect((await cosign(3, `${another} ${STAMPED}`)).code).not.toBe(0)
+    })
+
+    const WORKLOAD = 'spiffe://example.com/builder'
+
+    test.each([
+      ['without email_verified', 'lenient', { email_verified: undefined }, EMAIL],
+      ['with email_verified false', 'lenient', { email_verified: false }, EMAIL],
+      ['whose subject counts and whose email does not', 'spiffe', { sub: WORKLOAD }, WORKLOAD],
+    ] as const)('a token %s signs where Fulcio takes it', async (_, name, claims, subject) => {
+      const { url, token } = issuers[name]
+      const image = await newImage()
+      const env = { SIGSTORE_ID_TOKEN: token(claims) }
+      const signer = `--signing-config services.json --no-tlog-upload ${ROOT}`
+      await passes(countersign(`sign ${image} ${signer}`, { env }))
+      const verifier = keyless.replace(EMAIL, subject).replace(issuer.url, url)
+      await passes(cosign(3, `verify ${image} ${verifier} --insecure-ignore-tlog ${STAMPED}`))
+    })
+
+    test('an unverified email that Fulcio refuses is named as the cause', async () => {
+      const env = { SIGSTORE_ID_TOKEN: issuer.token({ email_verified: false }) }
+      const line = `sign ${await newImage()} --signing-config services.json`
+      expect(await countersign(line, { env })).toMatchObject({
+        code: 2,
+        stderr: expect.stringMatching(/Fulcio .*answered 400.*is not verified/),
+      })
     })
 
     test('a login in the browser signs', async () => {

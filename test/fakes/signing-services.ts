@@ -45,11 +45,9 @@ export function signingConfigOf(services: {
 export async function startSigningServices(issuer: OidcIssuer) {
   const sigstore = new LocalSigstore(Math.floor(Date.now() / 1000))
   const server = await startEndpoints({
-    [FULCIO]: ({ body }) => {
-      const { credentials, publicKeyRequest: request } = JSON.parse(body.toString())
-      const { email } = issuer.claimsOf(credentials.oidcIdentityToken)
-      const publicKey = createPublicKey(request.publicKey.content)
-      ok(verify('sha256', Buffer.from(email), publicKey, bytes(request.proofOfPossession)), 'proof')
+    [FULCIO]: ({ body, headers }) => {
+      const { email } = issuer.claimsOf(headers.authorization!.replace('Bearer ', ''))
+      const publicKey = keyOfRequest(JSON.parse(body.toString()).certificateSigningRequest)
       const until = sigstore.signedAt + 3600
       const fields = { names: { email: [email] }, issuer: issuer.url, issuerV1: issuer.url, until }
       const chain = [sigstore.leaf({ ...newPair(), publicKey }, fields), sigstore.caCertificate]
@@ -79,6 +77,15 @@ export async function startSigningServices(issuer: OidcIssuer) {
     },
   })
   return { ...server, sigstore }
+}
+
+/** Throws unless the key has signed its PKCS #10 request. */
+function keyOfRequest(base64: string) {
+  const [info, , signature] = childrenOf(bytes(`${bytes(base64)}`.replaceAll(/-----.*?-----/g, '')))
+  const key = Buffer.from(childrenOf(info!)[2]!)
+  const publicKey = createPublicKey({ key, format: 'der', type: 'spki' })
+  ok(verify('sha256', info!, publicKey, signature!.subarray(3)), 'proof')
+  return publicKey
 }
 
 function submissionOf(pem: string, signature: string): LogSubmission {

@@ -11,6 +11,9 @@ import { startEndpoints } from '#test/fakes/endpoints.ts'
 
 export const SIGSTORE_PROGRAMS = ['fulcio', 'rekor-server-posix', 'openssl']
 
+/** Fulcio's settings by the URL of an issuer. */
+type FulcioIssuers = Record<string, object>
+
 const validFor = { start: '2020-01-01T00:00:00Z' }
 const answers = (url: string) => async () => (await fetch(url)).ok
 
@@ -20,9 +23,13 @@ function authorityOf(pems: readonly string[]) {
 }
 
 /** Sigstore's own Fulcio, without a certificate log, its Rekor v2, a timestamp authority, and their trusted root. */
-export async function serveSigstore(workspace: Workspace, issuer: string) {
+export async function serveSigstore(
+  workspace: Workspace,
+  issuer: string,
+  more: FulcioIssuers = {},
+) {
   const [fulcio, rekor, timestamps] = await Promise.all([
-    serveFulcio(workspace, issuer),
+    serveFulcio(workspace, { [issuer]: { Type: 'email' }, ...more }),
     serveRekor(workspace),
     serveTimestamps(workspace),
   ])
@@ -37,11 +44,16 @@ export async function serveSigstore(workspace: Workspace, issuer: string) {
   return { fulcio, rekor: rekor.url, timestamps: timestamps.url, trustedRoot }
 }
 
-async function serveFulcio(workspace: Workspace, issuer: string): Promise<string> {
+async function serveFulcio(workspace: Workspace, issuers: FulcioIssuers): Promise<string> {
   const port = await freePort()
   const url = `http://127.0.0.1:${port}`
   const config = workspace.write('fulcio.json', {
-    OIDCIssuers: { [issuer]: { IssuerURL: issuer, ClientID: 'sigstore', Type: 'email' } },
+    OIDCIssuers: Object.fromEntries(
+      Object.entries(issuers).map(([url, more]) => [
+        url,
+        { IssuerURL: url, ClientID: 'sigstore', ...more },
+      ]),
+    ),
   })
   const flags = [
     ...['--ca=ephemeralca', '--ct-log-url=', `--config-path=${config}`],

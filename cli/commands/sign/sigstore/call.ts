@@ -16,10 +16,9 @@ export interface ServiceCall {
   service: string
   url: string
   headers: Record<string, string>
+  /** Its token is left out if the service's message repeats it. */
   authorization?: string
   body?: Uint8Array
-  /** A token in the body, which is left out if the service's message repeats it. */
-  secret?: string
   /** A 409 means that the entry is there already: the answer is then that of its `Location`. */
   readsConflict?: boolean
   signal: AbortSignal
@@ -54,7 +53,8 @@ export async function callService(call: ServiceCall): Promise<Bytes> {
     return callService({ service, url: entry, headers: { accept: 'application/json' }, signal })
   }
   const message = messageIn(response.body)
-  const said = call.secret ? message.replaceAll(call.secret, '…') : message
+  const token = authorization?.split(' ').pop()
+  const said = token ? message.replaceAll(token, '…') : message
   throw serviceError(service, call.url, `answered ${response.status}${said}`)
 }
 

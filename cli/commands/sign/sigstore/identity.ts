@@ -71,15 +71,23 @@ async function tokenOfActions(address: string, bearer: string, signal: AbortSign
   throw serviceError(service, address, 'answered without a token')
 }
 
-/** Names the errors that Fulcio would only call "invalid". The token is not verified here. */
-function checked(token: string): string {
+/** The token's signature is not verified: that is for Fulcio. */
+function readClaims(token: string) {
   const [, payload] = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token) ?? []
-  const claims = parseSecretJson(Buffer.from(payload ?? '', 'base64url').toString())
+  return parseSecretJson(Buffer.from(payload ?? '', 'base64url').toString())
+}
+
+/** Whether Fulcio refuses such a token depends on how it is set up for the issuer. */
+export function hasUnverifiedEmail(token: string): boolean {
+  const claims = readClaims(token)
+  return Boolean(dig(claims, 'email')) && String(dig(claims, 'email_verified')) !== 'true'
+}
+
+/** Names the errors for which every Fulcio would only call the token "invalid". */
+function checked(token: string): string {
+  const claims = readClaims(token)
   const [subject, email, expiry] = ['sub', 'email', 'exp'].map((name) => dig(claims, name))
   if (!subject && !email) throw badInput('the identity token is not a JWT with a subject')
-  if (email && !dig(claims, 'email_verified')) {
-    throw badInput('the issuer of the identity token has not verified its email address')
-  }
   if (typeof expiry === 'number' && expiry > 0 && expiry * 1000 < Date.now()) {
     throw badInput(`the identity token expired at ${new Date(expiry * 1000).toISOString()}`)
   }

@@ -1,16 +1,20 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import type { Signer } from '@sigstore/sign'
-import { parseSecretJson } from '#cli/common/credential-helpers.ts'
+import * as der from '#cli/crypto/der.ts'
+import { toPem } from '#cli/crypto/pem.ts'
 import { toBytes } from '#cli/signing/formats.ts'
 import { localSigner } from '#cli/signing/keys.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 import { type SigningKey, toSigningKey } from '../key.ts'
 import { callService, parseAnswer, serviceError } from './call.ts'
-import type { IdentitySource } from './identity.ts'
+import { hasUnverifiedEmail, type IdentitySource } from './identity.ts'
 
 /** A Fulcio certificate is replaced this long before it ends, milliseconds: the log and the timestamp have to see it valid. */
 const CERTIFICATE_SLACK_MS = 180_000
+
+const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
 
 /** A key for one run, which is never stored. */
 export function createEphemeralKey(): Promise<SigningKey> {
@@ -67,27 +71,42 @@ async function requestCertificate(
   token: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const claims = parseSecretJson(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString())
-  const subject = String(dig(claims, 'email') || dig(claims, 'sub'))
   const call = {
     service: 'Fulcio',
     url: `${fulcio}/api/v2/signingCert`,
     headers: { 'content-type': 'application/json', accept: 'application/json' },
-    body: toBytes({
-      credentials: { oidcIdentityToken: token },
-      publicKeyRequest: {
-        publicKey: { algorithm: 'ECDSA', content: key.pem },
-        proofOfPossession: toBase64(await key.sign(utf8(subject))),
-      },
-    }),
-    secret: token,
+    // Unlike the body, this header does not follow a redirect to another host.
+    authorization: `Bearer ${token}`,
+    body: toBytes({ certificateSigningRequest: toBase64(utf8(await createSigningRequest(key))) }),
     signal,
   }
-  const answer = parseAnswer(call, await callService(call))
+  const body = await callService(call).catch((error: AdmissionError) => {
+    // Fulcio tells only its own log why it refuses a token.
+    if (!/: answered 40[01]/.test(error.message) || !hasUnverifiedEmail(token)) throw error
+    const hint =
+      'the email address of the token is not verified: verify it, or set skip-email-verification for its issuer in Fulcio'
+    throw new AdmissionError(error.code, `${error.message}; ${hint}`)
+  })
+  const answer = parseAnswer(call, body)
   const issued =
     dig(answer, 'signedCertificateEmbeddedSct') ?? dig(answer, 'signedCertificateDetachedSct')
   const chain = dig(dig(issued, 'chain'), 'certificates')
   return Array.isArray(chain) ? String(chain[0]) : ''
+}
+
+/**
+ * A PKCS #10 request for an ephemeral key. Fulcio's other proof of possession is a signature over
+ * the token's email or its subject, and only Fulcio's config knows which of the two.
+ */
+async function createSigningRequest(key: SigningKey): Promise<string> {
+  const [version, subject, attributes] = [
+    der.integer(Uint8Array.of(0)),
+    der.sequence(),
+    der.context(0),
+  ]
+  const info = der.sequence(version, subject, key.spki, attributes)
+  const algorithm = der.sequence(der.oid(ECDSA_WITH_SHA256))
+  return toPem('CERTIFICATE REQUEST', der.sequence(info, algorithm, der.bits(await key.sign(info))))
 }
 
 function certificateIn(pem: string): X509Certificate | undefined {

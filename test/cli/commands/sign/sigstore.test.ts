@@ -128,8 +128,8 @@ describe('a service that fails', () => {
   const denial: Endpoint = () => new Response(Uint8Array.of(0x30, 5, 0x30, 3, 2, 1, 2))
   const ofOtherBytes: Endpoint = () =>
     new Response(new Uint8Array(services.sigstore.timestamp(utf8('other'), 0)))
-  const echo: Endpoint = ({ body }) =>
-    refusal(401, JSON.parse(`${body}`).credentials.oidcIdentityToken)
+  const echo: Endpoint = ({ headers }) =>
+    refusal(401, headers.authorization!.replace('Bearer ', ''))
 
   test.each([
     [FULCIO, echo, '', /Fulcio at \S+ answered 401: …$/m],
@@ -207,12 +207,26 @@ describe('the identity', () => {
     expect(await verdictOf(images[1]!, identity)).toBe('verified')
   })
 
+  test.each([
+    [false, 400, true],
+    [undefined, 400, true],
+    [true, 400, false],
+    [false, 404, false],
+  ])(
+    'with email_verified %s, an answer of %i is explained: %s',
+    async (isVerified, status, isExplained) => {
+      services.errors.set(FULCIO, () => refusal(status, 'no'))
+      const ran = await sign(CONFIG, withToken({ email_verified: isVerified }))
+      expect(ran).toEqual(refused(`answered ${status}`))
+      expect(ran.err.includes('skip-email-verification')).toBe(isExplained)
+    },
+  )
+
   test.each<[string, () => Partial<Io>, string]>([
     ['none', () => ({}), 'no --key, and no identity'],
     ['none in a workflow', () => ({ env: { GITHUB_ACTIONS: 'true' } }), 'id-token: write'],
     ['no JWT', () => ({ env: { SIGSTORE_ID_TOKEN: 'eyJ-secret' } }), 'is not a JWT'],
     ['an old token', () => withToken({ exp: 1 }), 'expired at 1970-01-01T00:00:01'],
-    ['an unverified address', () => withToken({ email_verified: false }), 'has not verified'],
     ["another runner's token", () => actions('eyJ-secret'), 'GitHub Actions at'],
   ])('with %s, Fulcio is not called and no token is shown', async (_, io, message) => {
     const ran = await sign(CONFIG, io())
