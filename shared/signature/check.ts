@@ -64,10 +64,11 @@ async function checkByKey(
   const { key: source, hashAlgorithm, trust } = attestor
   const signed = { message: content.message, signature: content.signature, hashAlgorithm }
   const chosen = await chooseKey(attestor, signed, sources)
-  const { key, version, untried } = chosen
+  const { key, version, untried, outage } = chosen
   if (untried !== undefined) return { kind: 'inconclusive', error: untried, isPartial: true }
   const byKey = await checkWith(chosen, signed)
-  if (byKey.kind !== 'verified') return byKey
+  if (byKey.kind !== 'verified')
+    return outage ? { kind: 'inconclusive', error: outage, isPartial: true } : byKey
   const named = attestor.allVersions && version ? `version ${version.name}, ` : ''
   const signer = 'kms' in source ? `${source.kms} (${named}${byKey.signer})` : byKey.signer
   const required = { key, ...(hashAlgorithm === undefined ? {} : { hashAlgorithm }) }

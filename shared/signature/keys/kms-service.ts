@@ -63,6 +63,8 @@ export interface ChosenKey extends Pick<FetchedKey, 'key' | 'explain'> {
   version?: KeyVersion | undefined
   /** The signature does not match `key`, and may be by a version that could not be tried. */
   untried?: AdmissionError | undefined
+  /** Set while the key cannot be fetched again: it may have a newer version by now. */
+  outage?: AdmissionError | undefined
   /** As `KmsKeys.confirm`, for this version. */
   confirm(call: ConfirmCall): Promise<boolean>
 }

@@ -102,8 +102,8 @@ class CachedKmsKeys implements KmsKeys {
 
   async chooseKey(reference: string, signal: AbortSignal): Promise<ChosenKey> {
     const at = this.#locate(reference)
-    const { value: fetched } = await this.#keys.get(at, signal)
-    const chosen = this.#choose(fetched, 0, signal)
+    const { value: fetched, outage } = await this.#keys.get(at, signal)
+    const chosen = { ...this.#choose(fetched, 0, signal), outage: at.list && outage?.error }
     const noteRefusal = (thrown: unknown) => Promise.reject(this.#keys.noteRefusal(at, thrown))
     return { ...chosen, confirm: (call) => chosen.confirm(call).catch(noteRefusal) }
   }

@@ -120,6 +120,14 @@ describe.each([
     expect((await verify(image, fields)).status).toBe('inconclusive')
   })
 
+  test('cannot tell in an outage whether a new version has signed, if that would count', async () => {
+    const image = await signedBy(cloud.rotate())
+    await verify(image, fields)
+    const next = await signedBy(cloud.rotate())
+    Object.assign(cloud, { now: NOW + KMS_KEY_TTL_MS, failure: 'KMS_UNAVAILABLE' })
+    expect(await judge(next, fields)).toBe('kms' in fields ? 'rejected' : 'KMS_UNAVAILABLE')
+  })
+
   test('outlasts an outage for ten minutes, and no longer', async () => {
     const image = await signedBy(cloud.rotate())
     await verify(image, fields)
