@@ -2,6 +2,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { KMS_CALL_TIMEOUT_MS, MAX_KMS_RESPONSE_BYTES } from '#shared/limits/kms.ts'
 import { MAX_ERROR_BYTES } from '#shared/limits/registry.ts'
+import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { AzureKey, FetchPort, FetchResponse } from '#shared/ports.ts'
 import { readResponseBody, readStart } from '#shared/registry/body.ts'
 import { describeNetworkCode } from '#shared/registry/fetch.ts'
@@ -71,7 +72,7 @@ export async function callAzure<T>(
   return callKms({
     doing,
     signal,
-    timeoutMs: KMS_CALL_TIMEOUT_MS,
+    timeoutMs: action === 'sign' ? SIGNING_CALL_MS : KMS_CALL_TIMEOUT_MS,
     describe: describeError,
     async send(attempt) {
       const response = await fetch(`${key.origin}/keys/${key.name}/${path[action]}${search}`, {
@@ -127,6 +128,8 @@ function describeStatus(status: number, body: string, action: string): KmsFailur
   if (status === 429) return unavailable(`Azure throttles (${said})`, true)
   if (status === 408 || status >= 500) return unavailable(said, true)
   if (status === 401) return refused('the token is refused; the vault may be in another tenant')
+  // A proxy or a firewall may answer in the vault's place, and knows nothing of the key.
+  if (!/"error"\s*:/.test(body)) return unavailable(`${said}, which is not from Key Vault`, false)
   if (status === 404) return refused('no such key or version')
   if (status !== 403) return refused('Azure rejected the request')
   const cause = Object.entries(FORBIDDEN).find(([code]) => body.includes(`"${code}"`))?.[1]

@@ -103,10 +103,12 @@ async function listVersions(
 
 /** Google leaves out an empty list, and the token of the last page. */
 function readPage(
-  { cryptoKeyVersions: listed = [], nextPageToken: next = '' }: Record<string, unknown>,
+  { cryptoKeyVersions: listed = [], nextPageToken: next = '', error }: Record<string, unknown>,
   key: GoogleKey,
 ): { versions: string[]; next: string } {
-  if (!Array.isArray(listed) || !listed.every(isRecord) || typeof next !== 'string')
+  const isVersion = (each: unknown): each is Record<string, unknown> =>
+    isRecord(each) && typeof each.state === 'string'
+  if (error || !Array.isArray(listed) || !listed.every(isVersion) || typeof next !== 'string')
     throw new InvalidResponseError('it is not a list of versions')
   const versions = listed.flatMap(({ name, state }) => {
     const version = readVersion(name, key)

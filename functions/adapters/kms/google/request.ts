@@ -151,6 +151,8 @@ function describeStatus({ status, codes, message }: StatusError, permission: str
   if (status < 400) return unavailable(`a redirect is not followed (${message})`, false)
   if (status === 429) return unavailable(`Cloud KMS throttles (${message})`, true)
   if (status >= 500 || status === 408) return unavailable(message, true)
+  // A proxy or a firewall may answer in its place, and knows nothing of the key.
+  if (codes.length === 0) return unavailable(`${message}, which is not from Cloud KMS`, false)
   const reasons: Record<string, string> = {
     FAILED_PRECONDITION: 'the version is not enabled, or the key is not for signing',
     NOT_FOUND: 'no such key or version',

@@ -228,6 +228,7 @@ test.each<{ at: string; failure: InjectedFailure; says: RegExp; tries?: number }
     failure: { kind: 'redirect', to: 'https://other.vault.azure.net/' },
     says: /^KMS_UNAVAILABLE: .*is not followed$/,
   },
+  { at: VAULT, failure: answer(403, '<p>'), says: /^KMS_UNAVAILABLE: .*not from Key Vault$/ },
   { at: VAULT, failure: answer(401), says: /^KMS_REFUSED: .*another tenant/ },
   { at: VAULT, failure: forbidden('ForbiddenByRbac'), says: /^KMS_REFUSED: .*needs keys\/get/ },
   { at: VAULT, failure: forbidden('ForbiddenByFirewall'), says: /^KMS_REFUSED: .*firewall/ },

@@ -180,6 +180,13 @@ describe('Cloud KMS is unavailable', () => {
     }
   })
 
+  test('if something else refuses in its place', async () => {
+    const { google, kms, find } = await start()
+    kms.addVersion('release')
+    google.failures.add(status(403, '<p>'), { on: /publicKey$/ })
+    expect(await find()).toMatch(/^KMS_UNAVAILABLE: .*not from Cloud KMS$/)
+  })
+
   test.each([
     { failure: { kind: 'stall' }, says: 'no response in time' },
     { failure: { kind: 'endless' }, says: 'too large' },
