@@ -8,6 +8,8 @@ import { readDocuments } from './read.ts'
 import type { PolicySpec } from './schema.ts'
 import { addNote, type Diagnostics, own, type Path } from './shape.ts'
 
+const MISSPELLED = /notary.?identit/i
+
 const EXPECTED =
   'expected YAML that maps names of notary attestors to lists of identities, such as "release: [arn:aws:signer:…]"'
 
@@ -23,6 +25,13 @@ export function readNotaryIdentities(
 ): ReadonlyMap<string, readonly string[]> {
   const identities = new Map<string, readonly string[]>()
   const text = annotationOf(document, IDENTITIES_ANNOTATION)
+  const names = attestors.filter((each) => 'notary' in each).map(({ name }) => name)
+  // Without the right annotation, every signer under the CA would be trusted.
+  for (const key of listAnnotations(document)) {
+    if (key === IDENTITIES_ANNOTATION || names.length === 0 || !MISSPELLED.test(key)) continue
+    const message = `Invalid value: this annotation is unknown; did you mean ${IDENTITIES_ANNOTATION}?`
+    errors.add([...path, 'metadata', 'annotations', key], message)
+  }
   if (text === undefined) return identities
   const refuse = (message: string) =>
     errors.add(
@@ -36,7 +45,7 @@ export function readNotaryIdentities(
   for (const [name, list] of entries) {
     const shown = JSON.stringify(name.slice(0, 100))
     const texts = Array.isArray(list) ? list.map(toText) : [undefined]
-    if (!attestors.some((each) => each.name === name && 'notary' in each)) {
+    if (!names.includes(name)) {
       refuse(`the policy has no notary attestor ${shown}`)
     } else if (!texts.every((each) => each !== undefined)) refuse(`${shown}: ${EXPECTED}`)
     else {
@@ -49,7 +58,16 @@ export function readNotaryIdentities(
       }
     }
   }
+  const listed = new Set(entries.map(([name]) => name))
+  for (const name of listed.size > 0 ? names.filter((each) => !listed.has(each)) : [])
+    refuse(`the notary attestor ${JSON.stringify(name)} is missing; to trust all signers, list "*"`)
   return identities
+}
+
+function listAnnotations(document: Record<string, unknown>): string[] {
+  const metadata = own(document, 'metadata')
+  const annotations = isRecord(metadata) ? own(metadata, 'annotations') : undefined
+  return Object.keys(isRecord(annotations) ? annotations : {})
 }
 
 /** Without quotes, YAML reads `x509.subject: C=US, …` as a mapping. */
@@ -65,9 +83,7 @@ export function addMisspelledIdentityNotes(
   path: Path,
   notes: Diagnostics,
 ): void {
-  const metadata = own(document, 'metadata')
-  const annotations = isRecord(metadata) ? own(metadata, 'annotations') : undefined
-  for (const key of Object.keys(isRecord(annotations) ? annotations : {})) {
+  for (const key of listAnnotations(document)) {
     if (key === IDENTITIES_ANNOTATION || key === NOTARY_REVOCATION) continue
     if (!/^countersign\b.*(notary|identit)/i.test(key)) continue
     addNote(

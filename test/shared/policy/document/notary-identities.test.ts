@@ -98,6 +98,14 @@ test.each<[string, NotaryPolicyOptions, string]>([
     { identities: `b: ["${SUBJECT}"]`, ...certs(ca) },
     'no notary attestor "b"',
   ],
+  ['an attestor left out', { identities: `b: ['*']`, ...certs(ca) }, 'attestor "a" is missing'],
+  ...['countersign.dev/notary-identity', 'contersign.dev/notary-identities'].map(
+    (key): [string, NotaryPolicyOptions, string] => [
+      `the annotation ${key}`,
+      { identities: null, annotations: { [key]: `a: ["${SUBJECT}"]` }, ...certs(ca) },
+      'did you mean countersign.dev/notary-identities',
+    ],
+  ),
 ])('a policy with %s does not load', async (_, options, message) => {
   const { policies, errors } = await load([notaryPolicy(options)])
   expect(policies).toEqual([])
