@@ -127,6 +127,13 @@ function remoteFields({ mirror, root }: RemoteRoot, sources: Sources, at: Origin
       `copy ${root.file} to your project, add ${entry} to trust in the config, and run countersign trust`,
     )
   }
+  const logs = [sources.tlogs && 'a transparency log', sources.ctlogs && 'a certificate log']
+  if (root !== undefined && logs.some(Boolean)) {
+    at.report(
+      'note',
+      `check that the trusted root of ${mirror} lists ${logs.filter(Boolean).join(' and ')}: a kind of log that it lacks is not required`,
+    )
+  }
   if (sources.timestampAuthorities !== undefined) {
     at.report(
       'note',

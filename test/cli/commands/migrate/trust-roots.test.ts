@@ -195,6 +195,13 @@ test("the public instance's mirror needs nothing in the config", async () => {
   await result.expectSound('lint')
 })
 
+test('a remote that must have logs says so, because only its trusted root can require them', async () => {
+  const { notes } = await migrated([policyOf(LOGGED), remote()])
+  expect(notes.map(({ message }) => message)).toContainEqual(
+    expect.stringContaining('lists a transparency log and a certificate log'),
+  )
+})
+
 function swapTarget(files: Map<string, Uint8Array>): void {
   const name = [...files.keys()].find((each) => each.startsWith('targets/'))!
   files.set(name, utf8(Buffer.from(files.get(name)!).toString().replace('rekor.', 'other.')))
