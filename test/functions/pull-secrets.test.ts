@@ -276,6 +276,62 @@ describe('a denial names a Secret that', () => {
   })
 })
 
+describe('a refused login, where strangers get 404,', () => {
+  const NOT_BLOCKED = `    - expression: images.containers.all(i, verifyImageSignatures(i, [attestors.release]) == 0)`
+  const refuse = (name: string) => async (user: string) =>
+    user === name ? new Response(null, { status: 401 }) : undefined
+  const withConfigLogin = () => ({
+    registries: {
+      credentials: [{ host: world.registry.host, usernameEnv: 'U', passwordEnv: 'P' }],
+    },
+    env: { U: 'config', P: PASSWORD },
+  })
+  const withSource = (text: string) =>
+    text.replace(
+      '        ctlog',
+      `        source: { repository: "${world.registry.host}/private/list" }\n        ctlog`,
+    )
+
+  test.each([
+    ['config', /error: .*answered 401/],
+    ['nobody', /^admitted$/],
+  ])('of %s decides whether a list of blocked images counts as empty', async (user, says) => {
+    const spec = '  validationConfigurations: { required: false }'
+    const { validate } = await serve({
+      ...withConfigLogin(),
+      policy: withSource(policyText(world.keys, { spec, validations: NOT_BLOCKED })),
+      refusal: 404,
+      objects: [secret('a', 'regcred', wrong('junk'))],
+      onCall: refuse(user),
+    })
+    expect(await validate(podIn('a', ['regcred'], open.pinned))).toMatch(says)
+  })
+
+  test('is an error that is not cached', async () => {
+    let refused = USER
+    const { validate } = await serve({
+      policy: withSource(policyText(world.keys)),
+      refusal: 404,
+      onCall: (user) => refuse(refused)(user),
+    })
+    const pod = podIn('a', ['regcred'], open.pinned)
+    expect(await validate(pod)).toMatch(/error: .*answered 401.*tried: a\/regcred/)
+    refused = 'nobody'
+    expect(await validate(pod)).toMatch(/failed: every image must be signed/)
+  })
+
+  test('leaves the verdict to a login that sees the repository', async () => {
+    const { validate } = await serve({
+      ...withConfigLogin(),
+      refusal: 404,
+      onCall: refuse('config'),
+    })
+    expect(await validate(podIn('a', ['regcred'], unsigned.pinned))).toMatch(
+      /failed: every image must be signed/,
+    )
+  })
+})
+
 describe('what namespace a has read with its secret gives nothing to', () => {
   const STRANGERS: [string, () => JsonObject[], string, string[], string][] = [
     ['b, without a Secret', () => [], 'b', ['regcred'], 'prod'],
