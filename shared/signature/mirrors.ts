@@ -20,10 +20,11 @@ type Inconclusive = Extract<Verdict, { status: 'inconclusive' }>
 /**
  * A verifier that searches mirrors before the origin. A mirror may be incomplete or out of date, so
  * it can only show that a valid signature exists. That there is none, and which attestation is the
- * newest, only the origin can tell.
+ * newest, only the origin can tell. Its rejection stands once every mirror has answered too, since
+ * a signature may exist in a mirror alone.
  */
 export function verifyThroughMirrors(verifier: Verifier, findRoute: FindRoute): Verifier {
-  /** The origin's cached verdict, or else a mirror's success. */
+  /** A cached success of any source, or the origin's verdict if every mirror has a rejection. */
   function recall<V extends Verdict>(
     reference: ImageReference,
     attestor: Attestor,
@@ -32,7 +33,9 @@ export function verifyThroughMirrors(verifier: Verifier, findRoute: FindRoute): 
   ): V | undefined {
     const route = mayMirror ? findRoute(findStore(reference, attestor)) : undefined
     const mirrored = (route?.mirrors ?? []).map((mirror) => get(toScope(cluster, mirror)))
-    return get(cluster) ?? mirrored.find((verdict) => verdict?.status === 'verified')
+    const origin = get(cluster)
+    if (mirrored.every((verdict) => verdict?.status === 'rejected')) return origin
+    return [origin, ...mirrored].find((verdict) => verdict?.status === 'verified')
   }
 
   return {
@@ -94,6 +97,7 @@ async function search<V extends Verdict>(
   // The type and size that one source stated must not reject a Notary signature at another.
   const located = { ...image, descriptor: { digest } }
   let candidates: readonly Candidate[] = []
+  let rejection: V | undefined
   const searchOne = async (registry: RegistrySession, mirror?: Repository) => {
     // A registry that hides the image from this login would show no signatures either.
     if (mirror === undefined && isOwn) await registry.resolve({ ...image.reference, digest })
@@ -101,13 +105,16 @@ async function search<V extends Verdict>(
     const verdict = await verify(located, { ...context, cluster, registry })
     if (verdict.candidates.length > 0) candidates = verdict.candidates
     if (verdict.status === 'inconclusive') throw verdict.error
-    if (verdict.status === 'verified' || mirror === undefined) return verdict
+    if (verdict.status === 'verified') return verdict
+    if (mirror === undefined) rejection = verdict
     throw new AdmissionError('REGISTRY_NOT_FOUND', verdict.reason)
   }
   try {
     return await context.registry.searchSources(store, searchOne, mayMirror)
   } catch (thrown) {
-    return { status: 'inconclusive', error: toAdmissionError(thrown, 'verifying'), candidates }
+    const error = toAdmissionError(thrown, 'verifying')
+    if (rejection !== undefined && error.code === 'REGISTRY_NOT_FOUND') return rejection
+    return { status: 'inconclusive', error, candidates }
   }
 }
 

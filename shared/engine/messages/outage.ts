@@ -14,7 +14,7 @@ export function outage({ code, message }: AdmissionError, image: string): string
   if (code === 'KMS_UNAVAILABLE') return 'the key service is unavailable: '
   if (code === 'SECRET_UNAVAILABLE') return 'a secret of Countersign is unavailable: '
   // Cannot throw: the reference was parsed before the registry was called.
-  const registry = () => apiHost(parseReference(image))
+  const registry = () => /^mirror (\S+): /.exec(message)?.[1] ?? apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `
   if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} is rate limiting requests: `
   if (code === 'REGISTRY_DIGEST_MISMATCH') return `registry ${registry()} sent a corrupt response: `

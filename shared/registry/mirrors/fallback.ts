@@ -32,7 +32,10 @@ export class Fallback {
     this.#options = options
   }
 
-  /** The first answer. Without one it throws the origin's error, with what each mirror said. */
+  /**
+   * The first answer. Without one it throws what each source said, which is `REGISTRY_NOT_FOUND`
+   * only if all of them lack the content.
+   */
   ask<T>(route: Route, question: Question<T>): Promise<T> {
     const { mirrors } = route
     const { headStartMs = MIRROR_HEAD_START_MS, onFailure } = this.#options
@@ -86,11 +89,18 @@ function isFailure({ code }: AdmissionError): boolean {
   return code.startsWith('REGISTRY_') && code !== 'REGISTRY_NOT_FOUND'
 }
 
+/** The origin's error leads, unless it lacks what a failing mirror may have. */
 function combine(
   origin: AdmissionError,
   mirrors: readonly Repository[],
   errors: readonly AdmissionError[],
 ): AdmissionError {
+  const failing = errors.findIndex(({ code }) => code !== 'REGISTRY_NOT_FOUND')
+  const [mirror, cause] = [mirrors[failing], errors[failing]]
+  if (origin.code === 'REGISTRY_NOT_FOUND' && mirror && cause) {
+    const message = `mirror ${mirror.host}: ${cause.message}; at the origin: ${origin.message}`
+    return new AdmissionError(cause.code, message, { cause })
+  }
   const others = mirrors.flatMap(({ host }, at) => {
     const message = errors[at]?.message
     return message === origin.message ? [] : `mirror ${host}: ${message}`

@@ -203,6 +203,14 @@ describe('a mirror that lacks the signature', () => {
     ])
   })
 
+  test("lets the origin's rejection be cached", async () => {
+    const one = await copy(await image())
+    const engine = await createEngine([policy(SIGNED)])
+    await admit(engine, podWith([one.pinned]))
+    const { mutated } = await admit(engine, podWith([one.pinned]))
+    expect(mutated.record?.calls).toMatchObject({ registry: 0, cacheHits: 1 })
+  })
+
   test("does not show in the origin's rejection", async () => {
     const one = await copy(await image())
     const text = await decide(one.tagged)
@@ -235,6 +243,37 @@ describe('a broken mirror', () => {
     request.abort()
     expect(said(decision)).toBe('admitted')
     expect(logged).toMatchObject([{ level: 'warn', event: 'mirror-failed', host: first.host }])
+  })
+})
+
+describe('a signature that only the mirror has', () => {
+  const BLOCKED = {
+    ...only(`${COUNT} == 0`),
+    spec: { validationConfigurations: { required: false } },
+  }
+
+  test.each([
+    { name: 'signed images', options: SIGNED, afterwards: /^admitted$/ },
+    { name: 'counted attestations', options: only(VERIFIED), afterwards: /^admitted$/ },
+    { name: 'blocked images', options: BLOCKED, afterwards: / failed: / },
+  ])('is unknown to a policy of $name only while it is down', async ({ options, afterwards }) => {
+    const one = await sign(await copy(await image()))
+    await attest(one.target, one, world.signers.release, PROVENANCE)
+    const engine = await createEngine([policy(options)])
+    const ask = async () => said((await admit(engine, podWith([one.pinned]))).validated)
+    first.failures.add(DOWN)
+    for (const _ of [1, 2]) expect(await ask()).toContain(`registry ${first.host} is unavailable`)
+    first.failures.clear()
+    expect(await ask()).toMatch(afterwards)
+  })
+
+  test('is waited for after the origin has found none', async () => {
+    const one = await sign(await copy(await image()))
+    first.failures.add({ kind: 'stall' })
+    const engine = await createEngine([policy(BLOCKED)], { headStartMs: 0 })
+    const call = callFor({ signal: AbortSignal.timeout(1500) })
+    const text = said(await engine.validate(requestFor(podWith([one.pinned])), call))
+    expect(text).toContain(`mirror ${first.host}: `)
   })
 })
 
