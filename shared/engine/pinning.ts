@@ -20,7 +20,12 @@ export interface Pin extends ImagePlace {
   policy: CompiledPolicy
   /** False if the object keeps the tag, and is only judged as if it had the digest. */
   isWritten: boolean
+  /** True if an exception covers the digest only while the origin's tag points to it. */
+  isExemptByTag: boolean
 }
+
+/** Stands for a digest that no exception names. */
+const ANY_DIGEST = `sha256:${'0'.repeat(64)}`
 
 /** The digests of tags, and the tags that could not be resolved. */
 export interface Pinning {
@@ -75,11 +80,14 @@ export function planPins(
     const { policy } = prepared
     const isWritten = !keeping.includes(prepared)
     if (isWritten && !policy.mutateDigest) return []
-    const exemption = isPod(view.request) ? undefined : exemptions.get(prepared)
+    const isExempt = (image: string) => exemptions.get(prepared)?.exemptsTag(image) === true
     return findTags(prepared, view)
       .filter((place) => !isWritten || isNewAt(prepared, view, place))
-      .filter(({ image }) => !exemption?.exemptsTag(image))
-      .map(({ image, pointer }) => ({ image, pointer, policy, isWritten }))
+      .filter(({ image }) => isPod(view.request) || !isExempt(image))
+      .map(({ image, pointer }) => {
+        const isExemptByTag = isExempt(image) && !isExempt(`${image}@${ANY_DIGEST}`)
+        return { image, pointer, policy, isWritten, isExemptByTag }
+      })
   })
 }
 
@@ -139,7 +147,8 @@ function byPolicy(
  * with its own. Throws the first error.
  *
  * A mirror may answer only if every pin of the tag is written. A tag that stays in the object is
- * resolved again by the node, which may not see what the mirror has.
+ * resolved again by the node, which may not see what the mirror has. An exempt tag is
+ * compared with the origin's later.
  */
 export async function findDigest(
   image: string,
@@ -147,7 +156,8 @@ export async function findDigest(
   pins: readonly Pin[],
   resolver: Resolver,
 ): Promise<string> {
-  const purpose = pins.some((pin) => pin.image === image && !pin.isWritten) ? 'pin' : 'write'
+  const needsOrigin = (pin: Pin) => pin.image === image && (!pin.isWritten || pin.isExemptByTag)
+  const purpose = pins.some(needsOrigin) ? 'pin' : 'write'
   const logins = new Map(policies.map((policy) => [JSON.stringify(policy.credentials), policy]))
   const errors: unknown[] = []
   for (const policy of logins.values()) {

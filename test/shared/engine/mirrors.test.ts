@@ -23,6 +23,7 @@ import {
   NO_KMS,
   type PushedImage,
   podWith,
+  policyText,
   requestFor,
   said,
 } from '#test/fakes/world.ts'
@@ -342,6 +343,35 @@ describe('a tag that the mirror has at a signed digest, and the origin at an uns
     expect((await session.resolve(reference, 'pin')).descriptor.digest).toBe(one.digest)
   })
 })
+
+test.each([
+  { by: 'tag', askOrigin: true, pinnedAt: 'origin' },
+  { by: 'tag', askOrigin: false, pinnedAt: 'neither' },
+  { by: 'digest', askOrigin: false, pinnedAt: 'mirror' },
+  { by: 'repository', askOrigin: false, pinnedAt: 'mirror' },
+] as const)(
+  'an image that is exempt by $by, under askOrigin: $askOrigin, runs the digest of: $pinnedAt',
+  async ({ by, askOrigin, pinnedAt }) => {
+    const one = await copy(await image(), first, 'older')
+    const digests = { origin: one.digest, mirror: one.descriptor.digest }
+    const name = one.tagged.replace(/:1\.0$/, '')
+    const globs = { tag: one.tagged, digest: `${name}@${digests.mirror}`, repository: `${name}*` }
+    const exception = JSON.stringify({
+      apiVersion: 'policies.kyverno.io/v1',
+      kind: 'PolicyException',
+      metadata: { name: 'excused', namespace: 'shop' },
+      spec: {
+        policyRefs: [{ name: 'signed', kind: 'ImageValidatingPolicy' }],
+        images: [globs[by]],
+      },
+    })
+    const engine = await createEngine([policyText(world.keys), exception], { askOrigin })
+    const { final, validated } = await admit(engine, podWith([one.tagged]))
+    expect(said(validated)).toBe('admitted')
+    const runs = pinnedAt === 'neither' ? one.tagged : `${one.tagged}@${digests[pinnedAt]}`
+    expect(final.spec).toMatchObject(podWith([runs]).spec as object)
+  },
+)
 
 describe('an attestation that the origin has superseded', () => {
   async function prepare() {
