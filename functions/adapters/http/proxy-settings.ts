@@ -51,6 +51,8 @@ export function createProxyFinder(env: EnvVars): ProxyFinder {
   const [plain, secure] = [readSetting(env, 'HTTP_PROXY'), readSetting(env, 'HTTPS_PROXY')]
   const exempt = readSetting(env, 'NO_PROXY')?.value.split(',') ?? []
   const matchers = [...ALWAYS_DIRECT, ...exempt].map((each) => toMatcher(each.trim().toLowerCase()))
+  const metadataHost = env.GCE_METADATA_HOST
+  if (typeof metadataHost === 'string') matchers.push(toMetadataMatcher(metadataHost))
   return (destination) => {
     const setting = destination.isTls ? secure : plain
     if (setting === undefined || matchers.some((matches) => matches(destination))) return undefined
@@ -110,6 +112,13 @@ function tryParseProxy(text: string): Omit<ProxyServer, 'setting'> | undefined {
     // The parser's error holds the whole address, with the login.
     return undefined
   }
+}
+
+/** Matches plain calls to just this `host[:port]`, which hands out credentials too. */
+function toMetadataMatcher(address: string): (destination: Destination) => boolean {
+  const url = `http://${address.trim()}`
+  const server = URL.canParse(url) ? toDestination(new URL(url)) : undefined
+  return ({ isTls, host, port }) => !isTls && host === server?.host && port === server.port
 }
 
 /** As in Go, a malformed entry of `NO_PROXY` matches nothing. */

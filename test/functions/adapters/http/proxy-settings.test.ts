@@ -76,3 +76,15 @@ it.each([
   expect(look).toThrow(/^https_proxy is not a valid proxy address(?!.*secret)/)
   expect(findProxyErrors({ https_proxy })).toMatchObject([{ path: 'https_proxy' }])
 })
+
+it.each([
+  ['http://metadata.test:988', 'Metadata.test:988', false],
+  ['http://metadata.test', 'metadata.test', false],
+  ['http://[2001:db8::1]:988', '[2001:db8::1]:988', false],
+  ['http://metadata.test', 'metadata.test:988', true],
+  ['http://crl.metadata.test', 'metadata.test', true],
+  ['http://example.test', '*', true],
+  ['http://example.test', '', true],
+])('%s with GCE_METADATA_HOST=%s has a proxy: %s', (url, GCE_METADATA_HOST, isProxied) => {
+  expect(find(url, { HTTP_PROXY: 'proxy.test', GCE_METADATA_HOST }) !== undefined).toBe(isProxied)
+})
