@@ -1,17 +1,53 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { Diagnostic } from '#shared/errors.ts'
+import { createRouteFinder, type MirrorRule, parsePrefix } from '#shared/registry/mirrors/rules.ts'
+
+/**
+ * Much-used official images of Docker Hub. Any other `docker.io/NAME` is more likely a publisher,
+ * such as `docker.io/bitnami`, and only Docker Hub could tell.
+ */
+const OFFICIAL_IMAGE =
+  /^(alpine|busybox|debian|golang|haproxy|httpd|mariadb|memcached|mongo|mysql|nginx|node|postgres|python|rabbitmq|redis|ubuntu)$/
 
 /**
  * Warnings about a valid config: clusters that are in audit mode, have expired, share a token or
- * have pull secrets that image reviews cannot use.
+ * have pull secrets that image reviews cannot use, and mirrors that will not do what is meant.
  */
-export function getConfigWarnings({ clusters }: Config, now: number): Diagnostic[] {
+export function getConfigWarnings({ clusters, registries }: Config, now: number): Diagnostic[] {
   return [
     ...auditNotes(clusters),
     ...expiryNotes(clusters, now),
     ...tokenNotes(clusters),
     ...pullSecretNotes(clusters),
+    ...officialImageNotes(registries.mirrors ?? []),
+    ...askOriginNotes(registries.mirrors ?? [], clusters),
   ]
+}
+
+function officialImageNotes(mirrors: readonly MirrorRule[]): Diagnostic[] {
+  const findRoute = createRouteFinder(mirrors)
+  return mirrors.flatMap(({ origin }, index) => {
+    const { host, path } = parsePrefix(origin)
+    const name = path.join('/')
+    if (host !== parsePrefix('docker.io').host || !OFFICIAL_IMAGE.test(name)) return []
+    if (findRoute({ host, repository: `library/${name}` }) !== undefined) return []
+    const message = `matches the images below ${origin}/, but not the official image ${name}: for that, write docker.io/library/${name}`
+    return [{ path: `registries.mirrors[${index}].origin`, message }]
+  })
+}
+
+function askOriginNotes(
+  mirrors: readonly MirrorRule[],
+  clusters: readonly ClusterConfig[],
+): Diagnostic[] {
+  return mirrors.flatMap(({ origin, askOrigin }, index) =>
+    clusters.flatMap(({ name, mode, pin }) => {
+      if (askOrigin !== false || (mode !== 'audit' && pin !== 'pods')) return []
+      const setting = mode === 'audit' ? 'mode: audit' : 'pin: pods'
+      const message = `cluster ${name} has ${setting}, which leaves tags unpinned, and only ${origin} may resolve those, so they are inconclusive: name images by digest, or remove one of the two settings`
+      return [{ path: `registries.mirrors[${index}].askOrigin`, message }]
+    }),
+  )
 }
 
 function pullSecretNotes(clusters: readonly ClusterConfig[]): Diagnostic[] {

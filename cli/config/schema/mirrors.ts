@@ -1,10 +1,13 @@
 import * as z from 'zod'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import { createAddressPolicy } from '#shared/registry/address.ts'
+import { normalizePrefix, parsePrefix } from '#shared/registry/mirrors/rules.ts'
 import { HOST, type Issue, listBy, set, text } from './values.ts'
 
 /** Mirrors of one origin. Each that hangs delays the next by a second, and validate has five. */
 const MAX_ENDPOINTS = 3
+
+const MAX_PORT = 65_535
 
 const PREFIX = text(
   /^(\[[0-9a-f:]{2,45}\]|[a-z0-9]+(-+[a-z0-9]+)*(\.[a-z0-9]+(-+[a-z0-9]+)*)*)(:[0-9]{1,5})?(\/[a-z0-9]+([._-]+[a-z0-9]+)*)*$/,
@@ -43,29 +46,56 @@ const WITH_MIRRORS = z.object({
 export function checkMirrors(fields: Record<string, unknown>): Issue[] {
   const registries = WITH_MIRRORS.safeParse(fields).data
   if (registries === undefined) return []
-  return registries.mirrors.flatMap(({ origin, endpoints }, index) => [
-    // Without a dot or a port, an image name would begin with a repository of Docker Hub.
-    ...(/^(localhost(\/|$)|[^/]*[.:])/.test(origin)
-      ? []
-      : [
-          {
-            path: ['mirrors', index, 'origin'],
-            message: 'must start with a registry, such as docker.io',
-          },
-        ]),
-    ...endpoints.flatMap((endpoint, at) => {
-      const message =
-        endpoint === origin ? 'is the origin itself' : whyUnusable(endpoint, registries)
-      return message === undefined ? [] : [{ path: ['mirrors', index, 'endpoints', at], message }]
-    }),
-  ])
+  const origins = registries.mirrors.map(({ origin }) => origin)
+  return registries.mirrors.flatMap(({ origin, endpoints }, index) => {
+    const toIssues = (message: string | undefined, ...path: (string | number)[]) =>
+      message === undefined ? [] : [{ path: ['mirrors', index, ...path], message }]
+    const whyNoEndpoint = (endpoint: string, at: number) =>
+      whyInvalid(endpoint) ??
+      (isSame(endpoint, origin) ? 'is the origin itself' : undefined) ??
+      whyRepeated(endpoint, endpoints.slice(0, at)) ??
+      whyUnusable(endpoint, registries)
+    return [
+      ...toIssues(whyNoOrigin(origin) ?? whyRepeated(origin, origins.slice(0, index)), 'origin'),
+      ...endpoints.flatMap((each, at) => toIssues(whyNoEndpoint(each, at), 'endpoints', at)),
+    ]
+  })
+}
+
+function whyNoOrigin(origin: string): string | undefined {
+  // Without a dot or a port, an image name would begin with a repository of Docker Hub.
+  return /^(localhost(\/|$)|[^/]*[.:])/.test(origin)
+    ? whyInvalid(origin)
+    : 'must start with a registry, such as docker.io'
+}
+
+function whyInvalid(name: string): string | undefined {
+  const port = Number(/^[^/]*:(\d+)(\/|$)/.exec(name)?.[1] ?? 443)
+  if (port < 1 || port > MAX_PORT) return `must have a port from 1 to ${MAX_PORT}`
+  try {
+    parsePrefix(name)
+    return undefined
+  } catch {
+    return 'must start with a valid host'
+  }
+}
+
+function whyRepeated(name: string, earlier: readonly string[]): string | undefined {
+  const same = earlier.find((other) => isSame(name, other))
+  return same === undefined ? undefined : `is another name for ${same}, which is already listed`
+}
+
+function isSame(a: string, b: string): boolean {
+  return (whyInvalid(a) ?? whyInvalid(b)) === undefined && normalizePrefix(a) === normalizePrefix(b)
 }
 
 function whyUnusable(
   endpoint: string,
   { allow, plainHttp, credentials }: z.output<typeof WITH_MIRRORS>,
 ): string | undefined {
-  const [host = ''] = endpoint.split('/')
+  const [host = '', first] = endpoint.split('/')
+  if (first === 'v2')
+    return "must not have /v2, which is added to each call: write it as in an image's name"
   try {
     createAddressPolicy({ allowedHosts: allow, plainHttpHosts: plainHttp }).baseUrl(host)
   } catch {

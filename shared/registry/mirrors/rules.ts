@@ -54,6 +54,12 @@ export function parsePrefix(name: string): { host: string; path: string[] } {
   return { host, path }
 }
 
+/** One spelling for all names of the same registry and prefix. */
+export function normalizePrefix(name: string): string {
+  const { host, path } = parsePrefix(name)
+  return [withoutDefaultPort(host), ...path].join('/')
+}
+
 export function formatRepository({ host, repository }: Repository): string {
   return `${host}/${repository}`
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { getConfigWarnings } from '#cli/config/notes.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { getKnownRegistries } from '#cli/config/registry-credentials.ts'
 import { findMissingVariables } from '#functions/adapters/ports.ts'
@@ -234,8 +235,43 @@ describe('mirrors in the config', () => {
       'must start with a registry',
     ],
     ['the origin as its own mirror', 'ghcr.io', 'ghcr.io', {}, 'is the origin itself'],
+    ['the origin by another name', 'docker.io', 'index.docker.io', {}, 'is the origin itself'],
+    ['the origin with its port', 'ghcr.io', 'ghcr.io:443', {}, 'is the origin itself'],
+    ['the path of the API', 'ghcr.io', 'harbor.example.com/v2/hub', {}, 'must not have /v2'],
+    ['an origin with too high a port', 'ghcr.io:65536', 'harbor.example.com', {}, 'port from 1'],
+    ['an endpoint with too high a port', 'ghcr.io', 'harbor.example.com:99999', {}, 'port from 1'],
   ])('%s', (_, origin, endpoint, rest, says) => {
     const errors = errorsOf({ ...rest, mirrors: [{ origin, endpoints: [endpoint] }] })
     expect(errors).toEqual(says ? [expect.stringContaining(says)] : [])
+  })
+
+  const endpoints = ['harbor.example.com/hub']
+
+  test('two names for one origin or endpoint are refused', () => {
+    const mirrors = [
+      { origin: 'docker.io', endpoints: [...endpoints, 'harbor.example.com:443/hub'] },
+      { origin: 'index.docker.io', endpoints },
+    ]
+    expect(errorsOf({ mirrors })).toEqual([
+      expect.stringContaining('endpoints[1]: is another name for harbor.example.com/hub'),
+      expect.stringContaining('origin: is another name for docker.io'),
+    ])
+  })
+
+  test.each([
+    [{ origin: 'docker.io/nginx' }, {}, 'write docker.io/library/nginx'],
+    [{ origin: 'docker.io/bitnami' }, {}, undefined],
+    [{ origin: 'ghcr.io/nginx' }, {}, undefined],
+    [{ askOrigin: false }, { pin: 'pods' }, 'prod has pin: pods'],
+    [{ askOrigin: false }, { mode: 'audit' }, 'prod has mode: audit'],
+    [{ askOrigin: false }, {}, undefined],
+    [{}, { pin: 'pods' }, undefined],
+  ] as const)('%j with a cluster of %j warns: %s', (rule, cluster, says) => {
+    const config = configOf({ mirrors: [{ origin: 'docker.io', endpoints, ...rule }] })
+    const clusters = config.clusters.map((each) => ({ ...each, ...cluster }))
+    const warnings = getConfigWarnings({ ...config, clusters }, 0)
+    expect(warnings.filter(({ path }) => path?.startsWith('registries'))).toMatchObject(
+      says ? [{ message: expect.stringContaining(says) }] : [],
+    )
   })
 })
