@@ -1,9 +1,11 @@
 import pLimit, { type LimitFunction } from 'p-limit'
+import type { Bytes } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { MAX_CONCURRENT_CALLS, MAX_SESSION_BYTES } from '../limits/registry.ts'
 import { MIB } from '../limits/units.ts'
 import type { CircuitBreaker } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
+import type { Descriptor } from './types.ts'
 
 interface BudgetOptions {
   signal: AbortSignal
@@ -73,6 +75,8 @@ export class SessionBudget {
  */
 class AttestationBudget {
   readonly maxBytes: number
+  /** By digest and size: the downloads that have not failed, and what the first one got. */
+  readonly #reservations = new Map<string, { downloads: number; bytes?: Bytes }>()
   #bytes = 0
 
   constructor(maxBytes: number) {
@@ -80,10 +84,33 @@ class AttestationBudget {
   }
 
   /**
-   * The context in which to download so many bytes. Throws `REGISTRY_TOO_LARGE` for an attestation
-   * that never fits, and `REGISTRY_BUDGET_SPENT` for one that does not fit beside the others.
+   * Downloads an attestation, which counts once however many sources or logins are asked for it,
+   * and not at all once each has failed. Throws `REGISTRY_TOO_LARGE` for an attestation that never
+   * fits, and `REGISTRY_BUDGET_SPENT` for one that does not fit beside the others.
    */
-  reserve(size: number, context: CallContext): CallContext {
+  async download(
+    { digest, size }: Descriptor,
+    context: CallContext,
+    read: (context: CallContext) => Promise<Bytes>,
+  ): Promise<Bytes> {
+    const key = `${digest} ${size}`
+    const reservation = this.#reservations.get(key) ?? { downloads: 0 }
+    if (reservation.downloads === 0) this.#reserve(size)
+    this.#reservations.set(key, reservation)
+    reservation.downloads++
+    try {
+      const extraMs = Math.floor(size / ATTESTATION_BYTES_PER_MS)
+      const bytes = await read({ ...context, onBytes: () => undefined, extraMs })
+      // Only one copy was counted, so only one is kept.
+      reservation.bytes ??= bytes
+      return reservation.bytes
+    } catch (thrown) {
+      if (--reservation.downloads === 0) this.#bytes -= size
+      throw thrown
+    }
+  }
+
+  #reserve(size: number): void {
     if (!(size <= this.maxBytes)) {
       const message = `the attestation has ${size} bytes, over the limit of ${this.maxBytes / MIB} MiB`
       throw new AdmissionError('REGISTRY_TOO_LARGE', message)
@@ -93,10 +120,5 @@ class AttestationBudget {
       throw new AdmissionError('REGISTRY_BUDGET_SPENT', message)
     }
     this.#bytes += size
-    return {
-      ...context,
-      onBytes: () => undefined,
-      extraMs: Math.floor(size / ATTESTATION_BYTES_PER_MS),
-    }
   }
 }

@@ -74,10 +74,11 @@ class Session implements DirectSession {
   attestation(repository: Repository, descriptor: Descriptor): Promise<Bytes> {
     const { digest, size } = descriptor
     const key = this.#keyOf('attestation', repository, digest, size)
-    return this.#once(key, async () => {
-      const context = this.#budget.attestations.reserve(size, this.#budget.context)
-      return this.#api.within(context).blob(repository, descriptor, size)
-    })
+    return this.#once(key, () =>
+      this.#budget.attestations.download(descriptor, this.#budget.context, (context) =>
+        this.#api.within(context).blob(repository, descriptor, size),
+      ),
+    )
   }
 
   blobStart(repository: Repository, digest: string, length: number): Promise<Bytes | undefined> {

@@ -90,7 +90,7 @@ class MirroredSession implements Required<RegistrySession> {
   }
 
   attestation(repository: Repository, descriptor: Descriptor): Promise<Bytes> {
-    // Whoever reads a payload needs the origin anyway, and a second try would spend the budget twice.
+    // Whoever reads a payload needs the origin anyway.
     return this.#send(repository, false, (session, at) => session.attestation(at, descriptor))
   }
 

@@ -439,6 +439,39 @@ describe('messages', () => {
   })
 })
 
+describe('the budget for attestations', () => {
+  const blobOf = (text: string) => {
+    const digest = `sha256:${createHash('sha256').update(text).digest('hex')}`
+    return { mediaType: '', digest, size: text.length }
+  }
+  const [one, other] = [blobOf('first'), blobOf('other')]
+  const at = (host: string) => ({ ...place, host: `${host}.example` })
+
+  test.each([
+    { name: 'counts one blob once at two sources', first: 'mirror', next: one, says: 'read' },
+    { name: 'gets back a failed download', first: 'empty', next: other, says: 'read' },
+    { name: 'keeps a finished one', first: 'mirror', next: other, says: 'REGISTRY_BUDGET_SPENT' },
+  ])('$name', async ({ first, next, says }) => {
+    const session = createRegistryClient({
+      fetch: async (url) =>
+        url.includes('//empty.')
+          ? new Response(null, { status: 404 })
+          : new Response(url.endsWith(one.digest) ? 'first' : 'other'),
+      now: Date.now,
+      credentials: async () => undefined,
+      maxAttestationBytes: one.size,
+    }).session(never())
+    await Promise.allSettled([session.attestation(at(first), one)])
+    const answer = session.attestation(at('origin'), next)
+    expect(
+      await answer.then(
+        () => 'read',
+        ({ code }) => code,
+      ),
+    ).toBe(says)
+  })
+})
+
 describe('a registry that sends as much as it may', () => {
   /** A manifest of nearly the greatest length, different for each tag, and how many were asked for. */
   function heavy() {
