@@ -1,6 +1,10 @@
+import { parseRange } from '#functions/middleware/address.ts'
 import { isRecord } from '#shared/json.ts'
 import { listVariables } from './controller.ts'
 import type { Issue } from './values.ts'
+
+/** The shortest prefixes that count as a second factor, bits. A few shorter ones cover everybody. */
+const MIN_PREFIX_BITS = { ipv4: 8, ipv6: 16 }
 
 /** Checks that only a cluster's API server can have its pull secrets used, and only for images. */
 export function checkPullSecrets(document: Record<string, unknown>): Issue[] {
@@ -13,7 +17,7 @@ export function checkPullSecrets(document: Record<string, unknown>): Issue[] {
     const issues: Issue[] = []
     if (!hasSecondFactor(cluster)) {
       const message =
-        'needs bearer (other than the URL token), mtls or cidrs (other than /0): whoever has the URL token can write a review for any namespace'
+        'needs bearer (other than the URL token), mtls or cidrs (none wider than /8, or /16 for IPv6): whoever has the URL token can write a review for any namespace'
       issues.push({ path, message })
     }
     if (others.some(({ name }) => name === tokenEnv)) {
@@ -29,6 +33,14 @@ function hasSecondFactor({ tokens, bearer, mtls, cidrs }: Record<string, unknown
   return (
     mtls !== undefined ||
     (Array.isArray(bearer) && !bearer.some(isUrlToken)) ||
-    (Array.isArray(cidrs) && !cidrs.some((range) => /\/0+$/.test(String(range))))
+    (Array.isArray(cidrs) && cidrs.every((range) => isNarrow(String(range))))
   )
+}
+
+/** An IPv4-mapped range counts as the IPv4 range that it is. */
+function isNarrow(text: string): boolean {
+  const range = parseRange(text)
+  // The schema reports an invalid range.
+  if (range === undefined) return true
+  return range.bits >= MIN_PREFIX_BITS[range.network.length === 4 ? 'ipv4' : 'ipv6']
 }

@@ -16,7 +16,7 @@ const parse = (cluster: object) =>
     clusters: [{ name: 'prod', tokens: [hashOf('url')], pullSecrets: LOGIN, ...cluster }],
   })
 
-test.each([{ bearer }, { mtls: { subjects: ['CN=api'] } }, { cidrs: ['203.0.113.0/24'] }])(
+test.each([{ bearer }, { mtls: { subjects: ['CN=api'] } }, { cidrs: ['10.0.0.0/8', '2001::/16'] }])(
   'pullSecrets is accepted with %j',
   (cluster) => expect(parse(cluster).clusters[0]?.pullSecrets).toEqual(LOGIN),
 )
@@ -25,6 +25,10 @@ test.each([
   ['no second factor', {}, 'pullSecrets: needs bearer'],
   ['the URL token as a bearer token', { bearer: [...bearer, hashOf('url')] }, 'needs bearer'],
   ['a range of all addresses', { cidrs: ['203.0.113.0/24', '::/0'] }, 'needs bearer'],
+  ['both halves of all addresses', { cidrs: ['0.0.0.0/1', '128.0.0.0/1'] }, 'needs bearer'],
+  ['a wide IPv4 range', { cidrs: ['10.0.0.0/7'] }, 'needs bearer'],
+  ['all of IPv4, written as IPv6', { cidrs: ['::ffff:0:0/96'] }, 'needs bearer'],
+  ['a wide IPv6 range', { cidrs: ['2000::/15'] }, 'needs bearer'],
   ['the login of policies', { bearer, api: { server, tokenEnv: 'PULL' } }, 'a login of their own'],
   ['no namespace', { bearer, pullSecrets: { ...LOGIN, namespaces: [] } }, 'namespaces'],
   ['a wildcard', { bearer, pullSecrets: { ...LOGIN, namespaces: ['*'] } }, 'name of a namespace'],
