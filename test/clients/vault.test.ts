@@ -29,10 +29,14 @@ describeSigning('rotating a key in Vault', ['vault'], () => {
 
   /** Audits Pods with these images, and has Vault confirm every signature. */
   async function audit(key: string, images: readonly string[], allVersions: boolean) {
-    const expression = 'images.containers.all(image, verifyImageSignatures(image, [attestors.ci]) > 0)'
+    const expression =
+      'images.containers.all(image, verifyImageSignatures(image, [attestors.ci]) > 0)'
     const annotations = allVersions ? { 'countersign.dev/all-key-versions': 'ci' } : {}
     workspace.write('policies/signed.json', {
-      ...policyDocument({ attestors: [keyAttestor('ci', { kms: key })], validations: [{ expression }] }),
+      ...policyDocument({
+        attestors: [keyAttestor('ci', { kms: key })],
+        validations: [{ expression }],
+      }),
       metadata: { name: 'signed', annotations },
     })
     const config = workspace.write('countersign.yaml', {
@@ -46,12 +50,17 @@ describeSigning('rotating a key in Vault', ['vault'], () => {
     const pods = images.map((image, at) => runningPod(`web-${at}`, [[image, image]]))
     const items = [storedNamespace('shop'), ...pods]
     const dump = workspace.write('dump.json', { apiVersion: 'v1', kind: 'List', items })
-    const { out, err } = await countersign(['audit', '--config', config, '-f', dump, '-o', 'json'], { env })
+    const { out, err } = await countersign(
+      ['audit', '--config', config, '-f', dump, '-o', 'json'],
+      { env },
+    )
     expect(out, err).not.toBe('')
     const { attestors, clusters }: AuditReport = JSON.parse(out)
     const findings = clusters.flatMap(({ workloads }) => workloads.flatMap((each) => each.findings))
     return {
-      versions: Object.fromEntries((attestors[0]?.versions ?? []).map((each) => [each.version, each.images])),
+      versions: Object.fromEntries(
+        (attestors[0]?.versions ?? []).map((each) => [each.version, each.images]),
+      ),
       findings: findings.map(({ type, pods, reasons }) => `${type} ${pods}: ${reasons[0]?.reason}`),
     }
   }

@@ -6,7 +6,8 @@ webhooks:
     admissionReviewVersions: [v1]
     sideEffects: None
     clientConfig: { service: { namespace: shop, name: check, path: /check } }
-    rules: [{ apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments] }]
+    rules:
+      [{ apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments] }]
     matchConditions: [{ name: named, expression: has(object.metadata.name) }]
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -25,7 +26,8 @@ metadata: { name: replicas }
 spec:
   paramKind: { apiVersion: v1, kind: ConfigMap }
   matchConstraints:
-    resourceRules: [{ apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments] }]
+    resourceRules:
+      [{ apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments] }]
   variables: [{ name: count, expression: object.spec.replicas }]
   validations: [{ expression: variables.count > 1, message: too few, reason: Invalid }]
   auditAnnotations: [{ key: count, valueExpression: string(variables.count) }]
@@ -45,7 +47,8 @@ metadata: { name: label }
 spec:
   reinvocationPolicy: Never
   matchConstraints:
-    resourceRules: [{ apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments] }]
+    resourceRules:
+      [{ apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments] }]
   mutations:
     - patchType: ApplyConfiguration
       applyConfiguration: { expression: "Object{spec: Object.spec{replicas: 2}}" }

@@ -59,7 +59,8 @@ spec:
               x-kubernetes-list-type: map
               x-kubernetes-list-map-keys: [name]
               items: { type: object, required: [name], properties: { name: { type: string } } }
-            tags: { type: array, x-kubernetes-list-type: set, items: { type: string, pattern: "^a" } }
+            tags:
+              { type: array, x-kubernetes-list-type: set, items: { type: string, pattern: "^a" } }
             size: { x-kubernetes-int-or-string: true, anyOf: [{ type: integer }, { type: string }] }
             limits: { type: object, additionalProperties: { type: string } }
             template:

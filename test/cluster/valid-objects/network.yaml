@@ -80,7 +80,10 @@ spec:
       http:
         paths:
           - { path: /, pathType: Prefix, backend: { service: { name: web, port: { number: 80 } } } }
-          - { pathType: ImplementationSpecific, backend: { service: { name: web, port: { name: http } } } }
+          - {
+              pathType: ImplementationSpecific,
+              backend: { service: { name: web, port: { name: http } } },
+            }
 ---
 apiVersion: networking.k8s.io/v1
 kind: IngressClass

@@ -4,7 +4,8 @@ metadata:
   name: settings
   labels: { app: web }
   finalizers: [example.com/keep]
-  ownerReferences: [{ apiVersion: apps/v1, kind: Deployment, name: web, uid: one, controller: true }]
+  ownerReferences:
+    [{ apiVersion: apps/v1, kind: Deployment, name: web, uid: one, controller: true }]
 data: { mode: fast }
 binaryData: { a: aGk= }
 ---
@@ -25,7 +26,11 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: shop
-  labels: { pod-security.kubernetes.io/enforce: baseline, pod-security.kubernetes.io/enforce-version: v1.34 }
+  labels:
+    {
+      pod-security.kubernetes.io/enforce: baseline,
+      pod-security.kubernetes.io/enforce-version: v1.34,
+    }
 spec: { finalizers: [example.com/keep] }
 ---
 apiVersion: v1
@@ -70,7 +75,8 @@ spec:
     - type: Resource
       resource: { name: cpu, target: { type: Utilization, averageUtilization: 70 } }
     - type: ContainerResource
-      containerResource: { name: cpu, container: web, target: &average { type: AverageValue, averageValue: "1" } }
+      containerResource:
+        { name: cpu, container: web, target: &average { type: AverageValue, averageValue: "1" } }
     - type: Pods
       pods: { metric: { name: orders, selector: { matchLabels: { a: b } } }, target: *average }
     - type: Object

@@ -58,7 +58,12 @@ metadata: { name: iscsi }
 spec:
   accessModes: [ReadWriteOnce]
   capacity: { storage: 1Gi }
-  iscsi: { targetPortal: "192.0.2.1:3260", iqn: "iqn.2001-04.com.example:disk", secretRef: { name: key } }
+  iscsi:
+    {
+      targetPortal: "192.0.2.1:3260",
+      iqn: "iqn.2001-04.com.example:disk",
+      secretRef: { name: key },
+    }
 ---
 apiVersion: v1
 kind: PersistentVolume

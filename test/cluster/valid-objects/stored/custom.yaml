@@ -32,12 +32,14 @@ spec:
                 key: { type: string, format: byte }
                 since: { type: string, format: date-time }
                 timeout: { type: string, format: duration }
-                note: { type: string, minLength: 1, maxLength: 63, pattern: "^[a-z]*$", nullable: true }
+                note:
+                  { type: string, minLength: 1, maxLength: 63, pattern: "^[a-z]*$", nullable: true }
                 replicas: { type: integer, format: int32 }
                 maxReplicas: { type: integer, default: 5, maximum: 100 }
                 share: { type: number, minimum: 0, exclusiveMinimum: true, multipleOf: 0.25 }
                 surge: { x-kubernetes-int-or-string: true, pattern: "^[0-9]+%$" }
-                tags: { type: array, maxItems: 3, x-kubernetes-list-type: set, items: { type: string } }
+                tags:
+                  { type: array, maxItems: 3, x-kubernetes-list-type: set, items: { type: string } }
                 ports:
                   type: array
                   minItems: 1

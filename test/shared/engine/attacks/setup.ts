@@ -53,7 +53,7 @@ export function knowing(answerFor: (image: string, attestor: string) => Answer):
     verifier: {
       kmsCalls: 0,
       locate: () => undefined,
-    recall: () => undefined,
+      recall: () => undefined,
       verifyImage: async ({ reference }, { name }) =>
         verdicts[answerFor(reference.repository, name)],
       recallAttestation: () => undefined,

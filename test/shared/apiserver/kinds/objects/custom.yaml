@@ -196,7 +196,8 @@ a default passes the rules:
   refused: failed rule
 a default has no unknown fields:
   of: definition
-  with: { spec.versions.0.schema.openAPIV3Schema.properties.tin: { type: object, default: { a: 1 } } }
+  with:
+    { spec.versions.0.schema.openAPIV3Schema.properties.tin: { type: object, default: { a: 1 } } }
   refused: must not have unknown fields
 a branch gives no type:
   of: definition
@@ -204,7 +205,11 @@ a branch gives no type:
   refused: must be empty to be structural
 metadata is not described:
   of: definition
-  with: { spec.versions.0.schema.openAPIV3Schema.properties.metadata: { type: object, description: about } }
+  with:
+    {
+      spec.versions.0.schema.openAPIV3Schema.properties.metadata:
+        { type: object, description: about },
+    }
   refused: metadata is implicitly specified
 the key of a map list is required or has a default:
   of: definition
@@ -217,17 +222,24 @@ the key of a map list is required or has a default:
   refused: must have a default or be a required property
 the items of a set have no oldSelf:
   of: definition
-  with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.items.x-kubernetes-validations: [{ rule: oldSelf.size() > 0 }] }
+  with:
+    {
+      spec.versions.0.schema.openAPIV3Schema.properties.rolls.items.x-kubernetes-validations:
+        [{ rule: oldSelf.size() > 0 }],
+    }
   refused: uncorrelatable portion
 a rule needs a type:
   of: definition
   with:
     spec.versions.0.schema.openAPIV3Schema.properties.any:
-      { x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{ rule: 'true' }] }
+      { x-kubernetes-preserve-unknown-fields: true, x-kubernetes-validations: [{ rule: "true" }] }
   refused: failed to construct type information
 the path of a rule exists:
   of: definition
-  with: { spec.versions.0.schema.openAPIV3Schema.properties.rolls.x-kubernetes-validations.0.fieldPath: .size }
+  with:
+    {
+      spec.versions.0.schema.openAPIV3Schema.properties.rolls.x-kubernetes-validations.0.fieldPath: .size,
+    }
   refused: must be a valid path
 a column has a path:
   of: definition

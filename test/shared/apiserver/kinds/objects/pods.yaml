@@ -281,7 +281,8 @@ a Pod requests at least what its containers do:
   refused: aggregate container requests of 200m
 the host's IPC namespace has no sysctls of the Pod:
   of: pod
-  with: { spec.hostIPC: true, spec.securityContext: { sysctls: [{ name: kernel.msgmax, value: "1" }] } }
+  with:
+    { spec.hostIPC: true, spec.securityContext: { sysctls: [{ name: kernel.msgmax, value: "1" }] } }
   refused: may not be specified when 'hostIPC' is true
 a search domain may have underscores, or be the root:
   of: pod
