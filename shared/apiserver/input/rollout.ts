@@ -29,7 +29,7 @@ export function planRollout(workload: JsonObject, old?: JsonObject | null): Roll
   // A CronJob starts Pods on its schedule, whether it has changed or not.
   if (!old || isScheduled) {
     const none = { old: undefined, removes: 0, removesFirst: 0 }
-    return { ...none, starts: wanted, adds: wanted, isNewTemplate: true, isScheduled }
+    return { starts: wanted, adds: wanted, isNewTemplate: true, ...none, isScheduled }
   }
   const before = countPods(old)
   const adds = Math.max(wanted - before, 0)

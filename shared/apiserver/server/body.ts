@@ -40,7 +40,12 @@ export function checkBodySize(body: JsonValue): void {
 export function readBody(routed: RoutedRequest): JsonObject {
   const { gvk } = routed.resource.kind
   const expected = getTypeMeta(gvk)
-  const written: JsonObject = { ...expected, ...routed.request.object }
+  // Copying `expected` with a spread would give each object a hidden class of its own.
+  const written: JsonObject = {
+    apiVersion: expected.apiVersion,
+    kind: expected.kind,
+    ...routed.request.object,
+  }
   checkBodySize(written)
   if (written.apiVersion !== expected.apiVersion) {
     throw badRequest(

@@ -68,9 +68,10 @@ function paying(step: Step, own: number): Step {
 /** The step that applies the qualifiers to what the base gives. */
 function qualified(base: Step, qualifiers: readonly Qualifier[], own: number): Step {
   if (qualifiers.length === 0) return paying(base, own)
+  // With the spread last, all qualifiers share one hidden class.
   const compiled = qualifiers.map((each) => ({
-    ...compileQualifier(each),
     errorCost: each.errorCost ?? 0,
+    ...compileQualifier(each),
   }))
   const slow: Apply = (frame, value, from) => apply(frame, value, compiled, from)
   const fields = fieldNames(qualifiers)

@@ -71,8 +71,18 @@ export class ScanServer {
   }
 
   async serve(request: ScanRequest): Promise<ServedRequest> {
-    const { sent, written, assumed, placeholders } = request
-    const served: ServedRequest = { ...request, seen: undefined, findings: [] }
+    const { sent, afresh, written, assumed, placeholders, isUserKnown, isOldKnown } = request
+    const served: ServedRequest = {
+      sent,
+      afresh,
+      written,
+      assumed,
+      placeholders,
+      isUserKnown,
+      isOldKnown,
+      seen: undefined,
+      findings: [],
+    }
     const unknownReasons = new Set<string>()
     const unchecked: string[] = []
     const excused: Placeholder[] = []
@@ -156,8 +166,9 @@ export class ScanServer {
     const isOwn = ({ group, resource }: GroupResource) =>
       resource === own.resource && group === own.group
     return {
-      ...cluster,
+      // A new member after a spread would give each copy a hidden class of its own.
       getQuotaUse: this.ledger.getUse,
+      ...cluster,
       get: (resource, within, named) =>
         isOwn(resource) && `${within}/${named}` === key
           ? undefined
