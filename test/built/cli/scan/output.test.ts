@@ -82,7 +82,7 @@ describe('--write-baseline', () => {
   })
 
   test('nothing is written while the input has errors', async () => {
-    const { scan } = folderWith({ 'a.yaml': bad(), 'b.yaml': '[' })
+    const { scan } = folderWith({ 'a.yaml': bad(), 'b.yaml': 'kind: Pod\nspec: [' })
     expect(await scan('--write-baseline known.json')).toMatchObject({ code: 2 })
     expect(existsSync('known.json')).toBe(false)
   })
