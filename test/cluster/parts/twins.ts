@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
 import { getName, withMetadata } from '#shared/apiserver/fields.ts'
 import { loadChain } from '#shared/apiserver/server/load.ts'
-import type { JsonObject } from '#shared/json.ts'
+import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { ADMIN, type Edits, edited } from '#test/shared/apiserver/kinds/objects/samples.ts'
 import type { Send } from './api.ts'
 
@@ -101,9 +101,14 @@ export async function twins(send: Send, definitions: readonly JsonObject[]) {
     /** Edits the stored object that has this one's name, in this one's version. */
     async update(like: JsonObject, edits: Edits, subresource = '') {
       const url = urlOf(like, getName(like), subresource)
-      const stored = await fetched('GET', urlOf(like, getName(like)))
-      const current = subresource === 'scale' ? await fetched('GET', url) : stored
-      return both(url, edited(current, edits), stored, subresource)
+      const read = () => fetched('GET', urlOf(like, getName(like)))
+      for (;;) {
+        const stored = await read()
+        const current = subresource === 'scale' ? await fetched('GET', url) : stored
+        const answers = await both(url, edited(current, edits), stored, subresource)
+        // The API server's own controllers write the status of some kinds, such as FlowSchemas.
+        if (answers.real.code !== 409 || isJsonEqual(stored, await read())) return answers
+      }
     },
   }
 }
