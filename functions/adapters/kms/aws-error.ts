@@ -1,13 +1,7 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { describeNetworkCode } from '#shared/registry/fetch.ts'
 import { getErrorName, getStatus, NO_ENDPOINT } from '../aws/errors.ts'
-
-/** What an error of the KMS client means: the code, the reason in words, and whether a second try may help. */
-export interface KmsFailure {
-  code: 'KMS_REFUSED' | 'KMS_UNAVAILABLE'
-  reason: string
-  retry: boolean
-}
+import { type KmsFailure, unavailable } from './call.ts'
 
 /** Errors that persist until the key, its policy or the role is changed. */
 const REFUSALS: Readonly<Record<string, string>> = {
@@ -83,8 +77,4 @@ function isUntimelySignature(thrown: unknown): boolean {
 
 function refused(reason: string): KmsFailure {
   return { code: 'KMS_REFUSED', reason, retry: false }
-}
-
-function unavailable(reason: string, retry: boolean): KmsFailure {
-  return { code: 'KMS_UNAVAILABLE', reason, retry }
 }

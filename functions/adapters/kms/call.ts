@@ -1,7 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import { wait, withTimeout } from '#shared/timeout.ts'
-import type { KmsFailure } from './aws-error.ts'
 
 /** Wait before the second try of a KMS call, milliseconds, up to half of it again as jitter: the SDK's own is ten times that. */
 const KMS_BACKOFF_MS = 40
@@ -54,4 +53,15 @@ function toDiagnostic(
   }
   const { code, reason, retry } = describe(thrown)
   return { error: new AdmissionError(code, `${doing}: ${reason}`, { cause: thrown }), retry }
+}
+
+/** What an error of a key service means: the code, the reason in words, and whether a second try may help. */
+export interface KmsFailure {
+  code: 'KMS_REFUSED' | 'KMS_UNAVAILABLE'
+  reason: string
+  retry: boolean
+}
+
+export function unavailable(reason: string, retry: boolean): KmsFailure {
+  return { code: 'KMS_UNAVAILABLE', reason, retry }
 }

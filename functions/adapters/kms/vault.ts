@@ -14,8 +14,7 @@ import type {
 } from '#shared/ports.ts'
 import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { describeNetworkCode } from '#shared/registry/fetch.ts'
-import type { KmsFailure } from './aws-error.ts'
-import { callKms } from './call.ts'
+import { callKms, type KmsFailure, unavailable } from './call.ts'
 
 /** The nesting limit for a Vault response. Valid ones have four levels. */
 const MAX_VAULT_DEPTH = 16
@@ -218,8 +217,4 @@ function describeStatus(status: number): KmsFailure {
   }
   if (status >= 500 || TRANSIENT.has(status)) return unavailable(reason, true)
   return { code: 'KMS_REFUSED', reason, retry: false }
-}
-
-function unavailable(reason: string, retry: boolean): KmsFailure {
-  return { code: 'KMS_UNAVAILABLE', reason, retry }
 }

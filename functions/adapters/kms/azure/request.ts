@@ -8,8 +8,7 @@ import { readResponseBody, readStart } from '#shared/registry/body.ts'
 import { describeNetworkCode } from '#shared/registry/fetch.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
 import { nameCloudKey } from '#shared/signature/keys/kms-reference.ts'
-import type { KmsFailure } from '../aws-error.ts'
-import { callKms } from '../call.ts'
+import { callKms, type KmsFailure, unavailable } from '../call.ts'
 import { type AzureTokens, getAudience } from './login.ts'
 
 /** This version has every call that is made here, for vaults and for managed HSMs. */
@@ -145,8 +144,4 @@ function describeError(thrown: unknown): KmsFailure {
   return name === 'TimeoutError' || name === 'AbortError'
     ? unavailable('no response in time', false)
     : unavailable(`the connection failed${describeNetworkCode(thrown)}`, true)
-}
-
-function unavailable(reason: string, retry: boolean): KmsFailure {
-  return { code: 'KMS_UNAVAILABLE', reason, retry }
 }

@@ -14,8 +14,7 @@ import type { GooglePlatform } from '../../google/token.ts'
 import { getFetch } from '../../ports.ts'
 import { CredentialCache } from '../../registry-credentials/cache.ts'
 import { readVariable } from '../../variables.ts'
-import type { KmsFailure } from '../aws-error.ts'
-import { callKms } from '../call.ts'
+import { callKms, type KmsFailure, unavailable } from '../call.ts'
 
 /** A response of Cloud KMS, bytes: a full page of versions takes under half of this. */
 const MAX_RESPONSE_BYTES = MIB
@@ -162,8 +161,4 @@ function describeStatus({ status, codes, message }: StatusError, permission: str
   }
   const known = codes.map((code) => reasons[code]).findLast(Boolean)
   return { code: 'KMS_REFUSED', reason: known ? `${known} (${message})` : message, retry: false }
-}
-
-function unavailable(reason: string, retry: boolean): KmsFailure {
-  return { code: 'KMS_UNAVAILABLE', reason, retry }
 }
