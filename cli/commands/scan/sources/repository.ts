@@ -15,7 +15,17 @@ export function findRepository(absolute: string): string {
   return resolveRealPath(here !== path.dirname(here) && isWithin(start, here) ? here : start)
 }
 
-/** Takes real paths. `.git` does not count, because a CI checkout keeps its token there. */
+/** Takes real paths. `.git` does not count. */
 export function isInRepository(real: string, repository: string): boolean {
-  return isWithin(real, repository) && !/[\\/]\.git([\\/]|$)/i.test(real.slice(repository.length))
+  return isWithin(real, repository) && !isInGitFolder(real, repository)
+}
+
+/** A CI checkout keeps its token there. Some file systems ignore the case of the name. */
+export function isInGitFolder(real: string, repository: string): boolean {
+  return /(^|[\\/])\.git([\\/]|$)/i.test(path.relative(repository, real))
+}
+
+/** A path that Flux or Argo CD starts at the top of a source, without dots or outer slashes. */
+export function toPathFromTop(written: string): string {
+  return path.posix.join('/', written).slice(1).replace(/\/$/, '')
 }

@@ -12,6 +12,7 @@ import { packTar, unpackTar } from 'modern-tar'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { type DiskPath, isWithin, joinChild } from '../../sources/paths.ts'
+import { isInGitFolder } from '../../sources/repository.ts'
 
 /** Helm's own limit for an unpacked chart. */
 const MAX_CHART_BYTES = 100 * MIB
@@ -99,7 +100,7 @@ export class ChartReader {
     const target = realpathSync.native(real)
     if (!isWithin(target, this.#repository))
       throw new ChartRefusal(`${name} is a link that leaves the repository`)
-    if (path.relative(this.#repository, target).toLowerCase().split(path.sep).includes('.git'))
+    if (isInGitFolder(target, this.#repository))
       throw new ChartRefusal(`${name} is a link into .git`)
     return target
   }

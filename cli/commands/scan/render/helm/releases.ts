@@ -5,6 +5,7 @@ import type { Io } from '#cli/common/io.ts'
 import { quoteForShell } from '#cli/common/shell.ts'
 import { isChart, splitChartOption } from '../../sources/charts.ts'
 import { type DiskPath, isWithin, toDiskPath } from '../../sources/paths.ts'
+import { isInRepository } from '../../sources/repository.ts'
 import { RELEASE_NAME, type RootChart } from './roots.ts'
 
 /** How one chart would be installed. */
@@ -79,9 +80,7 @@ function findChartAbove(file: string): string | undefined {
 
 /** A pull request can replace a file that the workflow names by a link. */
 function refuseLinkOut({ absolute, real }: DiskPath, repository: string, option: string): void {
-  const isInside = (file: string) =>
-    isWithin(file, repository) && !path.relative(repository, file).split(path.sep).includes('.git')
-  if (isInside(real)) return
+  if (isInRepository(real, repository)) return
   for (let folder = path.dirname(absolute); folder !== path.dirname(folder); ) {
     if (toDiskPath(folder).real === repository)
       throw badInput(`${option}: it is a link that leaves the repository's files`)

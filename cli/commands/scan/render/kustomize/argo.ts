@@ -1,7 +1,7 @@
-import path from 'node:path'
 import { fieldAt, stringAt } from '#shared/apiserver/fields.ts'
 import type { ScanFile } from '#shared/scan/input.ts'
 import { readManifests } from '#shared/scan/read/manifests.ts'
+import { toPathFromTop } from '../../sources/repository.ts'
 
 const KINDS: ReadonlySet<string> = new Set(['Application'])
 const GROUP = 'argoproj.io/'
@@ -22,7 +22,7 @@ export function listArgoPaths({ name, text }: ScanFile): ArgoPath[] {
     if (!('object' in each) || !stringAt(each.object, 'apiVersion').startsWith(GROUP)) return []
     const spec = fieldAt(each.object, 'spec')
     return [fieldAt(spec, 'sources') ?? fieldAt(spec, 'source')].flat().flatMap((source) => {
-      const folder = path.posix.join('/', stringAt(source, 'path')).slice(1).replace(/\/$/, '')
+      const folder = toPathFromTop(stringAt(source, 'path'))
       const directory = (field: string) => fieldAt(source, 'directory', field)
       const isOther = fieldAt(source, 'plugin') ?? directory('include') ?? directory('exclude')
       return folder === '' || isOther

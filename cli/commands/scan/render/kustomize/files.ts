@@ -6,6 +6,7 @@ import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { isWithin, resolveRealPath, statIfThere } from '../../sources/paths.ts'
+import { isInGitFolder } from '../../sources/repository.ts'
 
 /** One file that a kustomization names, bytes. A bundle of an operator's CRDs has about 15 MiB. */
 const MAX_FILE_BYTES = 64 * MIB
@@ -41,8 +42,7 @@ export function resolveLocal(
   const absolute = path.resolve(folder, written)
   const real = resolveRealPath(absolute)
   if (!isWithin(real, repository)) throw refuse('is behind a link that leaves the repository')
-  // A CI checkout keeps its token there.
-  if (/(^|[\\/])\.git([\\/]|$)/i.test(path.relative(repository, real))) throw refuse('is in .git')
+  if (isInGitFolder(real, repository)) throw refuse('is in .git')
   for (const each of new Set([absolute, real])) onPath(each)
   const stats = statIfThere(real)
   if (stats === undefined) throw refuse('does not exist')

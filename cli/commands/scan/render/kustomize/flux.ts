@@ -5,6 +5,7 @@ import type { ScanFile } from '#shared/scan/input.ts'
 import { readManifests } from '#shared/scan/read/manifests.ts'
 import { FLUX_GROUP, findKustomizationFiles } from '../../sources/kustomizations.ts'
 import { isWithin, statIfThere } from '../../sources/paths.ts'
+import { toPathFromTop } from '../../sources/repository.ts'
 import { toYaml } from './files.ts'
 import { findKey } from './guard.ts'
 
@@ -51,8 +52,7 @@ export function listFluxKustomizations(file: ScanFile): FluxKustomization[] {
     return {
       name: getName(each.object),
       source: `${stringAt(spec, 'sourceRef', 'kind')}/${stringAt(spec, 'sourceRef', 'name')}`,
-      // Flux starts every path at the top of the source.
-      path: path.posix.join('/', stringAt(spec, 'path')).slice(1).replace(/\/$/, ''),
+      path: toPathFromTop(stringAt(spec, 'path')),
       changes: Object.fromEntries(changes),
     }
   })
