@@ -2,7 +2,8 @@ import { homedir } from 'node:os'
 import path from 'node:path'
 import { readTextIfThere } from '#cli/files/read.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
-import { credentialsFrom, parseDockerConfig } from '#shared/registry/credentials.ts'
+import { credentialsFrom, toCredentials } from '#shared/registry/credentials.ts'
+import { readDockerConfig } from '#shared/registry/docker-config.ts'
 
 export interface DockerCredentials {
   credentials: CredentialsPort
@@ -26,30 +27,11 @@ export async function readDockerCredentials(
   const file = dockerConfigFile(env)
   const text = await readTextIfThere(file)
   if (text === undefined) return ANONYMOUS
-  const { rest, helpers } = withoutHelpers(text)
-  const notes = helpers ? [`${file}: credential helpers are not run; only its auths are used`] : []
-  return { credentials: credentialsFrom(parseDockerConfig(rest, file)), notes }
-}
-
-/** The config without its helpers and without the empty entries that mark hosts a helper serves. */
-function withoutHelpers(text: string): { rest: string; helpers: boolean } {
-  const config = parseObject(text)
-  if (config === undefined || !('credsStore' in config || 'credHelpers' in config)) {
-    return { rest: text, helpers: false }
-  }
-  const { auths } = config
-  const filled = Object.entries(typeof auths === 'object' && auths !== null ? auths : {}).filter(
-    ([, entry]) => typeof entry !== 'object' || entry === null || Object.keys(entry).length > 0,
-  )
-  return { rest: JSON.stringify({ auths: Object.fromEntries(filled) }), helpers: true }
-}
-
-/** Undefined for invalid JSON, which `parseDockerConfig` reports without quoting secrets. */
-function parseObject(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? { ...value } : undefined
-  } catch {
-    return undefined
-  }
+  const config = readDockerConfig(text)
+  const hasHelpers = typeof config !== 'string' && config.helpers.length > 0
+  const entries = toCredentials(hasHelpers ? { ...config, helpers: [] } : config, file)
+  const notes = hasHelpers
+    ? [`${file}: credential helpers are not run; only its auths are used`]
+    : []
+  return { credentials: credentialsFrom(entries), notes }
 }

@@ -6,7 +6,7 @@ import type { CredentialsPort, RegistryCredential } from '../ports.ts'
 import { type AddressPolicy, isPublicHostName } from './address.ts'
 import { type Challenge, parseChallenges } from './challenge.ts'
 import type { CallContext, GuardedFetch } from './fetch.ts'
-import { fetchToken } from './token.ts'
+import { fetchToken, type TokenRequest } from './token.ts'
 import type { Repository } from './types.ts'
 
 /** How one review logs in. Each method gives the value of an `Authorization` header. */
@@ -189,14 +189,17 @@ class ReviewAuth implements SessionAuth {
       basic: credential?.kind === 'basic' ? basicHeader(credential) : undefined,
       refreshToken: credential?.kind === 'identity' ? credential.token : undefined,
     }
-    const { token, expiresAt } = await fetchToken(
-      request,
-      this.#options.fetch,
-      this.#context,
-      now,
-    ).catch((thrown: unknown) => {
-      throw asLoginError(thrown, 'logging in')
-    })
+    const ask = (each: TokenRequest) => fetchToken(each, this.#options.fetch, this.#context, now)
+    const { token, expiresAt } = await ask(request)
+      .catch((thrown: unknown) => {
+        // A config may hold what a credential helper printed, where this user marks a refresh token.
+        const isMarked = credential?.kind === 'basic' && credential.username === '<token>'
+        if (!isMarked || !isRefusal(thrown)) throw thrown
+        return ask({ ...request, refreshToken: credential.password })
+      })
+      .catch((thrown: unknown) => {
+        throw asLoginError(thrown, 'logging in')
+      })
     return { header: `Bearer ${token}`, expiresAt }
   }
 
@@ -218,6 +221,10 @@ class ReviewAuth implements SessionAuth {
     )
     return { credential, key: `${toPlace(where)} ${JSON.stringify(credential ?? null)}` }
   }
+}
+
+export function isRefusal(thrown: unknown): thrown is AdmissionError {
+  return thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED'
 }
 
 function toPlace({ host, repository }: Repository): string {

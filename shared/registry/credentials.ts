@@ -1,7 +1,6 @@
-import { fromBase64, fromUtf8 } from '../bytes.ts'
 import { AdmissionError, type Diagnostic } from '../errors.ts'
-import { isRecord } from '../json.ts'
 import type { CredentialsPort, RegistryCredential } from '../ports.ts'
+import { type DockerConfig, readDockerConfig } from './docker-config.ts'
 import {
   compareSpecificity,
   type HostPattern,
@@ -15,24 +14,48 @@ export interface CredentialEntry {
   credential: RegistryCredential
 }
 
-type Fields = Record<string, unknown>
+const NO_HELPERS = 'credential helpers are not run here; write the credential into auths'
+const NO_HOST = 'not host[:port][/path], with * only inside the labels of the host'
 
 /**
- * The credentials of a docker config: `config.json` and `.dockerconfigjson` with their `auths`, or
- * the older `.dockercfg` without. Throws `CONFIG_INVALID` with every error. Credential helpers are
- * refused: they are programs on the user's machine, and a silently missing login would look like an
- * unsigned image.
+ * The credentials in the text of a Docker config. Throws `CONFIG_INVALID` as `toCredentials` does.
  *
  * @example parseDockerConfig('{"auths":{"registry.example":{"auth":"dTpw"}}}', 'regcred')
  */
 export function parseDockerConfig(text: string, source: string): readonly CredentialEntry[] {
+  return toCredentials(readDockerConfig(text), source)
+}
+
+/**
+ * The credentials of a Docker config. Throws `CONFIG_INVALID` with every error that the kubelet
+ * would refuse it for. What the kubelet passes over, keys that are no hosts and credential helpers,
+ * is an error only if no credential is left, since the config was then given in vain.
+ */
+export function toCredentials(
+  config: DockerConfig | string,
+  source: string,
+): readonly CredentialEntry[] {
+  if (typeof config === 'string') throw invalid([{ path: source, message: config }])
+  const credentials: CredentialEntry[] = []
   const errors: Diagnostic[] = []
-  const config = parseObject(text)
-  if (config === undefined) errors.push({ path: source, message: 'not a JSON object' })
-  const entries = config === undefined ? [] : readConfig(config, source, errors)
-  if (errors.length === 0) return entries
+  const unused = config.helpers.map((name) => ({ path: `${source}.${name}`, message: NO_HELPERS }))
+  for (const { address, login, token, error } of config.entries) {
+    const credential = token ?? login
+    const pattern = parseHostPattern(address)
+    // What stands before an `@` may be a password.
+    const path = `${source}${config.prefix}[${JSON.stringify(address.split('@').at(-1))}]`
+    if (credential && pattern) credentials.push({ pattern, credential })
+    else if (credential) unused.push({ path, message: NO_HOST })
+    else if (error) errors.push({ path, message: error })
+  }
+  if (credentials.length === 0) errors.push(...unused)
+  if (errors.length > 0) throw invalid(errors)
+  return credentials
+}
+
+function invalid(errors: readonly Diagnostic[]): AdmissionError {
   const list = errors.map(({ path, message }) => `${path}: ${message}`).join('; ')
-  throw new AdmissionError('CONFIG_INVALID', list, { errors })
+  return new AdmissionError('CONFIG_INVALID', list, { errors })
 }
 
 /**
@@ -55,114 +78,4 @@ export function createEntryFinder<Entry extends { pattern: HostPattern }>(
   return (host, repository) =>
     find(host, repository) ??
     (host === 'registry.hub.docker.com' ? find('docker.io', repository) : undefined)
-}
-
-function readConfig(config: Fields, source: string, errors: Diagnostic[]): CredentialEntry[] {
-  for (const helper of ['credHelpers', 'credsStore']) {
-    if (own(config, helper) !== undefined) {
-      const message = 'credential helpers are not run here; write the credential into auths'
-      errors.push({ path: `${source}.${helper}`, message })
-    }
-  }
-  const auths = own(config, 'auths')
-  if (auths === undefined && errors.length > 0) return []
-  const map = auths === undefined ? config : auths
-  const prefix = auths === undefined ? source : `${source}.auths`
-  if (!isRecord(map)) {
-    errors.push({ path: prefix, message: 'not an object' })
-    return []
-  }
-  return Object.keys(map).flatMap((key) => {
-    return readEntry(key, map[key], `${prefix}[${nameOf(key)}]`, errors)
-  })
-}
-
-function readEntry(
-  key: string,
-  value: unknown,
-  path: string,
-  errors: Diagnostic[],
-): CredentialEntry[] {
-  const pattern = parseHostPattern(key)
-  if (pattern === undefined) {
-    errors.push({
-      path,
-      message: 'not host[:port][/path], with * only inside the labels of the host',
-    })
-    return []
-  }
-  const credential = isRecord(value) ? readCredential(value) : 'not an object'
-  if (typeof credential !== 'string') return [{ pattern, credential }]
-  errors.push({ path, message: credential })
-  return []
-}
-
-/**
- * The credential, or an error message. Precedence is Docker's: registry token, identity token,
- * `auth`, username and password.
- */
-export function readCredential(entry: Fields): RegistryCredential | string {
-  const [registryToken, identityToken, auth, username, password] = [
-    'registrytoken',
-    'identitytoken',
-    'auth',
-    'username',
-    'password',
-  ].map((name) => own(entry, name) ?? '')
-  if (isFilled(registryToken)) return { kind: 'token', token: registryToken }
-  if (isFilled(identityToken)) return { kind: 'identity', token: identityToken }
-  if (isFilled(auth)) return readAuth(auth)
-  if (isFilled(username) && isFilled(password)) return loginOf(username, password)
-  return 'none of auth, username with password, identitytoken, registrytoken'
-}
-
-function readAuth(auth: string): RegistryCredential | string {
-  // Kubernetes takes it without padding, too.
-  const bytes = fromBase64(auth.padEnd(Math.ceil(auth.length / 4) * 4, '='))
-  if (bytes === undefined) return 'auth is not base64'
-  try {
-    const text = fromUtf8(bytes)
-    const colon = text.indexOf(':')
-    if (colon < 1) return 'auth is not the base64 of username:password'
-    // Docker pads some passwords with NUL.
-    const password = text.slice(colon + 1).replace(/\0+$/, '')
-    return loginOf(text.slice(0, colon), password)
-  } catch {
-    // The decoder's own message could quote the secret.
-    return 'auth is not the base64 of UTF-8 text'
-  }
-}
-
-/**
- * Basic credentials, except that credential helpers hand out identity tokens under the user
- * `<token>`.
- */
-function loginOf(username: string, password: string): RegistryCredential {
-  return username === '<token>' && password !== ''
-    ? { kind: 'identity', token: password }
-    : { kind: 'basic', username, password }
-}
-
-/** The key for a message, without any `user:password@` prefix. */
-function nameOf(key: string): string {
-  return JSON.stringify(key.slice(key.lastIndexOf('@') + 1))
-}
-
-/** Parses a JSON object that holds secrets. Undefined if it is none. */
-export function parseObject(text: string): Fields | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return isRecord(value) ? value : undefined
-  } catch {
-    // JSON.parse quotes the text around the error, which may be a secret.
-    return undefined
-  }
-}
-
-function isFilled(value: unknown): value is string {
-  return typeof value === 'string' && value !== ''
-}
-
-function own(object: Fields, name: string): unknown {
-  return Object.hasOwn(object, name) ? object[name] : undefined
 }

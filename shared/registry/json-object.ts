@@ -19,6 +19,16 @@ export function parseJsonObject(bytes: Uint8Array, what: string): JsonObject {
   throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not a JSON object`)
 }
 
+/**
+ * A member as Go's JSON decoder finds it, and so as the kubelet and cosign do: by its name in any
+ * case, the last one that is not null.
+ */
+export function getMember(object: Readonly<Record<string, unknown>>, name: string): unknown {
+  const isIt = ([key, value]: [string, unknown]) =>
+    value !== null && key.toLowerCase() === name.toLowerCase()
+  return Object.entries(object).findLast(isIt)?.[1]
+}
+
 /** The maximum number of JSON values allowed in a registry document of this size. */
 export function getMaxValues(bytes: Uint8Array): number {
   const byLength = Math.floor(bytes.length / DOCUMENT_BYTES_PER_VALUE)

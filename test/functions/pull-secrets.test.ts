@@ -106,6 +106,17 @@ describe('a pull secret', () => {
     expect(await create([])).toContain('answered 401')
   })
 
+  test.each([
+    ["OpenShift's user", { auth: btoa(`<token>:${PASSWORD}`) }],
+    ['line breaks', { auth: btoa(`${USER}:${PASSWORD}`).replace(/.{8}/g, '$&\n') }],
+    ['names in upper case', { Username: USER, PASSWORD }],
+    ['a token that the kubelet ignores', { ...RIGHT, identitytoken: 'expired' }],
+  ])('may have %s, and an empty entry beside it', async (_, login) => {
+    const auths = { [`${world.registry.host}/private`]: {}, [world.registry.host]: login }
+    const { validate } = await serve({ objects: [dockerSecret('a', 'regcred', auths)] })
+    expect(await validate()).toBe('admitted')
+  })
+
   test('may have the older type', async () => {
     const config = { [world.registry.host]: { auth: btoa(`${USER}:${PASSWORD}`) } }
     const data = { '.dockercfg': btoa(JSON.stringify(config)) }

@@ -1,7 +1,7 @@
-import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
+import { fromBase64 } from '#shared/bytes.ts'
 import { isRecord, type JsonObject } from '#shared/json.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
-import { parseObject, readCredential } from '#shared/registry/credentials.ts'
+import { type DockerEntry, readDockerConfig } from '#shared/registry/docker-config.ts'
 import { type HostPattern, matchesHost, parseHostPattern } from '#shared/registry/host-pattern.ts'
 import type { Repository } from '#shared/registry/types.ts'
 
@@ -37,12 +37,12 @@ export function readLogins(name: string, { type, data }: JsonObject): PullLogin[
   const bytes = typeof encoded === 'string' ? fromBase64(encoded) : undefined
   if (bytes !== undefined && bytes.length > MAX_DOCKER_CONFIG_BYTES)
     return `is larger than the limit of ${MAX_DOCKER_CONFIG_BYTES} bytes`
-  const config = bytes && parseObject(decode(bytes))
-  const auths = dataKey === '.dockercfg' ? config : config?.auths
-  if (!isRecord(auths)) return 'holds no Docker config'
-  const entries = Object.entries(auths)
+  // Like the kubelet, this decoder replaces bytes that are not UTF-8.
+  const config = readDockerConfig(new TextDecoder().decode(bytes))
+  if (typeof config === 'string') return 'holds no Docker config'
+  const { entries } = config
   if (entries.length > MAX_ENTRIES) return `has more entries than the limit of ${MAX_ENTRIES}`
-  const logins = entries.flatMap(([key, entry]) => toLogin(name, key, entry) ?? [])
+  const logins = entries.flatMap((entry) => toLogin(name, entry) ?? [])
   return logins.length > 0 ? logins : 'holds no user name and password'
 }
 
@@ -60,22 +60,13 @@ export function matchLogins(
 }
 
 /** The kubelet ignores tokens, and compares paths as text: `/team` also covers `/team-b`. */
-function toLogin(secret: string, address: string, entry: unknown): PullLogin | undefined {
+function toLogin(
+  secret: string,
+  { address, login: credential }: DockerEntry,
+): PullLogin | undefined {
   const [, name = '', rest = ''] = /^(?:https?:\/\/)?([^/]*)(.*)$/s.exec(address) ?? []
   const host = parseHostPattern(name)
-  if (host === undefined || !isRecord(entry)) return undefined
-  const { auth, username, password } = entry
-  const credential = readCredential({ auth, username, password })
-  if (typeof credential === 'string') return undefined
+  if (host === undefined || credential === undefined) return undefined
   const path = rest.replace(/^\/v[12]\//, '/').replace(/^\/$/, '')
   return { secret, key: name + path, host, path, credential }
-}
-
-function decode(bytes: Uint8Array): string {
-  try {
-    return fromUtf8(bytes)
-  } catch {
-    // The decoder's own message could quote the secret.
-    return ''
-  }
 }

@@ -87,9 +87,34 @@ describe('an entry of a docker config', () => {
       expected: { kind: 'identity', token: 'id' },
     },
     {
-      name: 'has its identity token under the user of credential helpers',
-      entry: { auth: encode('<token>:id') },
-      expected: { kind: 'identity', token: 'id' },
+      name: "may have OpenShift's user <token>",
+      entry: { auth: encode('<token>:jwt') },
+      expected: { kind: 'basic', username: '<token>', password: 'jwt' },
+    },
+    {
+      name: 'may have line breaks in auth',
+      entry: { auth: `${encode('user:pass1').replace(/.{4}/g, '$&\r\n')}\n` },
+      expected: { kind: 'basic', username: 'user', password: 'pass1' },
+    },
+    {
+      name: 'may have spare bits in auth',
+      entry: { auth: 'dTpwcR==' },
+      expected: { kind: 'basic', username: 'u', password: 'pq' },
+    },
+    {
+      name: 'may have names in any case, of which the last that is not null counts',
+      entry: { UserName: 'user', password: 'old', PASSWORD: 'pass', Password: null, Auth: null },
+      expected: { kind: 'basic', username: 'user', password: 'pass' },
+    },
+    {
+      name: 'may have a user alone',
+      entry: { username: 'user' },
+      expected: { kind: 'basic', username: 'user', password: '' },
+    },
+    {
+      name: 'may have a password alone',
+      entry: { auth: encode(':pass') },
+      expected: { kind: 'basic', username: '', password: 'pass' },
     },
     {
       name: 'has the key of a Google service account as a password',
@@ -104,6 +129,7 @@ describe('an entry of a docker config', () => {
   ])('$name', async ({ entry, expected }) => {
     for (const config of [
       { auths: { 'registry.example': entry } },
+      { Auths: { 'https://who@registry.example/v1/?a#b': entry } },
       { 'registry.example': entry },
     ]) {
       const lookUp = credentialsFrom(parseDockerConfig(JSON.stringify(config), 'regcred'))
@@ -112,25 +138,11 @@ describe('an entry of a docker config', () => {
   })
 
   test.each([
+    { name: 'an auth that is a number', entry: { auth: 7 }, message: 'auth is not a string' },
     {
-      name: 'no login at all',
-      entry: {},
-      message: 'none of auth, username with password, identitytoken, registrytoken',
-    },
-    {
-      name: 'a user without a password',
-      entry: { username: 'user' },
-      message: 'none of auth, username with password, identitytoken, registrytoken',
-    },
-    {
-      name: 'an inherited login',
-      entry: JSON.parse('{"__proto__":{"username":"a","password":"b"}}'),
-      message: 'none of auth, username with password, identitytoken, registrytoken',
-    },
-    {
-      name: 'an auth that is a number',
-      entry: { auth: 7 },
-      message: 'none of auth, username with password, identitytoken, registrytoken',
+      name: 'a password that is a number',
+      entry: { username: 'user', password: 7 },
+      message: 'username or password is not a string',
     },
     {
       name: 'an auth that is not base64',
@@ -143,23 +155,30 @@ describe('an entry of a docker config', () => {
       entry: { auth: encode('s3cr3t') },
       message: 'auth is not the base64 of username:password',
     },
-    {
-      name: 'an auth without a user',
-      entry: { auth: encode(':s3cr3t') },
-      message: 'auth is not the base64 of username:password',
-    },
-    {
-      name: 'an auth that is not UTF-8',
-      entry: { auth: Buffer.from('u:\xff', 'latin1').toString('base64') },
-      message: 'auth is not the base64 of UTF-8 text',
-    },
     { name: 'a string', entry: 's3cr3t', message: 'not an object' },
-    { name: 'null', entry: null, message: 'not an object' },
     { name: 'a list', entry: [], message: 'not an object' },
   ])('is refused with $name, and the secret not repeated', ({ entry, message }) => {
     const path = 'regcred.auths["registry.example"]'
     expect(errorsOf({ auths: { 'registry.example': entry } })).toEqual([{ path, message }])
   })
+})
+
+test.each<{ name: string; auths?: object; more?: object }>([
+  { name: 'an empty entry', auths: { 'other.example': {} } },
+  { name: 'an entry that is null', auths: { 'other.example': null } },
+  { name: 'an entry with empty members', auths: { 'other.example': { auth: '', username: '' } } },
+  { name: 'an empty entry for its own path', auths: { 'registry.example/a': { auth: 'Og==' } } },
+  { name: 'an entry that is not UTF-8', auths: { 'other.example': { auth: btoa('u:\xff') } } },
+  {
+    name: 'an inherited login',
+    auths: { 'registry.example/a': JSON.parse('{"__proto__":{"username":"a","password":"b"}}') },
+  },
+  { name: 'a key that is no host', auths: { '': { auth: encode('a:b') } } },
+  { name: 'credential helpers', more: { credsStore: 'desktop', credHelpers: { a: 'b' } } },
+])('a login is used beside $name, as by the kubelet', async ({ auths, more }) => {
+  const config = { auths: { ...auths, 'registry.example': { auth: encode('u:p') } }, ...more }
+  const lookUp = credentialsFrom(parseDockerConfig(JSON.stringify(config), 'regcred'))
+  expect(await lookUp('registry.example', 'a', signal)).toMatchObject({ username: 'u' })
 })
 
 describe('a docker config', () => {
@@ -175,8 +194,8 @@ describe('a docker config', () => {
       errors: [],
     },
     {
-      name: 'with credHelpers',
-      config: { auths: { 'registry.example': entry }, credHelpers: { 'x.example': 'ecr-login' } },
+      name: 'with credHelpers and no login',
+      config: { auths: { 'x.example': {} }, credHelpers: { 'x.example': 'ecr-login' } },
       errors: [{ path: 'regcred.credHelpers', message: helper }],
     },
     {
@@ -187,13 +206,10 @@ describe('a docker config', () => {
     {
       name: 'with auths that are a list',
       config: { auths: [] },
-      errors: [{ path: 'regcred.auths', message: 'not an object' }],
+      errors: [{ path: 'regcred', message: 'auths is not an object' }],
     },
-    {
-      name: 'with auths that are null',
-      config: { auths: null },
-      errors: [{ path: 'regcred.auths', message: 'not an object' }],
-    },
+    { name: 'with auths that are null', config: { auths: null }, errors: [] },
+    { name: 'with settings and no auths', config: { currentContext: 'a' }, errors: [] },
     {
       name: 'that is a list',
       config: [],
@@ -205,16 +221,15 @@ describe('a docker config', () => {
       errors: [{ path: 'regcred', message: 'not a JSON object' }],
     },
     {
-      name: 'with bad keys, all of them named, a login in one left out',
+      name: 'with bad keys alone, all of them named, a login in one left out',
       config: {
         auths: {
-          'user:s3cr3t@a.example': entry,
-          'b.example?x': entry,
+          'user:s3/cr#3t@a.example': entry,
           '': entry,
           'c.example:x': entry,
         },
       },
-      errors: ['a.example', 'b.example?x', '', 'c.example:x'].map((key) => ({
+      errors: ['a.example', '', 'c.example:x'].map((key) => ({
         path: `regcred.auths[${JSON.stringify(key)}]`,
         message: 'not host[:port][/path], with * only inside the labels of the host',
       })),

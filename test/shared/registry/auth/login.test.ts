@@ -112,6 +112,13 @@ describe('logging in by token', () => {
     expect(authorizations(registry).slice(0, 2)).toEqual([undefined, undefined])
   })
 
+  test('posts the password of the user <token> only once it is refused as a password', async () => {
+    const registry = await registryWith({ kind: 'bearer', ...login, identityToken: 'id' })
+    const credentials = only(registry, { kind: 'basic', username: '<token>', password: 'id' })
+    expect(await pull(client([registry], { credentials }), registry)).toBe('no error')
+    expect(registry.requests.map(({ method }) => method)).toEqual(['GET', 'GET', 'POST', 'GET'])
+  })
+
   test('needs no token service when there is a registry token', async () => {
     const registry = await registryWith({ kind: 'bearer', ...login, registryToken: 'robot' })
     const credentials = only(registry, { kind: 'token', token: 'robot' })
