@@ -7,7 +7,7 @@ import type { EntryIdentity } from './names.ts'
 import { ownedCondition } from './owned.ts'
 import { toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
-import { checksImages, describePolicy, type PolicySource } from './sources.ts'
+import { checksImages, describePolicy, getForms, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
 
@@ -112,10 +112,6 @@ function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean 
       other.failure === failure &&
       isShadowed(forms, getForms(other.source)),
   )
-}
-
-function getForms({ base, variants }: PolicySource): CompiledPolicy[] {
-  return [base, ...variants]
 }
 
 function fineEntry({ source, failure, conditions, selectors }: Prepared): Entry {

@@ -5,12 +5,13 @@ import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
-import { keepDigestsWebhooks } from './keep-digests.ts'
+import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
 import { findLockoutRisks } from './lockout.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
+import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
-import { checksImages, groupPolicySources, type PolicySource } from './sources.ts'
+import { checksImages, getForms, groupPolicySources, type PolicySource } from './sources.ts'
 import type {
   ByPhase,
   ClientConfig,
@@ -53,7 +54,10 @@ export async function generateWebhooks(
     notes.push(...manyClients(configuration))
   }
   const others = prepared.filter(({ source }) => !checksImages(source))
-  const risks = others.flatMap((policy) => findLockoutRisks(policy, options))
+  const risks = others.flatMap((policy) => [
+    ...findLockoutRisks(policy, options),
+    ...findUnselected(policy.source, options),
+  ])
   // An API server reads only the folders that it was started with, so manifests keep both.
   const hasMutating = others.length === 0 || others.length < prepared.length || options.isStatic
   const configurations = hasMutating ? [mutating, validating] : [validating]
@@ -78,9 +82,8 @@ export async function listNeededWebhooks(
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
     for (const policy of phase === 'mutate' ? inMutate(prepared, options) : prepared) {
-      // The digest-keeping webhook, if any, comes second and is not needed here.
-      const [webhook] = (await buildConfiguration(phase, [policy], options)).webhooks
-      if (webhook !== undefined) needed.push({ source: policy.source, phase, webhook })
+      for (const webhook of (await buildConfiguration(phase, [policy], options)).webhooks)
+        if (!keepsDigestsOnly(webhook)) needed.push({ source: policy.source, phase, webhook })
     }
   }
   return needed
@@ -93,7 +96,7 @@ async function hashUrls(
 ): Promise<Map<PolicySource, string>> {
   const segments = new Map<PolicySource, string>()
   if (policySet === undefined) return segments
-  const forms = sources.flatMap(({ base, variants }) => [base, ...variants])
+  const forms = sources.flatMap(getForms)
   const getSegment = await createUrlSegments(policySet, forms)
   for (const source of sources) segments.set(source, await getSegment(source.base))
   return segments
@@ -117,7 +120,12 @@ async function buildConfiguration(
   hashes?: ReadonlyMap<PolicySource, string>,
 ): Promise<WebhookConfiguration> {
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
-  const entries = await groupIntoEntries(policies)
+  const grouped = await groupIntoEntries(policies)
+  // Mutate has nothing to pin or seal in an object without labels.
+  const entries =
+    phase === 'mutate'
+      ? grouped
+      : (await Promise.all(grouped.map((entry) => splitOffUnlabelled(entry, options)))).flat()
   const names = await entryNames(
     entries.map(({ identity }) => identity),
     phase,

@@ -1,16 +1,8 @@
-import { ruleMismatch } from '../admission/rule.ts'
 import type { Prepared } from './entries.ts'
-import { toWebhookRules } from './rules.ts'
+import { matchesResource, type Resource, toWebhookRules } from './rules.ts'
 import { UNVERIFIED_NAMESPACES } from './selectors.ts'
 import { describePolicy } from './sources.ts'
 import type { WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
-
-interface Resource {
-  group: string
-  resource: string
-  subresource?: string
-  isNamespaced?: true
-}
 
 /** Requests that a cluster needs in order to run or to be repaired. */
 interface Vital {
@@ -108,15 +100,6 @@ function describeOutage(
       : []),
   ]
   return `can lock the cluster out when ${when.join(' or ')}, because its webhook gets ${listed}: ${fixes.join(', or ')}`
-}
-
-function matchesResource(rules: readonly WebhookRule[], resource: Resource): boolean {
-  const target = { version: 'v1', subresource: '', isNamespaced: false, ...resource }
-  return rules.some((rule) =>
-    ['CREATE', 'UPDATE'].some(
-      (operation) => ruleMismatch(rule, { ...target, operation }) === undefined,
-    ),
-  )
 }
 
 function describeUnsent(rules: readonly WebhookRule[]): string | undefined {

@@ -1,3 +1,4 @@
+import { ruleMismatch } from '../admission/rule.ts'
 import { isKnownNamespaced } from '../policy/document/unmatchable.ts'
 import { type CompiledPolicy, compareTexts, type ResourceRule } from '../policy/types.ts'
 import type { WebhookRule } from './types.ts'
@@ -99,6 +100,26 @@ function compareLists(a: readonly string[], b: readonly string[]): number {
     if (order !== 0) return order
   }
   return 0
+}
+
+/** A built-in resource in version v1. It is cluster-scoped unless it says otherwise. */
+export interface Resource {
+  group: string
+  resource: string
+  subresource?: string
+  isNamespaced?: boolean
+}
+
+/** True if a rule matches the resource for one of these operations. */
+export function matchesResource(
+  rules: readonly ResourceRule[],
+  resource: Resource,
+  operations: readonly string[] = ['CREATE', 'UPDATE'],
+): boolean {
+  const target = { version: 'v1', subresource: '', isNamespaced: false, ...resource }
+  return rules.some((rule) =>
+    operations.some((operation) => ruleMismatch(rule, { ...target, operation }) === undefined),
+  )
 }
 
 export function hasUpdate({ operations }: WebhookRule): boolean {

@@ -55,6 +55,11 @@ export function groupPolicySources(policies: readonly CompiledPolicy[]): {
   return { sources, errors: errors.sort((a, b) => compareTexts(a.path, b.path)) }
 }
 
+/** The policy as it was written, and its variants. */
+export function getForms({ base, variants }: PolicySource): CompiledPolicy[] {
+  return [base, ...variants]
+}
+
 /** False for a ValidatingPolicy, which needs nothing but a validating webhook. */
 export function checksImages({ base }: PolicySource): boolean {
   return isImagePolicy(base)

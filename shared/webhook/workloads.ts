@@ -1,5 +1,5 @@
-import { ruleMismatch } from '../admission/rule.ts'
 import type { ResourceRule } from '../policy/types.ts'
+import { matchesResource } from './rules.ts'
 
 /** A built-in resource that is a Pod or makes Pods. */
 export interface Workload {
@@ -23,10 +23,7 @@ export const CONTROLLERS: readonly Workload[] = [
 export function matchesWorkload(
   rules: readonly ResourceRule[],
   { group, resource }: Workload,
-  operations: readonly string[] = ['CREATE', 'UPDATE'],
+  operations?: readonly string[],
 ): boolean {
-  const target = { group, version: 'v1', resource, subresource: '', isNamespaced: true }
-  return rules.some((rule) =>
-    operations.some((operation) => ruleMismatch(rule, { ...target, operation }) === undefined),
-  )
+  return matchesResource(rules, { group, resource, isNamespaced: true }, operations)
 }

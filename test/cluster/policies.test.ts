@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, exception, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { validatingPolicy } from './parts/validating.ts'
 
 const passing = (names: string[]) => Object.fromEntries(names.map((name) => [name, 'pass']))
 
@@ -22,6 +23,45 @@ describeCluster('policies', () => {
       expect((await lab.kubectl('create -f -', unsigned)).stderr).toContain(UNSIGNED)
       await ns.create(unsigned)
       expect(ns.calls()).toEqual([])
+    })
+  })
+
+  describe.each([
+    ['opts out', 'DoesNotExist', {}, { selected: '' }],
+    ['opts in', 'Exists', { selected: '' }, {}],
+  ])('with an object selector that %s', (_, operator, sent, unsent) => {
+    const CONNECTED = ['pods/exec', 'pods/attach', 'pods/portforward', 'pods/proxy']
+    const rule = {
+      apiGroups: ['', 'apps'],
+      operations: ['CREATE', 'UPDATE', 'CONNECT'],
+      resources: ['pods', ...CONNECTED, 'pods/eviction', 'pods/binding', 'deployments/scale'],
+    }
+    const objectSelector = { matchExpressions: [{ key: 'selected', operator }] }
+    installed(() => ({
+      policies: [validatingPolicy({ name: 'closed' }, ['false', 'is closed'], {}, rule)],
+      cluster: { webhooks: { caFile: 'ca.pem', objectSelector } },
+    }))
+
+    test('Pods are selected, and every request without labels is denied', async () => {
+      const labelled = (labels: object) => pod(images.signed.pinned, { labels })
+      expect(await ns.refusal('create -f -', labelled(sent))).toContain('is closed')
+      await ns.create(labelled(unsent))
+      await ns.create(workload('Deployment', images.signed.pinned, {}, { replicas: 0 }))
+      expect(await ns.refusal('exec web -- sh')).toContain('is closed')
+      expect(await ns.refusal('scale deployment web --replicas=2')).toContain('is closed')
+      // The caller chooses the labels of an Eviction and of a Binding.
+      const metadata = { name: 'web', labels: unsent }
+      const bodies = {
+        attach: undefined,
+        portforward: undefined,
+        proxy: undefined,
+        eviction: { apiVersion: 'policy/v1', kind: 'Eviction', metadata },
+        binding: { metadata, target: { name: 'node' } },
+      }
+      for (const [name, body] of Object.entries(bodies)) {
+        const { text } = await stage.plane.send('POST', `${ns.pathOf('Pod')}/web/${name}`, body)
+        expect(text, name).toContain('is closed')
+      }
     })
   })
 

@@ -49,7 +49,7 @@ const WEBHOOKS = z.strictObject({
     'Limits the webhooks to these namespaces. kube-system, kube-node-lease and namespaces labelled countersign.dev/break-glass are already excluded.',
   ),
   objectSelector: SELECTOR.exactOptional().describe(
-    'Limits the webhooks to objects with these labels. Anyone who creates an object chooses its labels, and so can opt out.',
+    'Limits the webhooks to objects with these labels. Anyone who creates an object chooses its labels, and so can opt out. It does not apply to requests without labels, such as exec or scale.',
   ),
   excludeBootstrap: z
     .boolean()

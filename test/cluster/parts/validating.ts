@@ -1,6 +1,7 @@
 import { type KubeObject, pod, workload } from './objects.ts'
 
 interface Rule {
+  apiGroups?: string[]
   operations?: string[]
   resources?: string[]
 }
@@ -10,9 +11,9 @@ export function validatingPolicy(
   metadata: { name: string; namespace?: string },
   [expression, message]: [string, string],
   spec: object = {},
-  { operations = ['CREATE', 'UPDATE'], resources = ['pods'] }: Rule = {},
+  { apiGroups = [''], operations = ['CREATE', 'UPDATE'], resources = ['pods'] }: Rule = {},
 ) {
-  const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], operations, resources }]
+  const resourceRules = [{ apiGroups, apiVersions: ['v1'], operations, resources }]
   return {
     apiVersion: 'policies.kyverno.io/v1',
     kind: `${metadata.namespace === undefined ? '' : 'Namespaced'}ValidatingPolicy`,
