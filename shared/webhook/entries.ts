@@ -4,6 +4,7 @@ import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { selectConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
+import { namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
@@ -53,21 +54,28 @@ export async function preparePolicies(
         const message = `${nothing}, so the policy would never be enforced in this cluster: change the selectors of the policy or of the cluster, or remove the policy from the cluster`
         errors.push({ path, message })
       }
-      if (toWebhookRules(getForms(source)).length === 0) {
+      const rules = toWebhookRules(getForms(source))
+      if (rules.length === 0) {
         const kind = checksImages(source) ? 'an ImageValidatingPolicy' : 'a ValidatingPolicy'
         const message = `its rules match no namespaced resources, so the policy would never be enforced: write it as ${kind}`
         errors.push({ path, message })
       }
-      const reserved = [bootstrapCondition(options), ownedCondition([source], 'mutate')].flatMap(
-        (each) => each?.name ?? [],
-      )
+      const reserved = [
+        bootstrapCondition(options),
+        ownRequestsCondition(rules, selectors.namespaceSelector),
+        ownedCondition([source], 'mutate'),
+      ].flatMap((each) => each?.name ?? [])
       const offloaded = selectConditions(source, environment, reserved)
       for (const message of offloaded.notes) notes.push({ path, message })
       return {
         source,
         failure: options.forceIgnore || base.failurePolicy === 'Ignore' ? 'ignore' : 'fail',
         isFineGrained:
-          offloaded.isFineGrained || isExact(base) || base.timeoutSeconds !== undefined,
+          offloaded.isFineGrained ||
+          isExact(base) ||
+          base.timeoutSeconds !== undefined ||
+          // In a shared webhook, the wildcards of other policies would get IPAddresses too.
+          namesIpAddresses(rules),
         conditions: offloaded.conditions,
         selectors,
         hash: await selectorHash(selectors),

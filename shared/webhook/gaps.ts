@@ -2,6 +2,7 @@ import { contradiction, covers, isKnownNamespaced } from '../policy/document/unm
 import { NAMESPACE_NAME_LABEL } from '../policy/selector.ts'
 import type { LabelSelector, ResourceRule } from '../policy/types.ts'
 import { keepsDigestsOnly } from './keep-digests.ts'
+import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { ownedWorkloads } from './owned.ts'
 import type { WebhookReach } from './reach.ts'
 import type { Webhook } from './types.ts'
@@ -105,6 +106,7 @@ function skipping(applied: WebhookReach, needed: Webhook, rule: ResourceRule): s
   const { matchConditions: own = [] } = needed
   const mayBeSkipped = own.flatMap((condition) => ownedWorkloads(condition) ?? [])
   return applied.matchConditions.flatMap((condition) => {
+    if (skipsOnlyOwnRequests(condition, own)) return []
     // Of a shared webhook, this condition also lists the workloads of other policies.
     const isHarmless =
       ownedWorkloads(condition)?.every(

@@ -9,6 +9,7 @@ import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
 import { findLockoutRisks } from './lockout.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
+import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { checksImages, getForms, groupPolicySources, type PolicySource } from './sources.ts'
@@ -172,15 +173,16 @@ function buildWebhook(
   phase: WebhookPhase,
   options: WebhookOptions,
 ): Webhook {
-  const { identity, rules, matchPolicy, selectors } = entry
-  const conditions = getConditions(entry, phase, options)
+  const { identity, matchPolicy, selectors } = entry
+  const rules =
+    phase === 'mutate'
+      ? mutatingRules(toWebhookRules(entry.sources.flatMap(listMutatedForms)))
+      : entry.rules
+  const conditions = getConditions({ ...entry, rules }, phase, options)
   return {
     name,
     clientConfig: getClientConfig(entry, segment, phase, options),
-    rules:
-      phase === 'mutate'
-        ? mutatingRules(toWebhookRules(entry.sources.flatMap(listMutatedForms)))
-        : rules,
+    rules,
     failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
     matchPolicy,
     namespaceSelector: selectors.namespaceSelector ?? {},
@@ -222,12 +224,13 @@ function getClientConfig(
 }
 
 function getConditions(
-  { conditions, identity, sources }: Entry,
+  { conditions, identity, sources, rules, selectors }: Entry,
   phase: WebhookPhase,
   options: WebhookOptions,
 ): WebhookCondition[] {
   const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
-  return [...conditions, bootstrap, ownedCondition(sources, phase)].filter(
+  const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)
+  return [...conditions, bootstrap, ownRequests, ownedCondition(sources, phase)].filter(
     (each) => each !== undefined,
   )
 }

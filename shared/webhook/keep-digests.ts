@@ -1,4 +1,5 @@
 import { keepDigestsName } from './names.ts'
+import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { notOwned } from './owned.ts'
 import type { Webhook } from './types.ts'
 import { CONTROLLERS, matchesWorkload, PODS } from './workloads.ts'
@@ -64,11 +65,13 @@ export async function keepDigestsWebhooks(
  * as that never skips an image change. A false positive costs one call.
  */
 function maySkipImageChanges({ matchConditions = [] }: Webhook): boolean {
-  return matchConditions.some(
-    ({ expression }) =>
-      /operation|userInfo/.test(expression) ||
-      (expression.includes('oldObject') && !expression.includes('!= oldObject.spec')),
-  )
+  return matchConditions
+    .filter((each) => !skipsOnlyOwnRequests(each))
+    .some(
+      ({ expression }) =>
+        /operation|userInfo/.test(expression) ||
+        (expression.includes('oldObject') && !expression.includes('!= oldObject.spec')),
+    )
 }
 
 /** True for a webhook that only keeps digests: it evaluates no policy and writes no outcome. */

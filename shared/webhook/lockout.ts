@@ -1,4 +1,5 @@
 import type { Prepared } from './entries.ts'
+import { IP_ADDRESSES, namesIpAddresses } from './own-requests.ts'
 import { matchesResource, type Resource, toWebhookRules } from './rules.ts'
 import { UNVERIFIED_NAMESPACES } from './selectors.ts'
 import { describePolicy } from './sources.ts'
@@ -50,6 +51,13 @@ const VITAL: readonly Vital[] = [
   },
 ]
 
+/** Only a rule that names these is sent the API server's own. */
+const NAMED_ADDRESSES: Vital = {
+  resources: [IP_ADDRESSES],
+  name: 'IPAddresses',
+  effect: 'no Service gets a cluster IP, in any namespace',
+}
+
 /** The API server calls no webhook for these, so that a broken one can always be removed. */
 const NEVER_SENT = [
   'mutatingadmissionpolicies',
@@ -85,7 +93,8 @@ function describeOutage(
     ...(failsClosed ? ['the functions are down'] : []),
     ...(base.validationActions.includes('Deny') ? ['the policy denies them'] : []),
   ]
-  const reached = VITAL.filter(
+  const vital = namesIpAddresses(rules) ? [...VITAL, NAMED_ADDRESSES] : VITAL
+  const reached = vital.filter(
     ({ resources, isBootstrap }) =>
       !(isBootstrap && excludeBootstrap && failsClosed) &&
       resources.some((resource) => matchesResource(rules, resource)),

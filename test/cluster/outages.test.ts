@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
+import { ownRequestsCondition } from '#shared/webhook/own-requests.ts'
 import {
   readBlocks,
   readBreakGlassCommand,
@@ -9,6 +10,7 @@ import {
 import { outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, matching, ownWebhooks, trusting } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { validatingPolicy } from './parts/validating.ts'
 import { succeeded } from './parts/workspace.ts'
 
 const STATES = [
@@ -72,6 +74,53 @@ describeCluster('outages', () => {
             (await ns.attempt('create --dry-run=server -f -', pod(images.unsigned.tag))).stderr,
         )
         .toContain(DENIED)
+    })
+  })
+
+  describe("and the API server's own requests", () => {
+    const rule = {
+      apiGroups: ['networking.k8s.io', 'scheduling.k8s.io'],
+      operations: ['*'],
+      resources: ['*'],
+    }
+    const INGRESS = 'create ingress web --rule=/=web:80'
+    installed(() => ({
+      policies: [validatingPolicy({ name: 'closed' }, ['false', 'is closed'], {}, rule)],
+    }))
+
+    test.each([
+      ['deny', {}, 'is closed'],
+      ['are down', { validate: 'down' }, 'failed calling webhook'],
+    ] as const)('while the functions %s, a Service gets its address', async (_, outage, reason) => {
+      await stage.functions.while(outage, async () => {
+        expect(await ns.refusal(INGRESS)).toContain(reason)
+        await ns.kubectl('create service clusterip web --tcp=80')
+        expect((await ns.kubectl('get ipaddresses')).stdout).toContain(`${ns.name}/web`)
+        await ns.kubectl('delete service web')
+        expect((await ns.kubectl('get ipaddresses')).stdout).not.toContain(`${ns.name}/web`)
+      })
+    })
+
+    test("a user who has only the API server's name is judged", async () => {
+      await ns.kubectl('create rolebinding a --clusterrole=cluster-admin --user=system:apiserver')
+      await expect
+        .poll(async () => (await ns.attempt(`${INGRESS} --as=system:apiserver`)).stderr)
+        .toContain('is closed')
+    })
+
+    test('a rule for anything that it has written gets the condition', () => {
+      const written = stage.plane
+        .audit()
+        .filter(({ user, objectRef }) => user.username === 'system:apiserver' && objectRef)
+        .map(({ objectRef }) => objectRef!)
+        .filter(({ resource }) => resource !== 'ingresses')
+      expect(new Set(written.map(({ resource }) => resource)).size).toBeGreaterThan(10)
+      const unknown = written.filter(({ apiGroup = '', resource, subresource }) => {
+        const resources = [subresource ? `${resource}/${subresource}` : resource]
+        const named = { ...rule, apiGroups: [apiGroup], apiVersions: ['v1'], resources }
+        return ownRequestsCondition([named]) === undefined
+      })
+      expect(unknown).toEqual([])
     })
   })
 

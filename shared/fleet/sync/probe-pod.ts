@@ -5,6 +5,7 @@ import { compile } from '../../cel/compile/compile.ts'
 import { NEWEST_MINOR } from '../../cel/compile/profiles.ts'
 import type { JsonObject } from '../../json.ts'
 import type { Labels } from '../../policy/selector.ts'
+import { skipsOnlyOwnRequests } from '../../webhook/own-requests.ts'
 import type { WebhookCondition } from '../../webhook/types.ts'
 import { createDryRunRequest } from '../dry-run.ts'
 
@@ -33,9 +34,11 @@ export function createProbePod(namespace: string, labels: Labels): JsonObject {
  */
 export async function meetsConditions(
   pod: JsonObject,
-  conditions: readonly WebhookCondition[],
+  all: readonly WebhookCondition[],
   getUser: () => Promise<JsonObject | undefined>,
 ): Promise<boolean> {
+  // We are not the API server, and a policy on all resources may deny the question who we are.
+  const conditions = all.filter((each) => !skipsOnlyOwnRequests(each))
   const readsUser = conditions.some(({ expression }) => expression.includes('userInfo'))
   const user = readsUser ? await getUser() : {}
   if (user === undefined) return false

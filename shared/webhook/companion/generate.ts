@@ -4,6 +4,7 @@ import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
 import { webhookEnvironment } from '../conditions.ts'
 import { keepsDigestsOnly } from '../keep-digests.ts'
 import { failedOpenName, withStaticSuffix } from '../names.ts'
+import { NOT_API_SERVER } from '../own-requests.ts'
 import { HAS_CONTROLLER, NOT_OWNED } from '../owned.ts'
 import { hasUpdate, mainResources } from '../rules.ts'
 import type {
@@ -79,7 +80,8 @@ export async function generateCompanionPolicies(
  */
 function mayLeaveOutUpdates({ rules, matchConditions = [], objectSelector }: Webhook): boolean {
   const isPartial =
-    matchConditions.some(({ name }) => name !== NOT_OWNED) || Object.keys(objectSelector).length > 0
+    matchConditions.some(({ name }) => name !== NOT_OWNED && name !== NOT_API_SERVER) ||
+    Object.keys(objectSelector).length > 0
   return isPartial && rules.some(hasUpdate)
 }
 

@@ -9,7 +9,14 @@ import type { Result, Workspace } from './workspace.ts'
 /** A write as the API server's audit log has it. */
 export interface AuditEvent {
   verb: string
-  objectRef?: { namespace?: string; resource: string; name?: string }
+  user: { username: string }
+  objectRef?: {
+    apiGroup?: string
+    namespace?: string
+    resource: string
+    subresource?: string
+    name?: string
+  }
   annotations?: Record<string, string>
 }
 

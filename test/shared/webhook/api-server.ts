@@ -31,6 +31,7 @@ export interface Asked {
   namespace: string
   labels: Record<string, string>
   user: string
+  groups?: string[]
   /** It has an owner, which is its controller or not. */
   owner?: { controller?: boolean }
   spec?: JsonObject
@@ -98,7 +99,7 @@ function attributesOf(asked: Asked): RequestAttributes {
     resource,
     namespace,
     name,
-    user: { username: asked.user },
+    user: { username: asked.user, ...(asked.groups && { groups: asked.groups }) },
     dryRun: false,
     object: operation === 'DELETE' ? null : object,
     oldObject: operation === 'CREATE' ? null : { ...object, spec: oldSpec },

@@ -98,6 +98,8 @@ test.each<[string, PolicyText, Partial<WebhookOptions>, RegExp]>([
   ['excluded Nodes', about('nodes', ''), BOOTSTRAP, /^$/],
   ['Nodes that fails open', about('nodes', '', OPEN), BOOTSTRAP, /when the policy denies them,/],
   ['Namespaces', about('namespaces', ''), {}, /gets Namespaces/],
+  ['a wildcard beside IPAddresses', about('*', 'networking.k8s.io'), {}, /^$/],
+  ['IPAddresses', about('ipaddresses'), {}, /gets IPAddresses \(no Service gets/],
   ['Leases', about('leases', 'coordination.k8s.io'), {}, /gets Leases/],
   [
     'everything that only audits',
@@ -114,5 +116,7 @@ test.each<[string, PolicyText, Partial<WebhookOptions>, RegExp]>([
 
 test('excludeBootstrap takes Nodes out of the webhook', async () => {
   const [webhook] = (await generate([about('*')], BOOTSTRAP)).validating.webhooks
-  expect(webhook?.matchConditions).toMatchObject([{ name: 'exclude-bootstrap-resources' }])
+  expect(webhook?.matchConditions).toContainEqual(
+    expect.objectContaining({ name: 'exclude-bootstrap-resources' }),
+  )
 })

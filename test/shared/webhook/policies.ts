@@ -1,6 +1,7 @@
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { keepsDigestsOnly } from '#shared/webhook/keep-digests.ts'
+import { NOT_API_SERVER } from '#shared/webhook/own-requests.ts'
 import { NOT_OWNED } from '#shared/webhook/owned.ts'
 import type { WebhookConfiguration } from '#shared/webhook/types.ts'
 
@@ -52,12 +53,14 @@ export async function compiled(...documents: readonly PolicyText[]): Promise<Com
   return [...policies]
 }
 
-/** A configuration without the two things that Kyverno has no counterpart of: the condition about owners, and webhooks that keep digests. */
+/** A configuration without what Kyverno has no counterpart of: the conditions about owners and the API server, and webhooks that keep digests. */
 export function withoutOurs(configuration: WebhookConfiguration): WebhookConfiguration {
   const webhooks = configuration.webhooks
     .filter((webhook) => !keepsDigestsOnly(webhook))
     .map(({ matchConditions: all = [], ...webhook }) => {
-      const matchConditions = all.filter(({ name }) => name !== NOT_OWNED)
+      const matchConditions = all.filter(
+        ({ name }) => name !== NOT_OWNED && name !== NOT_API_SERVER,
+      )
       return matchConditions.length === 0 ? webhook : { ...webhook, matchConditions }
     })
   return { ...configuration, webhooks }
