@@ -43,7 +43,7 @@ describeCluster('policies', () => {
     }))
 
     test('Pods are selected, and every request without labels is denied', async () => {
-      const labelled = (labels: object) => pod(images.signed.pinned, { labels })
+      const labelled = (labels: Record<string, string>) => pod(images.signed.pinned, { labels })
       expect(await ns.refusal('create -f -', labelled(sent))).toContain('is closed')
       await ns.create(labelled(unsent))
       await ns.create(workload('Deployment', images.signed.pinned, {}, { replicas: 0 }))
