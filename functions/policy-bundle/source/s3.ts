@@ -21,6 +21,8 @@ const S3: AwsService<S3Client> = {
       forcePathStyle: endpoint !== undefined,
       // A policy bundle is signed, which proves more than a checksum.
       responseChecksumValidation: 'WHEN_REQUIRED',
+      // With the setting above alone, the SDK sends an upload's checksum, which some stores refuse.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
     }),
 }
 

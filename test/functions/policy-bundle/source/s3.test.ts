@@ -38,10 +38,10 @@ const source = (members: Partial<S3Source> = {}): S3Source => ({
 
 /** The request for an object, which goes nowhere. */
 async function requestFor(from: S3Source) {
-  const sent: { url: string; authorization: string | undefined }[] = []
+  const sent: { url: string; authorization: string | undefined; names: string[] }[] = []
   const context = contextWith()
   context.platform.fetch = async (url, { headers }) => {
-    sent.push({ url, authorization: headers?.authorization })
+    sent.push({ url, authorization: headers?.authorization, names: Object.keys(headers ?? {}) })
     return new Response('content')
   }
   await fetchBundle({ source: from }, undefined, context)
@@ -82,6 +82,12 @@ describe('an object in S3', () => {
     ],
   ])('%s', async (_, members, url) => {
     expect((await requestFor(source(members)))?.url).toBe(`${url}?x-id=GetObject`)
+  })
+
+  test('is requested without a checksum, which other stores may refuse', async () => {
+    const { names = [] } = (await requestFor(source())) ?? {}
+    expect(names).toContain('authorization')
+    expect(names.filter((name) => name.includes('checksum'))).toEqual([])
   })
 
   test('in R2 is signed for the region auto', async () => {
