@@ -10,9 +10,15 @@ import type {
 } from '#shared/ports.ts'
 import { kmsKeyRing, secretKeyRing } from '#shared/seal/keyring.ts'
 import type { KeyRing } from '#shared/seal/types.ts'
-import { type EnvVars, readVariable, toSecret, type VariablePlatform } from './variables.ts'
+import {
+  type EnvVars,
+  getVariables,
+  readVariable,
+  toSecret,
+  type VariablePlatform,
+} from './variables.ts'
 
-export { type EnvVars, readSecret, toSecret } from './variables.ts'
+export { type EnvVars, getVariables, readSecret, toSecret } from './variables.ts'
 
 /** The services that a runtime provides. */
 export interface Platform extends VariablePlatform {
@@ -99,14 +105,6 @@ export function listAdmissionVariables(config: Config, { seals = true } = {}): s
       sink.kind === 'http' ? sink.headers.flatMap(getVariables) : [],
     ),
   ]
-}
-
-/** The variables that an entry of the config names: each key that ends in `Env` holds one. */
-export function getVariables(entry: object): string[] {
-  const fields: [string, unknown][] = Object.entries(entry)
-  return fields.flatMap(([key, value]) =>
-    key.endsWith('Env') && typeof value === 'string' ? [value] : [],
-  )
 }
 
 /** AWS KMS. Its client is loaded on first use, as a deployment without KMS keys never needs it. */

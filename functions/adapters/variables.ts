@@ -27,13 +27,17 @@ export interface VariablePlatform {
 /** Adds the config's stored variables to a platform. Their code is loaded on first use. */
 export function withSecrets<
   Platform extends VariablePlatform & { log: LogPort; fetch?: FetchPort; now?: () => number },
->({ secrets: config }: Pick<Config, 'secrets'>, platform: Platform): Platform {
-  if (config === undefined || platform.secrets !== undefined) return platform
-  const names = new Set(config.variables.map(({ name }) => name))
+>(config: Config | undefined, platform: Platform): Platform {
+  if (config?.secrets === undefined || platform.secrets !== undefined) return platform
+  const stored = config.secrets
+  const names = new Set(stored.variables.map(({ name }) => name))
   let store: SecretStore | undefined
   const load = async () => {
     const { SecretStore } = await import('./secrets/store.ts')
-    store ??= new SecretStore(config, extended)
+    store ??= new SecretStore(
+      { secrets: stored, uses: config, groups: listGroups(config) },
+      extended,
+    )
     return store
   }
   const secrets: SecretsPort = {
@@ -42,6 +46,20 @@ export function withSecrets<
   }
   const extended = { ...platform, secrets }
   return extended
+}
+
+/** The variables of each login that has several, and those of the sealing secrets. */
+function listGroups({ registries, kms, outcomes: { key } }: Config): string[][] {
+  const sealing = key.kind === 'secrets' ? key.secrets.map(({ env }) => env) : []
+  return [sealing, ...[...registries.credentials, kms.azure ?? {}].map(getVariables)]
+}
+
+/** The variables that an entry of the config names: each key that ends in `Env` holds one. */
+export function getVariables(entry: object): string[] {
+  const fields: [string, unknown][] = Object.entries(entry)
+  return fields.flatMap(([key, value]) =>
+    key.endsWith('Env') && typeof value === 'string' ? [value] : [],
+  )
 }
 
 /**

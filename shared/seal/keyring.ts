@@ -5,7 +5,7 @@ import type { HashPort, KmsKey, KmsPort } from '../ports.ts'
 import type { KeyRing, MacKey } from './types.ts'
 
 /** A secret that seals are made with, bytes: as many as the MAC has. */
-const MIN_SECRET_BYTES = 32
+export const MIN_SECRET_BYTES = 32
 
 /** A key id: 1 to 32 characters of a–z, 0–9 and `-`. */
 export const KID = /^[a-z0-9][a-z0-9-]{0,31}$/

@@ -82,7 +82,11 @@ test.skipIf(isMissing('moto_server'))('secrets on moto are rotated without a den
   ] as const
   const secrets = { variables, refreshSeconds: 10, maxAgeSeconds: 10 }
   const read = () =>
-    readVariable(withSecrets({ secrets }, platform), 'V', new AbortController().signal)
+    readVariable(
+      withSecrets({ ...deployment.config, secrets }, platform),
+      'V',
+      new AbortController().signal,
+    )
   expect(await read()).toBe(sealingSecret('n'))
   await manager.deleteSecret({ SecretId: 'seal' })
   await expect(read()).rejects.toMatchObject({ code: 'SECRET_UNAVAILABLE', failure: 'invalid' })

@@ -22,19 +22,18 @@ test('every runtime reads secrets and parameters, and follows a rotation', async
       log: () => target.lines?.().join('\n') ?? '',
     })
   }
-  for (const each of runtimes) {
-    // Concurrent first requests: on Workers, one that waited for another's read would hang or fail.
-    const said = await Promise.all([each.admit(), each.admit(), each.admit()])
-    expect(said, each.name).toEqual(['admitted', 'admitted', 'admitted'])
-  }
+  // On Workers, a request that awaited the promise of another's read would hang or fail.
+  const admitThree = (each: (typeof runtimes)[number]) => Promise.all([1, 2, 3].map(each.admit))
+  for (const each of runtimes)
+    expect(await admitThree(each), each.name).toEqual(['admitted', 'admitted', 'admitted'])
 
   login.password = 's3cr3t-2'
   for (const each of runtimes) expect(await each.admit(), each.name).toMatch(/401|refused/)
   aws.values.set('/registry/password', login.password)
   for (const each of runtimes) {
     await expect
-      .poll(each.admit, { timeout: 30_000, interval: 250, message: each.name })
-      .toBe('admitted')
+      .poll(() => admitThree(each), { timeout: 30_000, interval: 250, message: each.name })
+      .toEqual(['admitted', 'admitted', 'admitted'])
     expect(each.log()).not.toContain('s3cr3t')
   }
   expect(aws.reads).not.toContain('/other/password')

@@ -25,7 +25,7 @@ export async function checkSecrets(
   ])
   const stored = [...names].filter((name) => platform.secrets?.has(name))
   if (stored.length === 0) return []
-  const unusable = await findUnusableVariables(config, stored, platform, signal)
+  const unusable = await findUnusableVariables(stored, platform, signal)
   if (unusable.length === 0)
     return [ok('secrets', `read ${stored.join(', ')} with your AWS credentials`)]
   return unusable.map(({ error: { failure, message } }) =>

@@ -166,12 +166,7 @@ async function runPreflightChecks(
     config,
     serverPlatform(env, () => undefined),
   )
-  const unusable = await findUnusableVariables(
-    config,
-    listAdmissionVariables(config),
-    platform,
-    signal,
-  )
+  const unusable = await findUnusableVariables(listAdmissionVariables(config), platform, signal)
   for (const { name, error } of unusable)
     errors.push({ path: `secrets.variables.${name}`, message: error.message })
   for (const [at, { name, mtls }] of config.clusters.entries()) {

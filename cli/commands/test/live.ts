@@ -65,7 +65,7 @@ export interface TestClients {
 export async function createTestClients(options: TestClientOptions): Promise<TestClients> {
   const { env, config, offline, now } = options
   const { fetch, plainHttpHosts, allowedHosts } = await getReach(options)
-  const platform = withSecrets<Platform>(config ?? {}, {
+  const platform = withSecrets<Platform>(config, {
     env,
     ...(options.secrets && { secrets: options.secrets }),
     fetch,
@@ -153,12 +153,7 @@ export async function createProjectClients(
   })
   const logins =
     offline || missing.length > 0 ? [] : config.registries.credentials.flatMap(getVariables)
-  const [unusable] = await findUnusableVariables(
-    config,
-    logins,
-    platform,
-    new AbortController().signal,
-  )
+  const [unusable] = await findUnusableVariables(logins, platform, new AbortController().signal)
   const why = missing.length > 0 ? `${missing.join(', ')} not set` : unusable?.error.message
   const usesDockerCredentials = !isConfigured || why !== undefined
   const clients = await createTestClients({

@@ -57,7 +57,7 @@ export async function openClients(
     const why = config && whyUnreachable(each, config, plain.includes(each))
     if (why) options.warn(`admission cannot read ${each}: ${why}`)
   }
-  const platform = withSecrets<Platform>(config ?? {}, {
+  const platform = withSecrets<Platform>(config, {
     env,
     log: () => undefined,
     hash: nodeHash,

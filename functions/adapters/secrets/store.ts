@@ -1,10 +1,11 @@
 import type { SecretsConfig, StoredVariable } from '#functions/deployment/config.ts'
-import { toAdmissionError } from '#shared/errors.ts'
-import { isRecord } from '#shared/json.ts'
+import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
+import { wait } from '#shared/timeout.ts'
 import type { AwsPlatform } from '../aws/client.ts'
 import { readSource } from './read.ts'
 import { describeSource, SecretError, type Source } from './source.ts'
+import { parseValue, type VariableUses } from './values.ts'
 
 /**
  * How long a source is left alone after a read, milliseconds. Any requester can cause a refused
@@ -18,166 +19,205 @@ const READ_TIMEOUT_MS = 3000
 /** Timeout of a read if the last value can serve, milliseconds. The review still has its work to do. */
 const REFRESH_TIMEOUT_MS = 1000
 
+/** How often a request looks whether another's read has ended, milliseconds: a read takes a few of these. */
+const POLL_MS = 20
+
 type StorePlatform = AwsPlatform & { log: LogPort; now?: () => number }
 
-/** One version of a secret or parameter. */
-interface Content {
-  text: string
-  /** Present if a variable names a key. */
-  fields?: Record<string, unknown>
-  /** When its read began, epoch milliseconds. */
-  readAt: number
+interface StoreOptions {
+  secrets: SecretsConfig
+  uses: VariableUses
+  /** The names of variables that only work together, such as a user and its password. */
+  groups: readonly (readonly string[])[]
 }
+
+/** What is known of a variable. */
+interface Known {
+  /** Its last good value, and when the read of that began, epoch milliseconds. */
+  last?: { value: string; readAt: number } | undefined
+  /** Why the latest read gave it no value, if it gave none. */
+  error?: AdmissionError
+}
+
+/** The variables of a source by their names, as one read has left them. */
+type Snapshot = ReadonlyMap<string, Known>
 
 /** The stored variables of one instance. Each source is read when a request first needs it. */
 export class SecretStore {
-  readonly #variables = new Map<string, { variable: StoredVariable; cached: CachedSource }>()
+  readonly #sources = new Map<string, CachedSource>()
 
-  constructor(config: SecretsConfig, platform: StorePlatform) {
-    const sources = new Map<string, CachedSource>()
+  constructor(options: StoreOptions, platform: StorePlatform) {
+    const { variables } = options.secrets
     const placeOf = ({ service, region, id }: Source) => JSON.stringify([service, region, id])
-    for (const variable of config.variables) {
-      const place = placeOf(variable)
-      const isJson = config.variables.some((each) => each.key && placeOf(each) === place)
-      const cached = sources.get(place) ?? new CachedSource(variable, isJson, config, platform)
-      sources.set(place, cached)
-      this.#variables.set(variable.name, { variable, cached })
+    for (const variable of variables) {
+      if (this.#sources.has(variable.name)) continue
+      const together = variables.filter((each) => placeOf(each) === placeOf(variable))
+      const cached = new CachedSource(variable, together, options, platform)
+      for (const { name } of together) this.#sources.set(name, cached)
     }
   }
 
   /** Throws `SECRET_UNAVAILABLE`, which names the variable and its source, or `DEADLINE_EXCEEDED`. */
   async read(name: string, signal: AbortSignal, wasRefused = false): Promise<string> {
-    const found = this.#variables.get(name)
-    if (found === undefined) throw new TypeError(`variable ${name} is not in secrets.variables`)
-    const { variable, cached } = found
-    try {
-      return getValue(await cached.get(signal, wasRefused), variable.key)
-    } catch (thrown) {
-      if (!(thrown instanceof SecretError)) throw thrown
-      const message = `variable ${name} cannot be read from ${describeSource(variable)}: ${thrown.message}`
-      throw new SecretError(thrown.failure, message)
-    }
+    const cached = this.#sources.get(name)
+    if (cached === undefined) throw new TypeError(`variable ${name} is not in secrets.variables`)
+    return cached.get(name, signal, wasRefused)
   }
 }
 
-/** The last content of one source. A request never waits for a read that another has begun. */
+/**
+ * The last good values of one source. Requests share no promise, because on Workers a read ends
+ * with the request that began it.
+ */
 class CachedSource {
   readonly #source: Source
-  readonly #isJson: boolean
-  readonly #refreshMs: number
-  readonly #maxAgeMs: number
+  readonly #variables: readonly StoredVariable[]
+  readonly #options: StoreOptions
   readonly #platform: StorePlatform
   readonly #now: () => number
   /** Keyed by the request's signal, so that its variables share one read. */
-  readonly #inFlight = new WeakMap<AbortSignal, Promise<Content>>()
+  readonly #inFlight = new WeakMap<AbortSignal, Promise<Snapshot>>()
   /** What a request was just given. Variables that it reads together come from one version. */
-  readonly #given = new WeakMap<AbortSignal, Content>()
-  #content: Content | undefined
+  readonly #given = new WeakMap<AbortSignal, Snapshot>()
+  /** The failures of the latest read that have been logged. */
+  readonly #logged = new Set<string>()
+  #snapshot: Snapshot = new Map()
+  /** The latest version that was read. This time and those below are epoch milliseconds. */
+  #version: { text: string; readAt: number } | undefined
+  /** When the latest read began. */
   #askedAt = Number.NEGATIVE_INFINITY
-  /** Why the last read failed, if it did. */
-  #error: Error | undefined
+  /** When the latest read began that its request did not give up. */
+  #finishedAt = Number.NEGATIVE_INFINITY
+  /** When the read that is under way times out. */
+  #readingUntil = Number.NEGATIVE_INFINITY
 
-  constructor(source: Source, isJson: boolean, config: SecretsConfig, platform: StorePlatform) {
+  constructor(
+    source: Source,
+    variables: readonly StoredVariable[],
+    options: StoreOptions,
+    platform: StorePlatform,
+  ) {
     this.#source = source
-    this.#isJson = isJson
-    this.#refreshMs = config.refreshSeconds * 1000
-    this.#maxAgeMs = config.maxAgeSeconds * 1000
+    this.#variables = variables
+    this.#options = options
     this.#platform = platform
     this.#now = platform.now ?? Date.now
   }
 
-  async get(signal: AbortSignal, wasRefused: boolean): Promise<Content> {
-    const own = this.#inFlight.get(signal)
-    if (own !== undefined) return own
-    const known = (wasRefused ? undefined : this.#given.get(signal)) ?? this.#getKnown(wasRefused)
-    if (known !== undefined) {
-      this.#given.set(signal, known)
+  async get(name: string, signal: AbortSignal, wasRefused: boolean): Promise<string> {
+    const snapshot = await (this.#inFlight.get(signal) ?? this.#find(name, signal, wasRefused))
+    const known = snapshot.get(name) ?? {}
+    const { error, last } = known
+    if (error === undefined && last !== undefined) return last.value
+    const usable = this.#getUsable(known)
+    if (error !== undefined) this.#logFailure(error, usable)
+    if (usable !== undefined) return usable.value
+    if (!(error instanceof SecretError)) throw error
+    const message = `variable ${name} cannot be read from ${describeSource(this.#source)}: ${error.message}`
+    throw new SecretError(error.failure, message)
+  }
+
+  #find(name: string, signal: AbortSignal, wasRefused: boolean): Snapshot | Promise<Snapshot> {
+    const given = this.#given.get(signal)
+    if (!wasRefused && given !== undefined && given.get(name)?.error === undefined) return given
+    if (!wasRefused && !this.#isDue(name)) {
+      this.#given.set(signal, this.#snapshot)
       queueMicrotask(() => this.#given.delete(signal))
-      return known
+      return this.#snapshot
     }
-    const read = this.#refresh(signal).finally(() => this.#inFlight.delete(signal))
+    const reading = wasRefused ? this.#readAfterRefusal(name, signal) : this.#read(name, signal)
+    const read = reading.finally(() => this.#inFlight.delete(signal))
     this.#inFlight.set(signal, read)
     return read
   }
 
-  /** The content if no read is due. Throws a refusal that AWS has just given. */
-  #getKnown(wasRefused: boolean): Content | undefined {
+  #isDue(name: string): boolean {
     const now = this.#now()
-    const content = this.#getUsable()
-    const error = this.#error
+    const known = this.#snapshot.get(name) ?? {}
+    const { error } = known
+    const usable = this.#getUsable(known)
     const wasJustAsked = now - this.#askedAt < MIN_READ_INTERVAL_MS
-    if (content === undefined) {
-      if (wasJustAsked && error instanceof SecretError && error.failure !== 'outage') throw error
-      return undefined
-    }
-    const ageMs = now - content.readAt
-    if (!wasJustAsked) return ageMs < this.#refreshMs && !wasRefused ? content : undefined
-    if (error !== undefined) return content
+    if (usable === undefined)
+      return !(wasJustAsked && error instanceof SecretError && error.failure !== 'outage')
+    if (error !== undefined) return !wasJustAsked
     // While another request reads, a value that has only just become due still serves. An older
     // one does not: rotating a sealing secret relies on every instance having the new value by then.
-    return ageMs < this.#refreshMs + MIN_READ_INTERVAL_MS ? content : undefined
+    const graceMs = wasJustAsked ? MIN_READ_INTERVAL_MS : 0
+    return now - usable.readAt >= this.#options.secrets.refreshSeconds * 1000 + graceMs
   }
 
-  #getUsable(): Content | undefined {
-    const content = this.#content
-    return content && this.#now() - content.readAt < this.#maxAgeMs ? content : undefined
-  }
-
-  async #refresh(signal: AbortSignal): Promise<Content> {
-    const readAt = this.#now()
-    const timeoutMs = this.#getUsable() ? REFRESH_TIMEOUT_MS : READ_TIMEOUT_MS
-    this.#askedAt = readAt
-    try {
-      const text = await readSource(this.#source, this.#platform, { signal, timeoutMs })
-      return this.#keep({ text, readAt, ...(this.#isJson && { fields: parseFields(text) }) })
-    } catch (thrown) {
-      const source = describeSource(this.#source)
-      const error = toAdmissionError(thrown, `reading ${source}`)
-      const last = this.#getUsable()
-      const about = { source, reason: error.message }
-      this.#error = error
-      if (last === undefined) {
-        this.#platform.log({ level: 'error', event: 'secret-unavailable', ...about })
-        throw error
-      }
-      const usableSeconds = Math.floor((last.readAt + this.#maxAgeMs - this.#now()) / 1000)
-      this.#platform.log({ level: 'warn', event: 'secret-stale', ...about, usableSeconds })
-      return last
+  /** A rotation refuses many requests at once. One of them reads, and the others take its result. */
+  async #readAfterRefusal(name: string, signal: AbortSignal): Promise<Snapshot> {
+    while (this.#now() < this.#readingUntil) {
+      await wait(POLL_MS, signal).catch(() => {
+        const message = `${describeSource(this.#source)}: not answered before the deadline`
+        throw new AdmissionError('DEADLINE_EXCEEDED', message)
+      })
     }
+    const wasJustRead = this.#now() - this.#finishedAt < MIN_READ_INTERVAL_MS
+    return wasJustRead && !this.#isDue(name) ? this.#snapshot : this.#read(name, signal)
   }
 
-  #keep(content: Content): Content {
-    const last = this.#content
+  async #read(name: string, signal: AbortSignal): Promise<Snapshot> {
+    const readAt = this.#now()
+    const canWait = this.#getUsable(this.#snapshot.get(name)) === undefined
+    const timeoutMs = canWait ? READ_TIMEOUT_MS : REFRESH_TIMEOUT_MS
+    this.#askedAt = readAt
+    this.#readingUntil = readAt + timeoutMs
+    try {
+      this.#keep(await readSource(this.#source, this.#platform, { signal, timeoutMs }), readAt)
+    } catch (thrown) {
+      const error = toAdmissionError(thrown, `reading ${describeSource(this.#source)}`)
+      this.#update(({ name: each }) => ({ last: this.#snapshot.get(each)?.last, error }))
+    }
+    if (!signal.aborted) this.#finishedAt = Math.max(this.#finishedAt, readAt)
+    if (this.#askedAt === readAt) this.#readingUntil = Number.NEGATIVE_INFINITY
+    return this.#snapshot
+  }
+
+  /** Takes the good values of a version. A faulty one holds back only the variables of its group. */
+  #keep(text: string, readAt: number): void {
+    const before = this.#version
     // Concurrent reads can end in any order.
-    if (last !== undefined && last.readAt > content.readAt) return last
-    if (last !== undefined && last.text !== content.text) {
+    if (before !== undefined && before.readAt > readAt) return
+    this.#version = { text, readAt }
+    if (before !== undefined && before.text !== text) {
       const source = describeSource(this.#source)
       this.#platform.log({ level: 'info', event: 'secret-changed', source })
     }
-    this.#content = content
-    this.#error = undefined
-    return content
+    const { uses, groups } = this.#options
+    const found = new Map(this.#variables.map((each) => [each.name, parseValue(text, each, uses)]))
+    const hasValue = (name: string) => this.#getUsable(this.#snapshot.get(name)) !== undefined
+    this.#update(({ name }) => {
+      const partners = groups.filter((group) => group.includes(name)).flat()
+      const names = [name, ...(hasValue(name) ? partners.filter(hasValue) : [])]
+      const error = names.map((each) => found.get(each)).find((each) => each instanceof SecretError)
+      if (error !== undefined) return { last: this.#snapshot.get(name)?.last, error }
+      return { last: { value: String(found.get(name)), readAt } }
+    })
   }
-}
 
-function parseFields(text: string): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(text)
-    if (isRecord(value)) return value
-  } catch {
-    // The parser's message quotes the text.
+  #update(toKnown: (variable: StoredVariable) => Known): void {
+    this.#snapshot = new Map(this.#variables.map((each) => [each.name, toKnown(each)]))
+    this.#logged.clear()
   }
-  throw new SecretError('invalid', 'it is not a JSON object, but the config names a key in it')
-}
 
-function getValue({ text, fields = {} }: Content, key: string | undefined): string {
-  if (key !== undefined && !Object.hasOwn(fields, key))
-    throw new SecretError('invalid', `it has no key ${JSON.stringify(key)}`)
-  const found = key === undefined ? text : fields[key]
-  // A Docker config or a Google key is JSON itself, and need not be escaped.
-  const value = isRecord(found) ? JSON.stringify(found) : found
-  if (typeof value === 'string' && value.trim() !== '') return value.trim()
-  const what = key === undefined ? 'it' : `its key ${JSON.stringify(key)}`
-  const fault = typeof value === 'string' ? 'is empty' : 'is neither a string nor an object'
-  throw new SecretError('invalid', `${what} ${fault}`)
+  #getUsable({ last }: Known = {}): Known['last'] {
+    return last && this.#getRemainingMs(last) > 0 ? last : undefined
+  }
+
+  #getRemainingMs({ readAt }: { readAt: number }): number {
+    return readAt + this.#options.secrets.maxAgeSeconds * 1000 - this.#now()
+  }
+
+  /** Logs a failure once, and only if it concerns a variable that this instance needs. */
+  #logFailure(error: AdmissionError, usable: Known['last']): void {
+    if (this.#logged.has(error.message)) return
+    this.#logged.add(error.message)
+    const { log } = this.#platform
+    const about = { source: describeSource(this.#source), reason: error.message }
+    const usableSeconds = usable && Math.floor(this.#getRemainingMs(usable) / 1000)
+    if (usableSeconds === undefined) log({ level: 'error', event: 'secret-unavailable', ...about })
+    else log({ level: 'warn', event: 'secret-stale', ...about, usableSeconds })
+  }
 }

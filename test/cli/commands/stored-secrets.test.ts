@@ -39,7 +39,7 @@ secrets:
 test.each<[string, string | undefined, string | undefined, string, string]>([
   ['is good', sealingSecret('a'), undefined, 'ok', 'read SEAL with your AWS credentials'],
   ['is missing', undefined, undefined, 'fail', 'secret seal: answered 400 ResourceNotFound'],
-  ['is too short', btoa('s3cr3t'), undefined, 'fail', 'variable SEAL must be at least 32 bytes'],
+  ['is too short', btoa('s3cr3t'), undefined, 'fail', 'secret seal: it must be at least 32 bytes'],
   ['is closed to the user', undefined, 'AccessDeniedException', 'warn', 'AccessDeniedException'],
 ])("doctor says that its cluster's secret %s", async (_, value, type, status, found) => {
   const endpoint = await deploy()

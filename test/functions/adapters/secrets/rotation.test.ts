@@ -123,19 +123,33 @@ describe('the sealing secrets', () => {
   test('seal nothing with a short value', async () => {
     const project = await createStoredProject()
     aws.values.set('seal', { first: btoa('short'), second: sealingSecret('b') })
-    expect(await project.admit(startInstance(project))).toContain('variable FIRST has 5 bytes')
+    expect(await project.admit(startInstance(project))).toContain(
+      'variable FIRST cannot be read from Secrets Manager secret seal: it must be at least 32 bytes',
+    )
+  })
+
+  test('stay in use if a short value replaces one', async () => {
+    const project = await createStoredProject()
+    const send = startInstance(project)
+    await project.admit(send)
+    aws.values.set('seal', { first: btoa('short'), second: sealingSecret('b') })
+    clock.now += REFRESH_MS
+    expect(await project.admit(send)).toBe('admitted')
+    expect(logged).toContainEqual(expect.objectContaining({ event: 'secret-stale' }))
   })
 })
 
 describe.each(['basic', 'bearer'] as const)('a registry with %s authentication', (kind) => {
-  test('gets a rotated password within the review that it refused', async () => {
+  test('gets a rotated password within each of the reviews that it refused', async () => {
     const project = await createStoredProject(kind)
     const send = startInstance(project)
     await project.admit(send)
     project.login.password = 's3cr3t-2'
     aws.values.set('/registry/password', 's3cr3t-2')
     clock.now += REFRESH_MS - 1
-    expect(await project.admit(send)).toBe('admitted')
+    const pods = Array.from({ length: 8 }, () => project.admit(send))
+    expect(await Promise.all(pods)).toEqual(Array(8).fill('admitted'))
+    expect(aws.reads.filter((name) => name === '/registry/password')).toHaveLength(2)
   })
 
   test('that refuses the stored password causes a denial, and few reads', async () => {

@@ -20,22 +20,30 @@ function start(env: Record<string, string> = {}) {
   const config = parseConfig({
     ...minimal,
     registries: {
-      secrets: [...'ABC'].map((each) => ({ name: each.toLowerCase(), dockerConfigEnv: each })),
+      credentials: [
+        { host: 'a.shop.test', usernameEnv: 'A', passwordEnv: 'B' },
+        { host: 'c.shop.test', usernameEnv: 'C', passwordEnv: 'D' },
+      ],
+      secrets: [{ name: 'pull', dockerConfigEnv: 'DOCKER' }],
     },
+    kms: { google: { serviceAccountKeyEnv: 'GOOGLE' } },
     secrets: {
       variables: {
         A: { secretsManager: 'tokens', key: 'a' },
         B: { secretsManager: 'tokens', key: 'b' },
         C: { parameter: '/app/c' },
+        D: { secretsManager: 'tokens', key: 'd' },
+        DOCKER: { secretsManager: 'tokens', key: 'docker' },
+        GOOGLE: { secretsManager: 'tokens', key: 'google' },
       },
     },
   })
   const clock = { now: 0 }
-  const logged: object[] = []
+  const logged: Record<string, unknown>[] = []
   const platform = withSecrets(config, {
     env: { ...aws.env, ...env },
     now: () => clock.now,
-    log: (record: object) => void logged.push(record),
+    log: (record: Record<string, unknown>) => void logged.push(record),
   })
   const read = (name: string, { signal = new AbortController().signal, wasRefused = false } = {}) =>
     readVariable(platform, name, signal, wasRefused).catch(
@@ -110,7 +118,89 @@ test('a refused value is read again early, but not for each refusal', async () =
   expect(aws.reads).toHaveLength(2)
 })
 
+describe('requests that are refused together', () => {
+  async function rotate() {
+    const { read, clock } = start()
+    await read('C')
+    aws.values.set('/app/c', 'rotated')
+    clock.now = MIN_READ_INTERVAL_MS
+    return (signal = new AbortController().signal) => read('C', { signal, wasRefused: true })
+  }
+
+  test('all get the new value from one read', async () => {
+    const reread = await rotate()
+    expect(await Promise.all([reread(), reread(), reread()])).toEqual(Array(3).fill('rotated'))
+    expect(aws.reads).toHaveLength(2)
+  })
+
+  test('get it although the request that began the read has ended', async () => {
+    const reread = await rotate()
+    const first = new AbortController()
+    const all = Promise.all([reread(first.signal), reread(), reread()])
+    first.abort()
+    expect((await all).slice(1)).toEqual(['rotated', 'rotated'])
+  })
+
+  test('wait no longer than their own deadlines', async () => {
+    const reread = await rotate()
+    const both = await Promise.all([reread(), reread(AbortSignal.abort())])
+    expect(both).toEqual(['rotated', expect.stringMatching(/^DEADLINE_EXCEEDED/)])
+  })
+})
+
+describe('a half-written version', () => {
+  const docker = (password: string) => ({ auths: { 'a.shop.test': { username: 'u', password } } })
+  const google = (secret: string) => ({
+    type: 'authorized_user',
+    client_id: 'id',
+    client_secret: secret,
+    refresh_token: 'token',
+  })
+  const version = (mark: string) => ({
+    a: `${mark}-a`,
+    b: `${mark}-b`,
+    d: `${mark}-d`,
+    docker: docker(mark),
+    google: google(mark),
+  })
+
+  test.each<[string, string, object]>([
+    ['an empty key', 'B', { b: '' }],
+    ['a missing key', 'B', { b: undefined }],
+    ['a key that is null', 'B', { b: null }],
+    ['a new user without its password', 'A', { b: '' }],
+    ['a Docker config that is cut off', 'DOCKER', { docker: '{"auths": {"s3cr3t' }],
+    ["an empty object for Google's key", 'GOOGLE', { google: {} }],
+  ])('with %s leaves the last value, and is read again within seconds', async (_, name, fault) => {
+    const { read, clock, logged } = start()
+    aws.values.set('tokens', version('s3cr3t-1'))
+    await read(name)
+    aws.values.set('tokens', { ...version('s3cr3t-2'), ...fault })
+    clock.now = REFRESH_MS
+    expect(await read(name)).toContain('s3cr3t-1')
+    expect(await read('D')).toBe('s3cr3t-2-d')
+    expect(logged).toMatchObject([{ event: 'secret-changed' }, { event: 'secret-stale' }])
+    expect(JSON.stringify(logged)).not.toContain('s3cr3t')
+    aws.values.set('tokens', version('s3cr3t-3'))
+    clock.now += MIN_READ_INTERVAL_MS
+    const request = { signal: new AbortController().signal }
+    expect((await Promise.all([read('D', request), read(name, request)]))[1]).toContain('s3cr3t-3')
+    expect(aws.reads).toHaveLength(3)
+  })
+
+  test('that a new instance reads first is read again within seconds', async () => {
+    const { read, clock, logged } = start()
+    aws.values.set('/app/c', '')
+    for (const _ of [1, 2]) expect(await read('C')).toMatch(/^SECRET_UNAVAILABLE: .* it is empty/)
+    expect(logged).toMatchObject([{ level: 'error', event: 'secret-unavailable' }])
+    aws.values.set('/app/c', 'mended')
+    clock.now = MIN_READ_INTERVAL_MS
+    expect([await read('C'), aws.reads.length]).toEqual(['mended', 2])
+  })
+})
+
 test.each<[string, () => unknown]>([
+  ['the new version has lost a key', () => aws.values.set('tokens', { a: 's3cr3t-new' })],
   ['access is denied', () => Object.assign(aws, { failure: DENIED })],
   ['AWS does not answer', () => Object.assign(aws, { failure: 'hang' })],
   ['the new version is not JSON', () => aws.values.set('tokens', '{"a": s3cr3t')],
@@ -120,7 +210,9 @@ test.each<[string, () => unknown]>([
   breakIt()
   clock.now = MAX_AGE_MS - 1000
   expect([await read('A'), await read('B')]).toEqual(['s3cr3t-a', 's3cr3t-b'])
-  expect(logged).toMatchObject([{ level: 'warn', event: 'secret-stale', usableSeconds: 1 }])
+  expect(logged.filter(({ level }) => level === 'warn')).toMatchObject([
+    { event: 'secret-stale', usableSeconds: 1 },
+  ])
   expect(JSON.stringify(logged)).not.toContain('s3cr3t')
   aws.failure = DENIED
   clock.now = MAX_AGE_MS
