@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { readdir } from 'node:fs/promises'
+import { lstat, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
@@ -9,7 +9,6 @@ import { isThere } from '#cli/files/write.ts'
 import {
   CONFIG_FILE,
   IGNORE_FILE,
-  IGNORE_TEXT,
   POLICY_FILE,
   PRIVATE_KEY_FILE,
   type Project,
@@ -17,6 +16,7 @@ import {
   README_FILE,
   renderConfig,
   renderGuide,
+  renderIgnored,
   SEALING_KEY,
   STEPS_FILE,
 } from './files.ts'
@@ -84,9 +84,11 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   }
   const ignoreFile = path.join(folder, IGNORE_FILE)
   const hasIgnoreFile = await isThere(ignoreFile)
-  if (!hasIgnoreFile) files.push({ name: IGNORE_FILE, text: plan?.ignored ?? IGNORE_TEXT })
-  // Only a target appends to an existing .gitignore, because its steps keep secrets in files.
-  await writeNew(folder, files, hasIgnoreFile ? plan?.ignored : undefined)
+  const ignored = plan?.ignored ?? renderIgnored()
+  if (!hasIgnoreFile) files.push({ name: IGNORE_FILE, text: ignored })
+  // Git follows no link here. A target refuses one, because its steps keep secrets in files.
+  const isAppended = hasIgnoreFile && (plan !== undefined || (await lstat(ignoreFile)).isFile())
+  await writeNew(folder, files, isAppended ? ignored : undefined)
   const written = files.map(({ name }) => path.join(folder, name))
   const steps = plan && [...changeDirectory(folder), ...plan.steps]
   const data = { cluster: project.cluster, token, files: written, ...(steps && { steps }) }
@@ -102,9 +104,9 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   )
   if (hasIgnoreFile) {
     io.err(
-      plan
+      isAppended
         ? `added the project's secrets and build output to ${ignoreFile}\n`
-        : `${ignoreFile} already exists and was not changed; add these lines:\n${IGNORE_TEXT}`,
+        : `${ignoreFile} is not a regular file, so Git does not read it; replace it with one that has these lines:\n${ignored}`,
     )
   }
   return 0
@@ -152,11 +154,11 @@ function formatSteps(io: Io, folder: string, steps: readonly NextStep[]): string
 
 const HELP = `
 If any of the files already exists, nothing is written. The next steps are saved to ${README_FILE},
-or to ${STEPS_FILE} if the folder has a README.
+or to ${STEPS_FILE} if the folder has a README. The project's secrets are added to .gitignore.
 
 With --target, the project is ready to deploy and can live in an existing repository: the steps are
-saved to ${STEPS_FILE}, the token is saved to a file, and secrets are added to .gitignore. Its
-package.json pins this Countersign: by the URL it was installed from, or as a packed file.
+saved to ${STEPS_FILE}, and the token is saved to a file. Its package.json pins this
+Countersign: by the URL it was installed from, or as a packed file.
 
   aws          Lambda and KMS keys. Uses Function URLs, or an HTTP API at --endpoint
   terraform    the same, with Terraform or OpenTofu

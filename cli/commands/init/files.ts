@@ -58,12 +58,26 @@ clusters:
 `
 }
 
-export const IGNORE_TEXT = `# State of \`countersign dev\`, build output, private keys and tokens.
-.countersign/
-dist/
-*.key
-*.token
-`
+/**
+ * What Git must ignore in every project: each secret that the manual has users create there, or
+ * that a command writes there. Ordinary names are anchored, since a project may share a repository.
+ */
+const IGNORED = [
+  '*.key',
+  '*.token',
+  '/secrets.env',
+  '/controller.env',
+  // Webhook configurations have the cluster's token in their URLs.
+  '/applied.yaml',
+  '/out/',
+  '/.countersign/',
+  '/dist/',
+]
+
+/** Renders the lines for .gitignore, with a target's own patterns. */
+export function renderIgnored(more: readonly string[] = []): string {
+  return `# Countersign: secrets and build output.\n${[...IGNORED, ...more].join('\n')}\n`
+}
 
 /** Both kinds of guide start with this text. */
 export const GUIDE_INTRO = `# Image verification

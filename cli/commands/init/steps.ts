@@ -1,4 +1,11 @@
-import { GUIDE_INTRO, POLICY_FILE, PRIVATE_KEY_FILE, type Project, STEPS_FILE } from './files.ts'
+import {
+  GUIDE_INTRO,
+  POLICY_FILE,
+  PRIVATE_KEY_FILE,
+  type Project,
+  renderIgnored,
+  STEPS_FILE,
+} from './files.ts'
 import type { InitOptions } from './options.ts'
 import { COUNTERSIGN, createPackageJson } from './package-json.ts'
 import { choosePin } from './pin.ts'
@@ -49,11 +56,7 @@ export async function planDeployment(
     ...files.filter(({ mode }) => mode === SECRET_MODE).map(({ name }) => name),
     ...(project.publicKey === undefined ? [] : [PRIVATE_KEY_FILE]),
   ]
-  // The patterns are anchored, so that files with the same names in other folders stay tracked.
   const patterns = [
-    '/.countersign/',
-    '/*.token',
-    ...secrets.map((name) => `/${name}`),
     'node_modules/',
     ...ignored,
     // The repository may ignore packed files in general.
@@ -67,7 +70,7 @@ export async function planDeployment(
   })
   return {
     files: [packageJson, ...pin.files, ...files, tokenFile, { name: STEPS_FILE, text: guide }],
-    ignored: `# Countersign: secrets and build output.\n${patterns.join('\n')}\n`,
+    ignored: renderIgnored(patterns),
     steps,
   }
 }

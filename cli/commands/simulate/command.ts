@@ -109,9 +109,9 @@ Exit codes: 0 admitted, 1 refused, 2 bad input, or undecided because a webhook c
 
 Examples:
   $ countersign simulate -f pod.yaml
-  $ countersign simulate -f deployment.yaml cluster.yaml
-  $ countersign simulate -f deployment.yaml cluster.yaml --answer '*=timeout' --html trace.html
-  $ countersign simulate -f pod.yaml cluster.yaml --service mesh/injector=https://localhost:8443
+  $ countersign simulate -f deployment.yaml applied.yaml
+  $ countersign simulate -f deployment.yaml applied.yaml --answer '*=timeout' --html trace.html
+  $ countersign simulate -f pod.yaml applied.yaml --service mesh/injector=https://localhost:8443
   $ countersign simulate -f new.yaml --old stored.yaml policies/ --user alice --group developers
   $ countersign simulate -f pod.yaml policies/ --subresource exec --body '{command: [sh]}'
 `

@@ -195,7 +195,7 @@ Examples:
   $ countersign webhooks --cluster prod-eu --token-file prod-eu.token | kubectl apply -f -
   $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu
   $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu --check
-  $ countersign webhooks --cluster edge --token-file - --flavour static --kubernetes 1.37 --out edge
-  $ countersign webhooks --cluster edge --token-file - --flavour image-policy --out edge
+  $ countersign webhooks --cluster edge --token-file - --flavour static --kubernetes 1.37 --out out/edge
+  $ countersign webhooks --cluster edge --token-file - --flavour image-policy --out out/edge
   $ countersign webhooks --cluster prod-eu --token-placeholder --companion -o text
 `

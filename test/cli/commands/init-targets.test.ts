@@ -47,7 +47,7 @@ describe('init --target', () => {
     expect(await names()).toEqual(`${COMMON} ${PACKED} ${own}`.split(' ').sort())
     expect(await read('README.md')).toBe('mine')
     const ignored = (await read('.gitignore')).split('\n')
-    expect(ignored).toEqual(expect.arrayContaining(['mine', '/*.token']))
+    expect(ignored).toEqual(expect.arrayContaining(['mine', '*.token']))
     const { devDependencies = {} } = JSON.parse(await read('package.json').catch(() => '{}'))
     expect(Object.keys(devDependencies).join(' ')).toBe(tools)
 

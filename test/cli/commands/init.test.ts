@@ -136,11 +136,18 @@ describe('init', () => {
     },
   )
 
-  test('leaves a .gitignore as it is and says what belongs into it', async () => {
-    await writeFile(path.join(folder, '.gitignore'), 'mine\n')
+  test('adds its lines to a .gitignore', async () => {
+    await writeFile(path.join(folder, '.gitignore'), 'mine')
+    expect((await init()).code).toBe(0)
+    expect(await read('.gitignore')).toMatch(/^mine\n[\s\S]*^\*\.key$/m)
+  })
+
+  test('writes through no link, and says what belongs into .gitignore', async () => {
+    await writeFile(path.join(folder, 'other'), 'mine\n')
+    await symlink('other', path.join(folder, '.gitignore'))
     const { code, err } = await init()
-    expect([code, await read('.gitignore')]).toEqual([0, 'mine\n'])
-    expect(err).toMatch(/was not changed; add these lines:\n[\s\S]*^\*\.key$/m)
+    expect([code, await read('other')]).toEqual([0, 'mine\n'])
+    expect(err).toMatch(/is not a regular file.* these lines:\n[\s\S]*^\*\.key$/m)
   })
 
   test('takes nothing that a config could not hold, and says all of it', async () => {

@@ -60,7 +60,7 @@ export async function setUpAws(
       }),
       { name: 'serverless.yml', text: renderServerless(hasDomain ? 'http-api' : 'function-url') },
     ],
-    ignored: ['/dist/', '/.serverless/'],
+    ignored: ['/.serverless/'],
     steps: [
       {
         text: `For images in private ECR, add \`registries: {credentials: [{provider: amazon, hosts: [HOST]}]}\` to ${CONFIG_FILE}. For a pull-through cache, add \`pullThroughCaches: [HOST/PREFIX]\` beside \`hosts\`. The roles follow from that. Then check the config.`,

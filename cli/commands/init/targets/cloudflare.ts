@@ -32,7 +32,7 @@ export async function setUpCloudflare(_: Project, { endpoint }: InitOptions): Pr
       ]),
       createSecretsFile(),
     ],
-    ignored: ['/dist/', '/.wrangler/', '/controller.env'],
+    ignored: ['/.wrangler/'],
     steps: [
       {
         text: `Build and deploy the Worker with its sealing key; wrangler asks you to log in. Production needs the paid plan: the free plan limits a request to 10 ms of CPU time.${host === undefined ? copyUrl : ''}`,

@@ -25,7 +25,7 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
     tools: [],
     scripts: { deploy: HELM_UPGRADE },
     files: [createSecretsFile(), { name: VALUES_FILE, text: renderValues(port || '443') }],
-    ignored: [`/${KEY}`, '/dist/'],
+    ignored: [],
     steps: [
       {
         text: `Create a self-signed certificate for ${host}, valid for a year. To use your own instead, save it as ${CERTIFICATE} and ${KEY}, and pass its CA to --ca-bundle below.`,

@@ -16,7 +16,7 @@ export async function setUpTerraform(
     tools: [],
     scripts: { build: 'countersign build --target terraform' },
     files: [{ name: 'main.tf', text: renderMain(project, certificateArn, output) }],
-    ignored: ['/dist/', '/.terraform/', '/*.tfstate', '/*.tfstate.*'],
+    ignored: ['/.terraform/', '/*.tfstate', '/*.tfstate.*'],
     steps: [
       {
         text: `With your AWS credentials in the environment, build and deploy to ${project.region}; \`terraform\` works like \`tofu\`. Git ignores the state, so add your backend to main.tf first. The functions reserve 100 concurrent executions; a new AWS account needs a Lambda quota increase for that.`,

@@ -13,7 +13,7 @@ export interface TargetSetup {
   /** Scripts for package.json, which add to `build` and `lint` or replace them. */
   scripts?: Readonly<Record<string, string>>
   files: readonly NewFile[]
-  /** Patterns for .gitignore. Secret files are ignored without being listed here. */
+  /** Patterns for .gitignore, beside those of every project. */
   ignored: readonly string[]
   /** The steps from `npm install` to running functions, without the install itself. */
   steps: readonly NextStep[]
