@@ -14,6 +14,7 @@ import {
   type GuardedFetch,
   type GuardedResponse,
 } from '../registry/fetch.ts'
+import { listServedResources } from './discovery.ts'
 import { asClusterError, refusal, unusable } from './errors.ts'
 import { collectionPath, groupPath, labelQuery, objectPath } from './path.ts'
 import { withoutRedirects } from './redirects.ts'
@@ -124,7 +125,7 @@ class Session implements ClusterSession {
     if (known !== undefined) return known
     const path = groupPath(apiVersion)
     const { body } = await this.#read(path)
-    const name = body && resourceNamed(body, kind)
+    const name = body && listServedResources(body).find((each) => each.kind === kind)?.name
     if (name === undefined) {
       const message = `the cluster has no kind ${JSON.stringify(kind.slice(0, 100))} in ${apiVersion}`
       throw new AdmissionError('CLUSTER_REFUSED', message)
@@ -203,17 +204,6 @@ function readObject({ headers, body, status }: GuardedResponse, path: string): J
     throw unusable(path, 'it is malformed JSON')
   }
   throw unusable(path, 'it is not an object')
-}
-
-/** The resource name of a kind in an APIResourceList, ignoring subresources. */
-function resourceNamed(list: JsonRecord, kind: string): string | undefined {
-  const entries = getOwn(list, 'resources')
-  for (const entry of Array.isArray(entries) ? entries : []) {
-    if (!isJsonObject(entry) || getOwn(entry, 'kind') !== kind) continue
-    const name = getOwn(entry, 'name')
-    if (typeof name === 'string' && !name.includes('/')) return name
-  }
-  return undefined
 }
 
 /**

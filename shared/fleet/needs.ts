@@ -37,6 +37,31 @@ export function listNeeds(
   )
 }
 
+/** The subresources of the core group whose requests do not carry the uid of their parent. */
+const WITHOUT_UID = [
+  ['pods', 'CONNECT', ['attach', 'exec', 'portforward', 'proxy']],
+  ['pods', 'CREATE', ['binding', 'eviction']],
+  ['services', 'CONNECT', ['proxy']],
+  ['nodes', 'CONNECT', ['proxy']],
+  ['serviceaccounts', 'CREATE', ['token']],
+] as const
+
+/** The parents whose uid the event sink has to look up, because policies match such a subresource. */
+export function listParentNeeds(policies: readonly CompiledPolicy[]): ResourceNeed[] {
+  return policies.flatMap((policy) =>
+    (isImagePolicy(policy) ? [] : policy.matchConstraints.resourceRules).flatMap((rule) =>
+      WITHOUT_UID.flatMap(([resource, operation, subresources]) => {
+        const request = { ...POD_CREATION, resource, operation, isNamespaced: resource !== 'nodes' }
+        const isMatched = subresources.some(
+          (subresource) => ruleMismatch(rule, { ...request, subresource }) === undefined,
+        )
+        const own = { ...rule, apiGroups: [''], resources: [resource] }
+        return isMatched ? [{ policy, rule: own, resource }] : []
+      }),
+    ),
+  )
+}
+
 /** A wildcard over the core group or all groups would read the whole cluster, Secrets included. */
 export function isTooWide({ rule, resource }: ResourceNeed): boolean {
   return resource === '*' && rule.apiGroups.some((group) => group === '' || group === '*')

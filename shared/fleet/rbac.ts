@@ -3,7 +3,7 @@ import { type CompiledPolicy, policyKey } from '../policy/types.ts'
 import { configurationName, DEFAULT_BASE_NAME } from '../webhook/names.ts'
 import { whySkipped } from './audit/policies.ts'
 import { AUDIT_RESOURCES } from './audit/resources.ts'
-import { isTooWide, listNeeds, type ResourceNeed } from './needs.ts'
+import { isTooWide, listNeeds, listParentNeeds, type ResourceNeed } from './needs.ts'
 import {
   type RbacRule,
   SINK_CLUSTER_REPORTS_RULES,
@@ -110,7 +110,10 @@ export function describeNotGranted(options: RbacOptions): string[] {
 
 /** An audit lists what policies match, and the sink gets it to see that it was stored. */
 function listTaskNeeds({ tasks, policies, sinkReports }: RbacOptions): ResourceNeed[] {
-  if (tasks.includes('events')) return sinkReports ? listNeeds(policies, ['CREATE', 'UPDATE']) : []
+  if (tasks.includes('events')) {
+    const reported = sinkReports ? listNeeds(policies, ['CREATE', 'UPDATE']) : []
+    return [...reported, ...listParentNeeds(policies)]
+  }
   if (!tasks.includes('audit')) return []
   const audited = policies.filter((each) => !each.autogen && whySkipped(each) === undefined)
   const keys = new Set(audited.map((each) => `${each.kind} ${policyKey(each)}`))

@@ -62,6 +62,13 @@ async function events(): Promise<{ regarding: { kind: string }; action: string }
   return JSON.parse(list).items
 }
 
+/** The rules that `countersign rbac` prints for the project's cluster. */
+async function printRules(tasks: string): Promise<RbacRule[]> {
+  const config = readFileSync(path.join(stage.workspace.folder, 'countersign.yaml'), 'utf8')
+  const line = `countersign rbac --cluster ${parse(config).clusters[0].name} --for ${tasks}`
+  return parseAllDocuments((await stage.project.shell(line)).stdout)[1]?.toJS().rules
+}
+
 describeCluster('reports and Events', () => {
   beforeAll(async () => {
     const { plane, functions } = stage
@@ -224,13 +231,6 @@ describeCluster('reports and Events', () => {
         },
       }
       project.write(setup)
-      const { name } = parse(
-        readFileSync(path.join(stage.workspace.folder, 'countersign.yaml'), 'utf8'),
-      ).clusters[0]
-      const printRules = async (tasks: string): Promise<RbacRule[]> => {
-        const { stdout } = await project.shell(`countersign rbac --cluster ${name} --for ${tasks}`)
-        return parseAllDocuments(stdout)[1]?.toJS().rules
-      }
       functions.env.EVENTS_TOKEN = await createLogin(plane, 'any-sink', await printRules('events'))
       await writeKubeconfig('any-auditor', await printRules('audit reports'))
       await installReportCrd(plane, 'openreports', 'Cluster')
@@ -271,6 +271,51 @@ describeCluster('reports and Events', () => {
       expect(await all()).toHaveLength(2)
       await ns.kubectl('label clusterrole/ownerless team=a')
       expect((await audit('any-auditor')).output).toContain('0 created, 1 updated')
+    })
+
+    test('kubectl describe shows the Event about a subresource, under the rights that rbac prints', async () => {
+      const { plane, project, functions } = stage
+      const { server } = readKubeconfig().clusters[0].cluster
+      const resources = [
+        'deployments/scale',
+        'pods/attach',
+        'pods/eviction',
+        'serviceaccounts/token',
+      ]
+      const rule = { apiGroups: ['', 'apps'], apiVersions: ['v1'], operations: ['*'], resources }
+      const spec = {
+        validationActions: ['Deny'],
+        matchConstraints: { resourceRules: [rule] },
+        validations: [{ expression: "request.name != 'web'", message: 'hands off' }],
+      }
+      const setup = {
+        policies: [requireTeam('frozen', [], { spec })],
+        events: { sinks: [{ kind: 'kubernetes', reports: 'none' }] },
+        cluster: { events: { server, tokenEnv: 'EVENTS_TOKEN', caFile: 'ca.pem' } },
+      }
+      project.write(setup)
+      functions.env.EVENTS_TOKEN = await createLogin(plane, 'parents', await printRules('events'))
+      await stage.install(setup)
+      await ns.create(workload('Deployment', images.signed.tag, {}, { replicas: 0 }))
+      await ns.create(pod(images.signed.tag))
+      await ns.kubectl('create serviceaccount web')
+      const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: 'web' } }
+      const evict = `create --raw /api/v1/namespaces/${ns.name}/pods/web/eviction -f -`
+      for (const [line, parent, via] of [
+        ['scale deployment/web --replicas=2', 'deployment', 'deployments/scale'],
+        ['attach web', 'pod', 'pods/attach'],
+        [evict, 'pod', 'pods/eviction'],
+        ['create token web', 'serviceaccount', 'serviceaccounts/token'],
+      ] as const) {
+        // Lambda writes what is left of an Event in its next review.
+        const describeAfterRefusal = async () => {
+          expect(await ns.refusal(line, line === evict ? eviction : undefined)).toContain(
+            'hands off',
+          )
+          return (await ns.kubectl(`describe ${parent}/web`)).stdout
+        }
+        await expect.poll(describeAfterRefusal).toContain(`${via}: policy frozen fail (blocked)`)
+      }
     })
   })
 })

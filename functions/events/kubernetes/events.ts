@@ -1,9 +1,14 @@
 import { utf8 } from '#shared/bytes.ts'
+import { listServedResources } from '#shared/cluster/discovery.ts'
+import { unusable } from '#shared/cluster/errors.ts'
+import { groupPath } from '#shared/cluster/path.ts'
+import type { Collection } from '#shared/cluster/types.ts'
 import { type KubeClient, KubeStatusError } from '#shared/fleet/client.ts'
+import { POD_OWNERS } from '#shared/fleet/reports/owners.ts'
 import { hashTexts } from '#shared/fleet/reports/report.ts'
 import { printable } from '#shared/reports/escape.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
-import type { Subject } from './subject.ts'
+import { getUid, type Subject } from './subject.ts'
 
 /**
  * The same finding makes one Event in this time, milliseconds, however often a controller retries.
@@ -18,6 +23,12 @@ const MAX_NOTE_BYTES = 1024
 const SHORT_NAME = /^(?=.{1,200}$)[a-z\d]+(?:(?:\.|-+)[a-z\d]+)*$/
 
 export type KubeEvent = ReturnType<typeof toKubeEvent>
+
+/** An Event to write. With `via`, the kind and uid of what it regards are still to be found. */
+export interface QueuedEvent {
+  event: KubeEvent
+  via: Subject['via']
+}
 
 /**
  * The Event for a finding, in Kyverno's words. A new object of a controller is one of many, so its
@@ -52,8 +63,10 @@ export function toKubeEvent(event: PolicyEvent, subject: Subject) {
 
 function toNote({ policy, status, message, reasons = [] }: PolicyEvent, subject: Subject): string {
   const result = `${policy === undefined ? '' : `policy ${policy} `}${status}`
+  const { via, object } = subject
+  const what = via === undefined ? object.kind : `${via.resource}/${via.subresource}`
   const parts = [
-    `${subject.object.kind}: ${result}${subject.isDenied ? ' (blocked)' : ''}: ${message ?? ''}`,
+    `${what}: ${result}${subject.isDenied ? ' (blocked)' : ''}: ${message ?? ''}`,
     ...reasons.map(({ image, attestor, reason }) => `${image}: attestor ${attestor}: ${reason}`),
   ]
   for (let chars = MAX_NOTE_BYTES; ; chars = Math.floor(chars * 0.8)) {
@@ -62,11 +75,42 @@ function toNote({ policy, status, message, reasons = [] }: PolicyEvent, subject:
   }
 }
 
-export async function createEvent(client: KubeClient, event: KubeEvent): Promise<void> {
-  const { apiVersion, metadata } = event
+export async function createEvent(client: KubeClient, queued: QueuedEvent): Promise<void> {
+  const { apiVersion, metadata, regarding } = queued.event
+  const parent = queued.via && (await findParent(client, regarding, queued.via.resource))
+  const event = { ...queued.event, regarding: { ...regarding, ...parent } }
   try {
     await client.create({ apiVersion, resource: 'events', namespace: metadata.namespace }, event)
   } catch (thrown) {
     if (!(thrown instanceof KubeStatusError && thrown.status === 409)) throw thrown
   }
+}
+
+/** `kubectl describe` selects Events by the kind and the uid of their object. */
+async function findParent(
+  client: KubeClient,
+  { apiVersion, namespace = '', name, uid }: KubeEvent['regarding'],
+  resource: string,
+): Promise<{ kind: string; uid: string | undefined }> {
+  const collection = { apiVersion, resource, namespace }
+  const kind = await findKind(client, collection)
+  if (uid !== undefined) return { kind, uid }
+  const stored = await client.get(collection, name, { metadataOnly: true }).catch((thrown) => {
+    // Without the right, `kubectl get events` still shows the Event.
+    if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined
+    throw thrown
+  })
+  return { kind, uid: getUid(stored) }
+}
+
+async function findKind(client: KubeClient, { apiVersion, resource }: Collection): Promise<string> {
+  const known = POD_OWNERS.find(
+    (each) => each.apiVersion === apiVersion && each.resource === resource,
+  )
+  if (known !== undefined) return known.kind
+  const path = groupPath(apiVersion)
+  const { body } = await client.send({ path })
+  const found = listServedResources(body).find(({ name }) => name === resource)
+  if (found === undefined) throw unusable(path, `it does not list ${resource}`)
+  return found.kind
 }

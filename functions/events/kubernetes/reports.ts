@@ -32,7 +32,8 @@ export interface ReportUpdate {
 
 /**
  * Undefined if there is nothing to report. Passes count only for the update of a top owner, where
- * they may end an earlier finding: a report for every admission would fill etcd.
+ * they may end an earlier finding: a report for every admission would fill etcd. A Scale or an
+ * `exec` says nothing about what is stored, so it neither adds a finding nor ends one.
  */
 export function toReportUpdate(
   events: readonly PolicyEvent[],
@@ -41,7 +42,7 @@ export function toReportUpdate(
   const { namespace = '', object, isNew, isDenied } = subject
   const controller = isBelowTop(object) ? subject.controller : undefined
   const start = controller ?? (object.uid ? { ...object, uid: object.uid } : undefined)
-  if (isDenied || start === undefined) return undefined
+  if (isDenied || start === undefined || subject.via !== undefined) return undefined
   const isDirect = controller === undefined
   const ofWorkload = findResource(start)
   const reported = events.filter((event) => ofWorkload || (isDirect && isAboutObject(event)))

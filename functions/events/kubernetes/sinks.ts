@@ -17,7 +17,7 @@ import type { ReportApi } from '#shared/reports/policy-report.ts'
 import { wait } from '#shared/timeout.ts'
 import { DeliveryError, type Sink } from '../delivery.ts'
 import { SinkQueue } from '../queue.ts'
-import { createEvent, type KubeEvent, REPEAT_AFTER_MS, toKubeEvent } from './events.ts'
+import { createEvent, type QueuedEvent, REPEAT_AFTER_MS, toKubeEvent } from './events.ts'
 import { RateLimit } from './rate.ts'
 import { hasFindings, type ReportUpdate, toReportUpdate, updateReport } from './reports.ts'
 import { getSubject, isFinding, type Subject } from './subject.ts'
@@ -64,7 +64,7 @@ class ClusterSink {
   readonly #config: KubernetesSinkConfig
   readonly #now: () => number
   readonly #seen = new Cache<true>(REMEMBERED_FINDINGS)
-  readonly #events: SinkQueue<KubeEvent>
+  readonly #events: SinkQueue<QueuedEvent>
   readonly #reports: SinkQueue<ReportUpdate>
   /** Passes are counted apart, so that they never crowd out a finding. */
   readonly #limits: Readonly<Record<'events' | 'reports' | 'passes', RateLimit>>
@@ -102,7 +102,8 @@ class ClusterSink {
 
   async deliver(events: readonly PolicyEvent[], subject: Subject): Promise<void> {
     const made = events.filter(isFinding).map((event) => toKubeEvent(event, subject))
-    this.#events.add(made.filter(({ metadata }) => this.#admit('events', metadata.name)))
+    const admitted = made.filter(({ metadata }) => this.#admit('events', metadata.name))
+    this.#events.add(admitted.map((event) => ({ event, via: subject.via })))
     await Promise.all([this.#events.flush(), this.#report(events, subject)])
   }
 

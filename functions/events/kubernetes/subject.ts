@@ -1,6 +1,6 @@
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { getController, type Owner } from '#shared/fleet/reports/owners.ts'
-import { getOwn } from '#shared/json.ts'
+import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
 import type { PolicyEvent } from '#shared/reports/event.ts'
 import { REPORT_APIS } from '#shared/reports/policy-report.ts'
 
@@ -10,6 +10,11 @@ export interface Subject {
   namespace: string | undefined
   object: Omit<Owner, 'uid'> & { uid: string | undefined }
   controller: Owner | undefined
+  /**
+   * Set if the request carries no stored object, but a Scale, an Eviction, the options of `exec` or
+   * the like. `object` is then the parent, though its `kind` is still that of the request.
+   */
+  via?: { resource: string; subresource: string }
   isNew: boolean
   isDenied: boolean
 }
@@ -32,12 +37,29 @@ export function getSubject(event: PolicyEvent, request: AdmissionRequest): Subje
   const isFinal = phase === 'validate' || (phase === 'mutate' && isDenied)
   const isOwn = OWN_GROUPS.includes(group) || (group === '' && kind === 'Event')
   if (!isFinal || dryRun || isOwn || name === undefined) return undefined
+  const { subresource } = resource
+  const place = {
+    namespace: group === '' && kind === 'Namespace' ? undefined : namespace,
+    isDenied,
+  }
+  const apiVersion = group === '' ? version : `${group}/${version}`
+  if (subresource !== undefined && (operation !== 'UPDATE' || subresource === 'scale')) {
+    // Only a Scale is given its parent's uid by the API server.
+    const object = {
+      apiVersion,
+      kind,
+      name: getParentName(name, subresource),
+      uid: getUid(request.oldObject),
+    }
+    const via = { resource: resource.resource, subresource }
+    return { ...place, object, via, controller: undefined, isNew: false }
+  }
   const isNew = operation === 'CREATE'
   const stored = request.object ?? request.oldObject
   return {
-    namespace: group === '' && kind === 'Namespace' ? undefined : namespace,
+    ...place,
     object: {
-      apiVersion: group === '' ? version : `${group}/${version}`,
+      apiVersion,
       kind,
       name,
       // Each attempt to create a denied object has another uid.
@@ -45,8 +67,19 @@ export function getSubject(event: PolicyEvent, request: AdmissionRequest): Subje
     },
     controller: getController(stored === null ? undefined : getOwn(stored, 'metadata')),
     isNew,
-    isDenied,
   }
+}
+
+/** The name in a request to a proxy is `name`, `name:port` or `scheme:name:port`. */
+function getParentName(name: string, subresource: string): string {
+  return subresource === 'proxy' ? (name.split(':').at(-2) ?? name) : name
+}
+
+/** The `metadata.uid` of an object. */
+export function getUid(object: JsonObject | null | undefined): string | undefined {
+  const metadata = object ? getOwn(object, 'metadata') : undefined
+  const uid = isJsonObject(metadata) ? getOwn(metadata, 'uid') : undefined
+  return typeof uid === 'string' ? uid : undefined
 }
 
 /** True for the cause of a denial, and for a violation that was admitted. */

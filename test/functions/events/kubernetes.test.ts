@@ -69,7 +69,7 @@ function start(sink: object = {}, env: Record<string, string> = { PROD: 'p', STA
       { time: '2026-11-30T11:00:00Z', policies },
     )
   const results = () => prod.reports.flatMap((report) => report.results)
-  return { prod, staging, logins, lines, clock, review, createPod, audit, results }
+  return { prod, staging, logins, lines, clock, sinks, review, createPod, audit, results }
 }
 
 describe('the kubernetes sink', () => {
@@ -141,6 +141,45 @@ describe('the kubernetes sink', () => {
       expect(prod.reports).toMatchObject(kinds.map((kind) => ({ kind, results: [result] })))
     },
   )
+
+  const via = (resource: string, subresource: string, kind: string, more: object = {}) => ({
+    ...POD,
+    ...{ name: 'web', resource, subresource, kind, ...more },
+  })
+  const SCALE = via('deployments', 'scale', 'Scale', { group: 'apps' })
+  const EXEC = via('pods', 'exec', 'PodExecOptions')
+  test.each<[PolicyEvent['operation'], PolicyEvent['resource'], string, string | undefined]>([
+    ['UPDATE', SCALE, 'Deployment', 'uid-of-scale'],
+    ['UPDATE', via('rollouts', 'scale', 'Scale', { group: 'x.test' }), 'Rollout', 'uid-of-scale'],
+    ['CONNECT', EXEC, 'Pod', WEB.uid],
+    ['CONNECT', { ...EXEC, namespace: 'closed' }, 'Pod', undefined],
+    ['CONNECT', via('pods', 'proxy', 'PodProxyOptions', { name: 'http:web:80' }), 'Pod', WEB.uid],
+    ['CREATE', via('pods', 'eviction', 'Eviction', { uid: 'forged' }), 'Pod', WEB.uid],
+  ])('the Event about a %s of %j regards the %s', async (operation, resource, kind, uid) => {
+    const { prod, sinks } = start()
+    prod.put('/api/v1/namespaces/shop/pods/web', { metadata: WEB })
+    prod.intercept = (request) => {
+      if (request.includes('closed/pods')) return status(403, 'forbidden')
+      const resources = [{ name: 'rollouts', kind: 'Rollout' }]
+      return request === 'GET /apis/x.test/v1' ? Response.json({ resources }) : undefined
+    }
+    const oldObject = operation === 'UPDATE' ? { metadata: { uid: 'uid-of-scale' } } : null
+    const event = eventWith({ ...FINDING, policyKind: 'ValidatingPolicy', operation, resource })
+    await sinks.deliver([event], sampleRequest({ oldObject }))
+    const note = `${resource.resource}/${resource.subresource}: policy signed fail: not signed`
+    expect(prod.events).toMatchObject([{ note }])
+    const apiVersion = resource.group === '' ? 'v1' : `${resource.group}/v1`
+    const regarding = { apiVersion, kind, namespace: resource.namespace, name: 'web', uid }
+    expect([prod.events[0]?.regarding, prod.reports]).toEqual([regarding, []])
+  })
+
+  test('a scale that passes does not end a finding about the Deployment', async () => {
+    const { review, results, sinks } = start()
+    await review(UPDATE)
+    const passed = eventWith({ ...UPDATE, status: 'pass', action: 'allow', resource: SCALE })
+    await sinks.deliver([passed], sampleRequest({ oldObject: { metadata: WEB } }))
+    expect(results()).toMatchObject([{ result: 'fail' }])
+  })
 
   test('a ValidatingPolicy that passes does not end the finding of an image policy of its name', async () => {
     const { review, results } = start()
