@@ -45,7 +45,13 @@ export function createImageReviewApp(services: Services) {
       const body = await readReviewBody(c, maxBodyBytes)
       const { granted, exceptions, policySet } = clusterPolicies(cluster)
       const { signal } = deadline
-      const call = { cluster: cluster.name, signal, granted, ...(exceptions && { exceptions }) }
+      const call = {
+        cluster: cluster.name,
+        signal,
+        memory: slot,
+        granted,
+        ...(exceptions && { exceptions }),
+      }
       // An ImageReview has no uid, but logs and events need one.
       const uid = crypto.randomUUID()
       let request: AdmissionRequest | undefined

@@ -1,5 +1,6 @@
 /** JSON that keeps what CEL needs and JavaScript numbers lose: 64-bit integers, and `1.0`. */
 
+export { estimateMemory } from './json/memory.ts'
 export { decodeJson, type ParseOptions, parseJson } from './json/parse.ts'
 export {
   copyJson,

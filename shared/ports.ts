@@ -57,6 +57,22 @@ export interface HashPort {
   hmacSha256(key: Uint8Array, message: Uint8Array): Bytes
 }
 
+/**
+ * Counts what one review reads from outside in the memory of its instance, until the review ends.
+ * Both methods throw `TOO_MANY_REVIEWS` if other reviews leave no room.
+ */
+export interface MemoryPort {
+  /** Counts bytes that have arrived already. */
+  add(bytes: number): void
+  /** Waits until there is room for this many bytes. */
+  reserve(bytes: number): Promise<Reservation>
+}
+
+export interface Reservation {
+  /** Gives back all but this many bytes. */
+  shrink(bytes: number): void
+}
+
 /** One log line. It never holds a token, credential, signature or object body. */
 export type LogPort = (record: Readonly<Record<string, unknown>>) => void
 

@@ -24,6 +24,7 @@ export function createContextPorts(config: Config, platform: Platform): ContextP
         token: (signal) => readVariable(platform, api.tokenEnv, signal),
         fetch: fetchTo(api, platform),
         now,
+        maxMemoryBytes: platform.maxClusterMemoryBytes,
       })
     clients.set(name, made)
     return made

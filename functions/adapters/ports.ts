@@ -30,6 +30,8 @@ export interface Platform extends VariablePlatform {
   maxReviewMemoryBytes?: number
   /** Bytes of attestations that one review may download; `MAX_ATTESTATION_BYTES` when absent. */
   maxAttestationBytes?: number
+  /** Memory for what one review reads from its cluster, bytes; `MAX_CLUSTER_MEMORY_BYTES` when absent. */
+  maxClusterMemoryBytes?: number
   /** Epoch milliseconds; the system clock when absent. */
   now?: () => number
   /** True if the log service extracts embedded metrics. */

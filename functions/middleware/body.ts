@@ -1,9 +1,9 @@
 import { type Bytes, concat, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { estimateMemory } from '#shared/json.ts'
 import { REVIEW_COST_BYTES } from '#shared/limits/review.ts'
 import { bodyTooLate, type ReviewMemory } from './concurrency.ts'
 import type { Bindings, BodySource } from './http.ts'
-import { estimateMemory } from './review-cost.ts'
 
 /** A request body's text, or the error and whatever was read of its beginning. */
 export type Body =
@@ -37,7 +37,7 @@ export async function readBody(
       ? await collect(body, maxBytes, signal, memory)
       : checkBody(body, maxBytes)
   if (read.status === 'refused') return read
-  const error = memory.hold(estimateMemory(read.text))
+  const error = memory.hold(REVIEW_COST_BYTES.review + estimateMemory(read.text))
   return error === undefined
     ? read
     : { status: 'refused', error, head: read.text.slice(0, HEAD_BYTES) }

@@ -1,6 +1,7 @@
 import type { MiddlewareHandler } from 'hono'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { lazy } from '#shared/lazy.ts'
 import {
   DEADLINE_RESERVE_MS,
   MAX_REVIEW_MEMORY_BYTES,
@@ -8,14 +9,18 @@ import {
   SMALL_REVIEW_BYTES,
 } from '#shared/limits/review.ts'
 import { MIB } from '#shared/limits/units.ts'
+import type { MemoryPort, Reservation } from '#shared/ports.ts'
 import type { DeadlineVariables } from './deadline.ts'
 import type { Env } from './http.ts'
+import type { ResponseMemory } from './response-memory.ts'
 
 /**
  * A body that is incomplete after this long gives up its memory when another review needs it,
  * milliseconds: an API server sends the largest object in less.
  */
 export const SLOW_BODY_MS = 1000
+
+const loadResponseMemory = lazy(() => import('./response-memory.ts'))
 
 export interface ConcurrencyOptions {
   /** All apps of an instance share it. */
@@ -58,7 +63,7 @@ export interface ReviewMemory {
 }
 
 /** A review's place among those in flight. */
-export interface ReviewSlot extends ReviewMemory {
+export interface ReviewSlot extends ReviewMemory, MemoryPort {
   /** Set if the cluster is at its `limits.concurrentReviews`. */
   refused: AdmissionError | undefined
   release(): void
@@ -83,9 +88,9 @@ interface Load {
 }
 
 /**
- * Bounds the number of in-flight reviews of each cluster, and the memory of all. Nothing waits here:
- * a review past a bound is refused. A platform may drop a request silently when the caller
- * disconnects, so reviews past their deadline are treated as finished.
+ * Bounds the number of in-flight reviews of each cluster, and the memory of all. A review past a
+ * bound is refused; only large responses wait for room, in `ResponseMemory`. A platform may drop a
+ * request silently when the caller disconnects, so reviews past their deadline are treated as finished.
  */
 export class InFlightReviews {
   readonly #reviews = new Set<Review>()
@@ -93,6 +98,7 @@ export class InFlightReviews {
   readonly #now: () => number
   readonly #maxBytes: number
   #bytes = 0
+  #responses: ResponseMemory<Review> | undefined
 
   constructor(now: () => number, maxBytes = MAX_REVIEW_MEMORY_BYTES) {
     this.#now = now
@@ -114,6 +120,8 @@ export class InFlightReviews {
     return {
       refused: isCounted ? undefined : tooMany(cluster),
       hold: (bytes, drop) => this.#hold(review, bytes, drop),
+      add: (bytes) => this.#add(review, bytes),
+      reserve: (bytes) => this.#reserve(review, bytes),
       release: () => this.#release(review),
     }
   }
@@ -127,6 +135,33 @@ export class InFlightReviews {
     if (!this.#fits(review, bytes) && !this.#makeRoom(review, bytes)) return this.#full(review)
     this.#set(review, bytes, drop)
     return undefined
+  }
+
+  #add(review: Review, bytes: number): void {
+    const held = review.bytes
+    const error = this.#hold(review, held + bytes, undefined)
+    if (error === undefined) return
+    this.#set(review, held)
+    throw error
+  }
+
+  /** A small response counts with its review, so that it never waits behind large ones. */
+  async #reserve(review: Review, bytes: number): Promise<Reservation> {
+    if (bytes <= SMALL_REVIEW_BYTES) {
+      this.#add(review, bytes)
+      return {
+        shrink: (kept) => {
+          const freed = Math.max(0, bytes - kept)
+          bytes -= freed
+          this.#set(review, Math.max(0, review.bytes - freed))
+        },
+      }
+    }
+    const { ResponseMemory } = await loadResponseMemory()
+    this.#responses ??= new ResponseMemory(this.#now, this.#maxBytes, (each) =>
+      this.#reviews.has(each),
+    )
+    return this.#responses.reserve(review, bytes)
   }
 
   /**

@@ -169,6 +169,7 @@ function engineCall(
     pin: getPinScope(cluster),
     signal,
     timeMs,
+    memory: c.get('slot'),
     granted,
     ...(exceptions && { exceptions }),
   }

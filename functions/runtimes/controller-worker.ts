@@ -5,6 +5,7 @@ import type { EnvVars } from '#functions/adapters/ports.ts'
 import { createController, type RunController } from '#functions/controller.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import { findTurn } from '#functions/fleet/turns.ts'
+import { MAX_WORKER_CLUSTER_MEMORY_BYTES } from '#shared/limits/cluster.ts'
 import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
@@ -24,6 +25,7 @@ export default {
       hash: portableHash,
       maxBodyBytes: MAX_BODY_BYTES,
       maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
+      maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES,
     })
     const { errors } = await runController(cluster, new AbortController().signal)
     // Cloudflare then lists the trigger as failed.

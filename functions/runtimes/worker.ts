@@ -9,6 +9,7 @@ import type { EnvVars } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import type { App } from '#functions/middleware/http.ts'
+import { MAX_WORKER_CLUSTER_MEMORY_BYTES } from '#shared/limits/cluster.ts'
 import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
 import { MAX_BODY_BYTES, MAX_WORKER_REVIEW_MEMORY_BYTES } from '#shared/limits/review.ts'
 import { ALL_PHASES } from './all-phases.ts'
@@ -39,6 +40,7 @@ export default {
         maxBodyBytes: MAX_BODY_BYTES,
         maxReviewMemoryBytes: MAX_WORKER_REVIEW_MEMORY_BYTES,
         maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
+        maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES,
       },
       ALL_PHASES,
     )

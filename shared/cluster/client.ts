@@ -1,27 +1,21 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
-import { decodeJson, getOwn, isJsonObject } from '../json.ts'
+import { getOwn, isJsonObject } from '../json.ts'
 import {
   MAX_CACHED_NAMESPACE_BYTES,
   MAX_CACHED_NAMESPACES,
-  MAX_CLUSTER_ANSWER_BYTES,
+  MAX_CLUSTER_MEMORY_BYTES,
   NAMESPACE_TTL_MS,
 } from '../limits/cluster.ts'
 import type { FetchPort } from '../ports.ts'
-import {
-  type CallContext,
-  createGuardedFetch,
-  type GuardedFetch,
-  type GuardedResponse,
-} from '../registry/fetch.ts'
+import { createGuardedFetch } from '../registry/fetch.ts'
 import { listServedResources } from './discovery.ts'
-import { asClusterError, refusal, unusable } from './errors.ts'
-import { collectionPath, groupPath, labelQuery, objectPath } from './path.ts'
+import { unknownResource, unusable } from './errors.ts'
+import { listPages } from './list.ts'
+import { groupPath, objectPath } from './path.ts'
+import { ApiReader } from './reader.ts'
 import { withoutRedirects } from './redirects.ts'
 import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './types.ts'
-
-/** Values in one answer of an API server. */
-const MAX_CLUSTER_VALUES = 200_000
 
 /**
  * Timeout of one request to an API server, milliseconds: that server is itself waiting for this
@@ -45,6 +39,8 @@ export interface ClusterOptions {
   random?: () => number
   /** Timeout of one call. Defaults to `CLUSTER_CALL_TIMEOUT_MS`; tests shorten it. */
   callTimeoutMs?: number
+  /** Memory for what one session reads, bytes; `MAX_CLUSTER_MEMORY_BYTES` when absent. */
+  maxMemoryBytes?: number | undefined
 }
 
 /**
@@ -67,14 +63,9 @@ export function createClusterClient(options: ClusterOptions): ClusterClient {
     addresses: { check: () => undefined, baseUrl: () => server },
     callTimeoutMs,
   })
-  const api: Api = { server, fetch, token: options.token }
-  return { session: (context) => new Session(api, caches, context) }
-}
-
-interface Api {
-  server: URL
-  fetch: GuardedFetch
-  token: ClusterOptions['token']
+  const { token, maxMemoryBytes = MAX_CLUSTER_MEMORY_BYTES } = options
+  const api = { server, fetch, token, maxMemoryBytes }
+  return { session: (context) => new Session(new ApiReader(api, context), caches) }
 }
 
 interface Caches {
@@ -85,14 +76,12 @@ interface Caches {
 }
 
 class Session implements ClusterSession {
-  readonly #api: Api
+  readonly #reader: ApiReader
   readonly #caches: Caches
-  readonly #context: CallContext
 
-  constructor(api: Api, caches: Caches, context: CallContext) {
-    this.#api = api
+  constructor(reader: ApiReader, caches: Caches) {
+    this.#reader = reader
     this.#caches = caches
-    this.#context = context
   }
 
   async namespace(name: string): Promise<JsonRecord | null> {
@@ -112,10 +101,7 @@ class Session implements ClusterSession {
   }
 
   async list(collection: Collection, labels: JsonRecord): Promise<JsonRecord> {
-    const path = collectionPath(collection)
-    const { body } = await this.#read(path, labelQuery(labels))
-    if (body !== undefined && Array.isArray(getOwn(body, 'items'))) return body
-    throw body === undefined ? unknownResource(path) : unusable(path, 'it is not a list')
+    return listPages(this.#reader, collection, labels)
   }
 
   async resourceOf(apiVersion: string, kind: string): Promise<string> {
@@ -124,7 +110,7 @@ class Session implements ClusterSession {
     const known = resources.get(key, now())
     if (known !== undefined) return known
     const path = groupPath(apiVersion)
-    const { body } = await this.#read(path)
+    const { body } = await this.#reader.read(path)
     const name = body && listServedResources(body).find((each) => each.kind === kind)?.name
     if (name === undefined) {
       const message = `the cluster has no kind ${JSON.stringify(kind.slice(0, 100))} in ${apiVersion}`
@@ -139,7 +125,7 @@ class Session implements ClusterSession {
     name: string,
   ): Promise<{ found: JsonRecord | null; bytes: number }> {
     const path = objectPath(collection, name)
-    const { body, absent, bytes } = await this.#read(path)
+    const { body, absent, bytes } = await this.#reader.read(path)
     if (body === undefined) {
       // An unknown resource type is a 404 too, but does not prove that the object is absent.
       if (absent === name) return { found: null, bytes }
@@ -153,68 +139,4 @@ class Session implements ClusterSession {
     if (!isRequested) throw unusable(path, 'it is not the requested object')
     return { found: body, bytes }
   }
-
-  /** The response body or, for a NotFound Status, the name of the missing object. */
-  async #read(
-    path: string,
-    query = '',
-  ): Promise<{ body?: JsonRecord; absent?: unknown; bytes: number }> {
-    const { server, fetch, token } = this.#api
-    let response: GuardedResponse
-    try {
-      const authorization = `Bearer ${validToken(await token(this.#context.signal))}`
-      const url = new URL(`${path}${query}`, server)
-      const request = {
-        url,
-        accept: 'application/json',
-        authorization,
-        maxBytes: MAX_CLUSTER_ANSWER_BYTES,
-      }
-      response = await fetch(request, this.#context)
-    } catch (thrown) {
-      throw asClusterError(thrown)
-    }
-    const { status, body: bytes } = response
-    if (status !== 200 && status !== 404) throw refusal(path, status)
-    const body = readObject(response, path)
-    if (status === 200) return { body, bytes: bytes.length }
-    // A 404 from a proxy on the way does not prove that the object is absent.
-    const isNotFoundStatus =
-      getOwn(body, 'kind') === 'Status' && getOwn(body, 'reason') === 'NotFound'
-    if (!isNotFoundStatus) throw unusable(path, 'it is 404, and not from an API server')
-    const details = getOwn(body, 'details')
-    const absent = isJsonObject(details) ? getOwn(details, 'name') : undefined
-    return { absent, bytes: bytes.length }
-  }
-}
-
-function readObject({ headers, body, status }: GuardedResponse, path: string): JsonRecord {
-  const type = headers.get('content-type') ?? ''
-  if (!/^application\/json\s*(?:;|$)/i.test(type)) {
-    throw unusable(
-      path,
-      status === 404 ? 'it is 404, and not from an API server' : 'it is not JSON',
-    )
-  }
-  try {
-    const value = decodeJson(body, { maxValues: MAX_CLUSTER_VALUES })
-    if (isJsonObject(value)) return value
-  } catch (thrown) {
-    if (!(thrown instanceof AdmissionError)) throw thrown
-    throw unusable(path, 'it is malformed JSON')
-  }
-  throw unusable(path, 'it is not an object')
-}
-
-/**
- * The token, if it is a valid header value. Runtimes quote an invalid header in their errors, which
- * would leak it.
- */
-function validToken(token: string): string {
-  if (/^[\x21-\x7e]+$/.test(token)) return token
-  throw new AdmissionError('CONFIG_INVALID', 'the token of the cluster contains invalid characters')
-}
-
-function unknownResource(path: string): AdmissionError {
-  return new AdmissionError('CLUSTER_REFUSED', `GET ${path}: the cluster has no such resource`)
 }

@@ -45,3 +45,14 @@ export function refusal(path: string, status: number): AdmissionError {
 export function unusable(path: string, why: string): AdmissionError {
   return new AdmissionError('CLUSTER_RESPONSE_INVALID', `GET ${path}: unexpected response: ${why}`)
 }
+
+/** The error for a path that the API server does not serve. */
+export function unknownResource(path: string): AdmissionError {
+  return new AdmissionError('CLUSTER_REFUSED', `GET ${path}: the cluster has no such resource`)
+}
+
+/** True for the error of a response that is larger than one may be. */
+export function isTooLarge(thrown: unknown): boolean {
+  const cause = thrown instanceof AdmissionError ? thrown.cause : undefined
+  return cause instanceof AdmissionError && cause.code === 'REGISTRY_TOO_LARGE'
+}

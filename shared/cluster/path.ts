@@ -38,16 +38,16 @@ export function objectPath(collection: Collection, name: string): string {
 }
 
 /**
- * The `labelSelector` query for objects with all these labels; empty for none. Throws
+ * The `labelSelector` for objects with all these labels; empty for none. Throws
  * `CLUSTER_REFUSED` for an invalid key or value, which could inject another selector.
  */
-export function labelQuery(labels: JsonValue): string {
+export function toLabelSelector(labels: JsonValue): string {
   const terms = Object.entries(isJsonObject(labels) ? labels : {}).map(([key, value]) => {
     if (!LABEL_KEY.test(key)) refuse('a label key', key)
     if (typeof value !== 'string' || !LABEL_VALUE.test(value)) refuse('a label value', `${value}`)
     return `${key}=${value}`
   })
-  return terms.length === 0 ? '' : `?labelSelector=${encodeURIComponent(terms.join(','))}`
+  return terms.join(',')
 }
 
 function refuse(what: string, text: string): never {

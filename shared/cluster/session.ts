@@ -2,6 +2,7 @@ import pLimit from 'p-limit'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
 import type { JsonValue } from '../json.ts'
 import { MAX_CLUSTER_REVIEW_BYTES, MAX_HTTP_REVIEW_BYTES } from '../limits/cluster.ts'
+import type { MemoryPort } from '../ports.ts'
 import type { CallContext } from '../registry/fetch.ts'
 import { compress, decompress } from './gzip.ts'
 import type {
@@ -34,6 +35,7 @@ export interface ContextOptions {
   cluster: string
   /** Aborts when the review ends. */
   signal: AbortSignal
+  memory?: MemoryPort | undefined
   /** Epoch milliseconds. */
   now: () => number
 }
@@ -60,16 +62,16 @@ export class ContextSession {
   readonly #client: ClusterSession | undefined
 
   constructor(options: ContextOptions) {
-    const { ports, cluster, signal } = options
+    const { ports, cluster } = options
     this.#options = options
     this.#budgets = {
-      cluster: new CallBudget(signal, {
+      cluster: new CallBudget(options, {
         calls: MAX_CLUSTER_CALLS,
         bytes: MAX_CLUSTER_REVIEW_BYTES,
         code: 'CLUSTER_REFUSED',
         what: 'requests to the cluster',
       }),
-      http: new CallBudget(signal, {
+      http: new CallBudget(options, {
         calls: MAX_HTTP_CALLS,
         bytes: MAX_HTTP_REVIEW_BYTES,
         code: 'HTTP_REFUSED',
@@ -183,10 +185,14 @@ export class CallBudget {
   calls = 0
   #bytes = 0
 
-  constructor(signal: AbortSignal, { calls, bytes, code, what }: CallLimits) {
+  constructor(
+    { signal, memory }: Pick<CallContext, 'signal' | 'memory'>,
+    { calls, bytes, code, what }: CallLimits,
+  ) {
     const limit = pLimit(MAX_CONTEXT_CONCURRENCY)
     this.context = {
       signal,
+      memory,
       limit: (run) => limit(run),
       onRequest: () => {
         if (this.calls >= calls) {
@@ -199,6 +205,7 @@ export class CallBudget {
         if (this.#bytes > bytes) {
           throw new AdmissionError(code, `${what} gave more than ${bytes} bytes for one review`)
         }
+        memory?.add(count)
       },
     }
   }

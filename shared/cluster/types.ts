@@ -23,7 +23,7 @@ export interface ClusterSession {
   namespace(name: string): Promise<JsonRecord | null>
   /** An object; null when there is none. */
   get(collection: Collection, name: string): Promise<JsonRecord | null>
-  /** A list object, its `items` those with all of the labels. */
+  /** A list object, its `items` those with all of the labels, as `toListItem` gives them. */
   list(collection: Collection, labels: JsonValue): Promise<JsonRecord>
   /** The resource name of a kind, from API discovery. */
   resourceOf(apiVersion: string, kind: string): Promise<string>

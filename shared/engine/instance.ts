@@ -37,7 +37,7 @@ export interface InstanceState {
   select(request: AdmissionRequest, call: EngineCall): Promise<PreparedPolicy[]>
   /** A new resolver for one request. */
   createResolver(
-    call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs'>,
+    call: Pick<EngineCall, 'cluster' | 'signal' | 'timeMs' | 'memory'>,
     request?: AdmissionRequest,
   ): Resolver
 }
@@ -58,7 +58,7 @@ export function createInstanceState(options: EngineOptions): InstanceState {
   return {
     options,
     select: createPolicySelector(options.policies),
-    createResolver: ({ cluster, signal, timeMs }, request) =>
-      new Resolver({ cluster, request, signal, timeMs, live, resolved, context, now }),
+    createResolver: ({ cluster, signal, timeMs, memory }, request) =>
+      new Resolver({ cluster, request, signal, timeMs, memory, live, resolved, context, now }),
   }
 }

@@ -6,6 +6,7 @@ import type {
   PolicyScope,
   ValidationAction,
 } from '../policy/types.ts'
+import type { MemoryPort } from '../ports.ts'
 import type { KeyVersion } from '../signature/types.ts'
 
 /** The kind of call: a webhook phase or an image review. */
@@ -48,6 +49,8 @@ export interface EngineCall {
   signal: AbortSignal
   /** Milliseconds from the start of the call to that deadline; unlimited when absent. */
   timeMs?: number
+  /** Counts what the call reads from outside; nothing is counted when absent. */
+  memory?: MemoryPort | undefined
 }
 
 /** What a webhook that was generated from other policies still proves under `webhookSelects`. */

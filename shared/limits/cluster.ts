@@ -1,10 +1,19 @@
 import { KIB, MIB } from './units.ts'
 
-/** One API server response, bytes. An object has up to 1.5 MiB; 1,000 Pods exceed this. */
+/** One API server response, bytes. An object has up to 1.5 MiB, and lists come in pages. */
 export const MAX_CLUSTER_ANSWER_BYTES = 4 * MIB
 
-/** All API server responses of one review, bytes. They stay in memory until it ends. */
+/** All API server responses of one review but its lists, bytes. */
 export const MAX_CLUSTER_REVIEW_BYTES = 8 * MIB
+
+/**
+ * The memory for the objects that one review reads from its cluster, bytes: more than 10,000 Pods
+ * are counted at, and half of the heap of a server with 1 GiB.
+ */
+export const MAX_CLUSTER_MEMORY_BYTES = 256 * MIB
+
+/** The same on Workers, where an instance has 128 MB for everything. */
+export const MAX_WORKER_CLUSTER_MEMORY_BYTES = 48 * MIB
 
 /** How long a namespace is cached, milliseconds: a changed label takes effect this much later. */
 export const NAMESPACE_TTL_MS = 30_000

@@ -7,7 +7,7 @@ import {
   PING_TIMEOUT_MS,
   REGISTRY_RETRY_DELAY_MS,
 } from '../limits/registry.ts'
-import type { FetchHeaders, FetchInit, FetchPort, FetchResponse } from '../ports.ts'
+import type { FetchHeaders, FetchInit, FetchPort, FetchResponse, MemoryPort } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readResponseBody, readStart } from './body.ts'
@@ -23,6 +23,8 @@ export interface CallContext {
   onRequest(): void
   /** Called for every body chunk; throws when the review's budget is spent. */
   onBytes(count: number): void
+  /** Absent where reviews share no memory limit, as on the command line. */
+  memory?: MemoryPort | undefined
   /** Fails calls to unresponsive repositories at once. Without it every call waits for its timeout. */
   breaker?: CircuitBreaker
   /** Tries of a call, the first included, unless the fetch has a number of its own. */

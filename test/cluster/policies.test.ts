@@ -1,4 +1,9 @@
-import { describe, expect, test } from 'vitest'
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import pLimit from 'p-limit'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { ordinaryIngress, UNIQUE_HOSTS } from '#test/fakes/listed-objects.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, exception, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -214,6 +219,49 @@ describeCluster('policies', () => {
         expect(stderr.split(reason).length - 1, stderr).toBeOneOf([1, 2])
         expect(stderr).not.toMatch(new RegExp(`sha256:.*${reason}`))
       }
+    })
+  })
+
+  describe('that list more Ingresses than one page holds', () => {
+    const ingress = (name: string, host = name) => ({
+      ...ordinaryIngress(host),
+      metadata: { name },
+    })
+
+    beforeAll(async () => {
+      const { plane, workspace, functions } = stage
+      const listed = await stage.namespace('listed')
+      await pLimit(8).map(Array.from({ length: 250 }), (_, at) =>
+        plane.api(
+          'POST',
+          '/apis/networking.k8s.io/v1/namespaces/listed/ingresses',
+          ingress(`app-${at}`),
+        ),
+      )
+      await listed.kubectl('create serviceaccount reader')
+      await listed.kubectl('create clusterrole ingresses --verb=list --resource=ingresses')
+      await listed.kubectl(
+        'create clusterrolebinding ingresses --clusterrole=ingresses --serviceaccount=listed:reader',
+      )
+      functions.env.API_TOKEN = (await listed.kubectl('create token reader')).stdout.trim()
+      const { clusters } = parse(readFileSync(path.join(workspace.folder, '.kube/config'), 'utf8'))
+      const api = { server: clusters[0].cluster.server, tokenEnv: 'API_TOKEN', caFile: 'ca.pem' }
+      const count =
+        'variables.others.filter(i, i.apiVersion == object.apiVersion && !has(i.metadata.managedFields)).size()'
+      const validations = UNIQUE_HOSTS.validations.map((each) => ({
+        ...each,
+        messageExpression: `'taken by one of ' + string(${count})`,
+      }))
+      const policy = validatingPolicy({ name: 'hosts' }, ['', ''], { ...UNIQUE_HOSTS, validations })
+      await stage.install({ policies: [stage.policy('signed'), policy], cluster: { api } })
+    })
+
+    test('deny a host of the last page, and admit a new one', async () => {
+      // The API server lists by name, so this one comes last.
+      expect(await ns.refusal('create -f -', ingress('copy', 'app-99'))).toContain(
+        'taken by one of 250',
+      )
+      await ns.kubectl('create -f -', ingress('new'))
     })
   })
 

@@ -105,7 +105,16 @@ function replyTo({ store, token }: State, request: IncomingMessage, url: URL): R
   const among = store.find(type, namespace && decodeURIComponent(namespace))
   if (name !== undefined) return objectNamed(decodeURIComponent(name), among, resource)
   const items = among.filter((object) => hasLabels(object, url.searchParams.get('labelSelector')))
-  return { status: 200, body: { apiVersion, kind: `${type.kind}List`, metadata: {}, items } }
+  const body = { apiVersion, kind: `${type.kind}List`, ...pageOf(items, url.searchParams) }
+  return { status: 200, body }
+}
+
+/** The items of a built-in kind come without their apiVersion and kind. */
+function pageOf(all: readonly JsonObject[], query: URLSearchParams) {
+  const from = Number(query.get('continue'))
+  const to = from + (Number(query.get('limit')) || all.length)
+  const items = all.slice(from, to).map(({ apiVersion: _, kind: __, ...item }) => item)
+  return { metadata: to < all.length ? { continue: `${to}` } : {}, items }
 }
 
 function objectNamed(name: string, among: readonly JsonObject[], resource: string): Reply {

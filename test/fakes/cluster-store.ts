@@ -22,6 +22,7 @@ export const RESOURCES: readonly Resource[] = [
     name: 'networkpolicies',
     namespaced: true,
   },
+  { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', name: 'ingresses', namespaced: true },
   {
     apiVersion: 'rbac.authorization.k8s.io/v1',
     kind: 'ClusterRole',

@@ -1,5 +1,6 @@
 import { toAdmissionRequest } from '#cli/http/submission.ts'
 import type { AdmissionRequest, UserInfo } from '#shared/admission/types.ts'
+import { toListItem } from '#shared/cluster/list.ts'
 import type {
   ClusterClient,
   ClusterSession,
@@ -100,7 +101,9 @@ export function getCluster(existing: readonly JsonObject[]): ClusterClient {
     namespace: async (name) => getNamespaceObject(existing, name),
     get: async (place, name) => found(existing, place, name) ?? null,
     async list(place, labels) {
-      const items = existing.filter((object) => isAt(object, place) && hasLabels(object, labels))
+      const items = existing
+        .filter((object) => isAt(object, place) && hasLabels(object, labels))
+        .map((object) => toListItem(object))
       const kind = textAt(items[0] ?? {}, 'kind') ?? ''
       return { apiVersion: place.apiVersion, kind: `${kind}List`, metadata: {}, items }
     },

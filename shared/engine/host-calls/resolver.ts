@@ -264,12 +264,12 @@ export class Resolver {
   }
 
   async #contextSession(): Promise<ContextSession> {
-    const { context, cluster, signal, now } = this.#options
+    const { context, cluster, signal, memory, now } = this.#options
     const [{ ContextSession }, ports] = await Promise.all([
       import('../../cluster/session.ts'),
       context(),
     ])
-    this.#context ??= new ContextSession({ ports, cluster, signal, now })
+    this.#context ??= new ContextSession({ ports, cluster, signal, memory, now })
     return this.#context
   }
 

@@ -4,6 +4,7 @@ import type { HostCall } from '../../cel/types.ts'
 import type { ContextPorts } from '../../cluster/types.ts'
 import type { JsonValue } from '../../json.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
+import type { MemoryPort } from '../../ports.ts'
 import type { RegistryClient, SessionSettings } from '../../registry/types.ts'
 import type { AttestedBlob, Attestor, Verifier } from '../../signature/types.ts'
 import type { Inconclusive } from './inconclusive.ts'
@@ -37,6 +38,7 @@ export interface ResolverOptions {
   request: AdmissionRequest | undefined
   signal: AbortSignal
   timeMs: number | undefined
+  memory: MemoryPort | undefined
   live: () => Promise<Live>
   /** Attestors built from expressions, cached across requests. */
   resolved: Cache<Attestor>

@@ -7,6 +7,7 @@ import { matchRequest, NAMESPACES } from '../../apiserver/match.ts'
 import { convertRequest } from '../../apiserver/review.ts'
 import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { resourceText } from '../../apiserver/status.ts'
+import { toListItem } from '../../cluster/list.ts'
 import type { ClusterSession, Collection } from '../../cluster/types.ts'
 import { createInstanceState, type InstanceState } from '../../engine/instance.ts'
 import { selectDemandingDigests } from '../../engine/kept-tags.ts'
@@ -193,7 +194,7 @@ function createLookups(cluster: ClusterState): ClusterSession {
         .filter((each) =>
           wanted.every(([key, value]) => fieldAt(each, 'metadata', 'labels', key) === value),
         )
-        .map((each) => getInVersion(served, each, catalog))
+        .map((each) => toListItem(getInVersion(served, each, catalog)))
       return {
         apiVersion: collection.apiVersion,
         kind: `${served.kind.gvk.kind}List`,

@@ -46,7 +46,7 @@ spec:
 
 const CONTEXT = `kind: Context
 spec:
-  resources: [{ apiVersion: v1, kind: ConfigMap, metadata: { name: limits }, data: { max: "1" } }]
+  resources: [{ apiVersion: v1, kind: ConfigMap, metadata: { name: limits, managedFields: [] }, data: { max: "1" } }]
   images: [{ image: "a.test/web:1", config: { os: linux } }]
 `
 
@@ -55,6 +55,12 @@ describe('the inputs of a test', () => {
     {
       name: 'a context gives resources',
       expression: 'resource.Get("v1", "configmaps", "default", "limits").data.max == "2"',
+      more: 'context: context.yaml',
+    },
+    {
+      name: 'a list has no managedFields, as at admission',
+      expression:
+        'resource.List("v1", "configmaps", "").items.all(c, has(c.metadata.managedFields))',
       more: 'context: context.yaml',
     },
     {

@@ -69,7 +69,8 @@ async function clientWith({
 }
 
 function contextOf(signal = new AbortController().signal, calls = MAX_CLUSTER_CALLS, bytes = 1e7) {
-  return new CallBudget(signal, { calls, bytes, code: 'CLUSTER_REFUSED', what: 'requests' }).context
+  return new CallBudget({ signal }, { calls, bytes, code: 'CLUSTER_REFUSED', what: 'requests' })
+    .context
 }
 
 async function session(changes: Changes = {}): Promise<ClusterSession> {
@@ -312,7 +313,7 @@ describe('the share of one review', () => {
 
   test('so many bytes and no more', async () => {
     const it = (await clientWith()).session(contextOf(undefined, 10, 100))
-    expect(await fault(it.list(inShop, {}))).toBe(
+    expect(await fault(it.get(inShop, 'policy-cm'))).toBe(
       'CLUSTER_REFUSED requests gave more than 100 bytes for one review',
     )
   })

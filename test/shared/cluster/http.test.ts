@@ -69,12 +69,15 @@ function send(call: Partial<HttpCall>, options: Partial<HttpOptions> = {}) {
     inNamespaces: false,
     ...options,
   })
-  const budget = new CallBudget(new AbortController().signal, {
-    calls: 20,
-    bytes: 1e7,
-    code: 'HTTP_REFUSED',
-    what: 'requests',
-  })
+  const budget = new CallBudget(
+    { signal: new AbortController().signal },
+    {
+      calls: 20,
+      bytes: 1e7,
+      code: 'HTTP_REFUSED',
+      what: 'requests',
+    },
+  )
   const whole = { method: 'GET' as const, url: `http://${plain}/a?secret=x`, headers: {}, ca: '' }
   return client.send({ ...whole, ...call }, budget.context)
 }

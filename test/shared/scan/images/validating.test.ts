@@ -81,6 +81,7 @@ const ROWS: Row[] = [
   ['also with no', [pod(), settings('no')], [checking(SETTING)], FAILED],
   ['a list is unknown', [pod()], [checking(NO_SERVICES)], UNKNOWN],
   ['unless the input is complete', [pod()], [checking(NO_SERVICES), namespace('prod'), object('ServiceAccount', 'default')], 'pass', { isComplete: true }],
+  ['listed items have their kind and no managedFields', [pod(), object('ConfigMap', 'settings', { metadata: { name: 'settings', managedFields: [] } })], [checking("resource.List('v1', 'configmaps', 'default').items.exists(c, c.kind == 'ConfigMap' && !has(c.metadata.managedFields))"), object('ServiceAccount', 'default')], 'pass', { isComplete: true }],
   ['an update that changes nothing it reads is skipped', [pod(HOST, {}, { labels: { a: 'b' } })], [checking('!has(object.spec.hostNetwork)')], 'skip', stored(pod(HOST))],
   ['an update without the stored object is checked', [pod(HOST)], [checking(NO_HOST)], FAILED, { operation: 'UPDATE' }],
   ['and unknown if it reads that', [pod()], [checking('object.spec == oldObject.spec')], UNKNOWN, { operation: 'UPDATE' }],

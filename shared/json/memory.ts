@@ -1,11 +1,11 @@
-import { REVIEW_COST_BYTES as COST } from '#shared/limits/review.ts'
+import { REVIEW_COST_BYTES as COST } from '../limits/review.ts'
 
 /**
- * The most memory that a review with this body takes once it is parsed, in bytes. The length alone
- * says little: a long string costs its own size, and as many bytes of `[[[]]]` cost ninety times that.
+ * The most memory that a JSON text and its parsed value take, in bytes. The length alone says
+ * little: a long string costs its own size, and as many bytes of `[[[]]]` cost ninety times that.
  */
 export function estimateMemory(text: string): number {
-  let bytes = COST.review + text.length * COST.character
+  let bytes = text.length * COST.character
   let hasIndexKey = false
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at)
