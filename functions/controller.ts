@@ -50,8 +50,8 @@ export function createController(embedded: Deployment, runtime: Platform): RunCo
     if (sequence !== undefined) run.sequence = sequence
     const client = await logIn(controller, platform, signal)
     const job = { deployment, cluster, controller, client, platform, signal, run }
-    if (controller.sync) await sync(job).catch(noteError(run, 'sync'))
-    if (controller.audit) await audit(job).catch(noteError(run, 'audit'))
+    const synced = controller.sync && (await sync(job).catch(noteError(run, 'sync')))
+    if (controller.audit && synced !== 'outdated') await audit(job).catch(noteError(run, 'audit'))
   }
 
   return async (cluster, signal) => {
@@ -65,7 +65,8 @@ export function createController(embedded: Deployment, runtime: Platform): RunCo
   }
 }
 
-async function sync(job: Job): Promise<void> {
+/** Gives `outdated` if the functions run a newer policy bundle than the job has. */
+async function sync(job: Job): Promise<'outdated' | undefined> {
   const { deployment, cluster, controller, client, platform, signal, run } = job
   const { hash, trustingFetch } = platform
   const { webhookTokenEnv } = controller
@@ -80,7 +81,12 @@ async function sync(job: Job): Promise<void> {
     hash,
     signal,
   }
-  const result = await syncCluster(deployment, cluster, client, { ...options, obeyPause: true })
+  const result = await syncCluster(deployment, cluster, client, {
+    ...options,
+    obeyPause: true,
+    keepNeeded: true,
+    sequence: run.sequence,
+  })
   const { status, paused: isPaused, error, rollback } = result
   // A paused cluster is still compared, so that a pause that was forgotten shows as drift.
   const compared = isPaused
@@ -94,6 +100,7 @@ async function sync(job: Job): Promise<void> {
   }
   run.warnings.push(...compared.warnings)
   if (error !== undefined) run.errors.push(`sync: ${error}`)
+  return result.isOutdated && 'outdated'
 }
 
 async function audit(job: Job): Promise<void> {

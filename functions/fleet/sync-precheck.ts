@@ -3,6 +3,7 @@ import { type Deployment, getClusterPolicies } from '#functions/deployment/deplo
 import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { formatProbeAnswer, PROBE_POD } from '#shared/admission/probe.ts'
+import { findProbeReports } from '#shared/admission/probe-report.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -21,6 +22,7 @@ import {
   listRouteProbes,
   type NamedPolicies,
 } from './deployment-check.ts'
+import { type Deployed, describeDeployed, refuseOlderBundle } from './sync-order.ts'
 
 export interface Precheck {
   deployment: Deployment
@@ -30,6 +32,14 @@ export interface Precheck {
   fetch: FetchPort
   hash: HashPort
   signal: AbortSignal
+  /** The sequence of the policy bundle that the policies are from. */
+  sequence?: number | undefined
+}
+
+export interface PrecheckResult {
+  warnings: string[]
+  /** What each function runs. Empty if they cannot be asked from here. */
+  deployed: Deployed[]
 }
 
 /** Without an image, so that no registry is asked. */
@@ -42,17 +52,25 @@ const POD = {
 
 /**
  * Checks that the functions at the configured endpoint answer, and have the cluster's policies.
- * Returns warnings. Throws `HTTP_UNAVAILABLE` or `CONFIG_INVALID` if webhooks must not be applied.
+ * Throws `HTTP_UNAVAILABLE`, `CONFIG_INVALID` or `POLICY_BUNDLE_REFUSED` if webhooks must not be
+ * applied.
  */
-export async function checkDeployment(check: Precheck): Promise<string[]> {
+export async function checkDeployment(check: Precheck): Promise<PrecheckResult> {
   const { bearer, mtls, cidrs, webhooks } = check.cluster
-  const unchecked = (why: string) => [`only the dry-run Pod can test the deployment: ${why}`]
+  const unchecked = (why: string) => ({
+    warnings: [`only the dry-run Pod can test the deployment: ${why}`],
+    deployed: [],
+  })
   if (bearer !== undefined || mtls !== undefined)
     return unchecked(
       'it answers none but the API server, which has the bearer token or certificate',
     )
   try {
-    return await checkPolicies(check)
+    const { names } = getClusterPolicies(check.deployment, check.cluster, check.hash)
+    const deployed = [await readDeployed(check, 'validate')]
+    if (names.ivpol.size + names.nivpol.size > 0) deployed.push(await readDeployed(check, 'mutate'))
+    refuseOlderBundle(check.sequence, deployed)
+    return { warnings: await checkPolicies(check, deployed), deployed }
   } catch (thrown) {
     // Such a deployment may rightly be out of this machine's reach.
     const isPrivate = cidrs !== undefined || Boolean(webhooks?.service)
@@ -62,13 +80,11 @@ export async function checkDeployment(check: Precheck): Promise<string[]> {
   }
 }
 
-async function checkPolicies(check: Precheck): Promise<string[]> {
+async function checkPolicies(check: Precheck, deployed: readonly Deployed[]): Promise<string[]> {
   const { deployment, cluster, hash } = check
   const { policySet, names } = getClusterPolicies(deployment, cluster, hash)
-  const deployed = [await getPolicySet(check, 'validate')]
-  if (names.ivpol.size + names.nivpol.size > 0) deployed.push(await getPolicySet(check, 'mutate'))
   for (const named of listRouteProbes(names)) await checkRoute(check, named)
-  const other = deployed.find((each) => each !== policySet)
+  const other = deployed.find((each) => each.policySet !== policySet)
   if (other === undefined) return []
   // The local config may say `evaluate` while the deployed one still denies.
   let isEvaluated = false
@@ -77,8 +93,13 @@ async function checkPolicies(check: Precheck): Promise<string[]> {
     isEvaluated ||= isEvaluatedAsStale(response)
     return response
   })
-  if (lacking?.length === 0)
-    return [`policy set ${other} is deployed, but these policies are ${policySet}: deploy them`]
+  if (lacking?.length === 0) {
+    const fix =
+      other.source === 'bundle'
+        ? 'publish them, or wait for the functions to refresh'
+        : 'deploy them'
+    return [`${describeDeployed(other)} is deployed, but these policies are ${policySet}: ${fix}`]
+  }
   const found =
     lacking === undefined
       ? 'the validate function did not report its policies'
@@ -108,14 +129,15 @@ class HttpStatusError extends Error {
   }
 }
 
-async function getPolicySet(check: Precheck, phase: Phase): Promise<string> {
+async function readDeployed(check: Precheck, phase: Phase): Promise<Deployed> {
   const { warnings, auditAnnotations } = await review(check, phase)
-  const start = formatProbeAnswer(
-    getWebhookPath(check.cluster.name, check.token, phase),
-    check.hash,
-  )
+  const path = getWebhookPath(check.cluster.name, check.token, phase)
+  const start = formatProbeAnswer(path, check.hash)
   const answer = warnings.find((warning) => warning.startsWith(start))
-  if (answer === start) return String(auditAnnotations[AUDIT_POLICY_SET])
+  if (answer === start) {
+    const [report] = findProbeReports([path], check.hash, warnings.join('\n'))
+    return report ?? { policySet: String(auditAnnotations[AUDIT_POLICY_SET]) }
+  }
   const why =
     answer === undefined
       ? 'is older than this command, so its webhooks cannot be tested: build and deploy'

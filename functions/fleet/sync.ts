@@ -1,5 +1,5 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
+import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { KubeClient } from '#shared/fleet/client.ts'
@@ -19,11 +19,13 @@ import {
   PAUSED_ANNOTATION,
 } from '#shared/fleet/sync/objects.ts'
 import { type Change, listChanges } from '#shared/fleet/sync/plan.ts'
-import { listNamespaces } from '#shared/fleet/sync/probe.ts'
+import { listNamespaces, readProbeReports } from '#shared/fleet/sync/probe.ts'
+import { findLosingPolicies } from '#shared/fleet/sync/removed.ts'
 import { type Rollback, rollOut } from '#shared/fleet/sync/roll-out.ts'
 import { type JsonObject, mapStrings } from '#shared/json.ts'
 import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
 import { wait } from '#shared/timeout.ts'
+import { type Deployed, explainMayBeNewer, refuseOlderBundle } from './sync-order.ts'
 import { checkDeployment } from './sync-precheck.ts'
 import {
   chooseCaBundle,
@@ -46,6 +48,13 @@ export interface SyncOptions {
   remove?: boolean
   /** Writes nothing to a paused cluster. The controller sets it; an operator's own run does not. */
   obeyPause?: boolean
+  /**
+   * Takes nothing from the webhooks while the functions may run newer policies. The controller sets
+   * it. An operator's own run only warns, since files may be synced before they are deployed.
+   */
+  keepNeeded?: boolean
+  /** The sequence of the policy bundle that the policies are from. */
+  sequence?: number | undefined
   /** Needed unless the applied webhooks have the newest one. */
   token?: string | undefined
   /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
@@ -69,6 +78,8 @@ export interface SyncResult {
   tested: boolean
   warnings: string[]
   error?: string
+  /** Present if the functions run a newer policy bundle than `sequence`. */
+  isOutdated?: true
   /** Present if writing or the dry-run Pod failed, so that a rollout should stop. */
   rollback?: Rollback
 }
@@ -85,7 +96,9 @@ export async function syncCluster(
   try {
     result.status = await run({ deployment, cluster, client, mask, result, ...options })
   } catch (thrown) {
-    result.error = toAdmissionError(thrown, 'syncing').message
+    const { code, message } = toAdmissionError(thrown, 'syncing')
+    result.error = message
+    if (code === 'POLICY_BUNDLE_REFUSED') result.isOutdated = true
   }
   const { changes, warnings, error } = result
   return {
@@ -132,19 +145,30 @@ async function run(context: Run): Promise<SyncResult['status']> {
   if (result.paused)
     result.warnings.push(`${PAUSED_ANNOTATION} is set, so the controller leaves this cluster alone`)
 
-  const { wanted, isTokenCurrent } = context.remove
-    ? { wanted: [], isTokenCurrent: true }
+  const { wanted, isTokenCurrent, deployed } = context.remove
+    ? { wanted: [], isTokenCurrent: true, deployed: [] }
     : await prepare(context, stored)
   const taken = wanted.find((each) => findObject(all, each) && !findObject(stored, each))
   if (taken !== undefined) throw nameTaken(taken)
   const isChanged = result.changes.push(...listChanges(stored.map(getContent), wanted)) > 0
-  if (mode !== 'apply') return isChanged || !isTokenCurrent ? 'drift' : 'unchanged'
+  if (mode !== 'apply') {
+    if (deployed.length > 0) warnOfLoss(context, stored, wanted, deployed)
+    return isChanged || !isTokenCurrent ? 'drift' : 'unchanged'
+  }
 
+  // Listed before any write, so that a missing right changes nothing.
+  const namespaces = context.remove ? [] : await listNamespaces(client)
+  // Even without a change, the controller must not go on to audit with an older bundle.
+  if (context.keepNeeded || (isChanged && !context.remove)) {
+    const reports =
+      deployed.length > 0 ? deployed : await readProbeReports(stored, { client, hash, namespaces })
+    refuseOlderBundle(context.sequence, reports)
+    if (warnOfLoss(context, stored, wanted, reports) && context.keepNeeded) return 'drift'
+  }
   const outcome = await rollOut(stored, wanted, {
     client,
     hash,
-    // Listed before any write, so that a missing right changes nothing.
-    namespaces: context.remove ? [] : await listNamespaces(client),
+    namespaces,
     settle: () => wait(settleMs, signal),
     read: async () => findInstallation(await listAdmissionObjects(client), identity).own,
   })
@@ -156,6 +180,26 @@ async function run(context: Run): Promise<SyncResult['status']> {
   result.tested = !context.remove && outcome.untested.length === 0
   if (!isTokenCurrent) return 'drift'
   return isChanged ? 'synced' : 'unchanged'
+}
+
+/** Warns, and returns true, if the wanted webhooks take from policies that the functions may enforce. */
+function warnOfLoss(
+  { deployment, cluster, hash, sequence, keepNeeded, result }: Run,
+  stored: readonly JsonObject[],
+  wanted: readonly JsonObject[],
+  deployed: readonly Deployed[],
+): boolean {
+  const { policySet } = getClusterPolicies(deployment, cluster, hash)
+  const why = explainMayBeNewer({ policySet, sequence }, deployed)
+  const losing = why === undefined ? [] : findLosingPolicies(stored.map(getContent), wanted)
+  if (losing.length === 0) return false
+  const loss = `the new webhooks enforce less for ${losing.join(', ')}, and ${why}`
+  result.warnings.push(
+    keepNeeded
+      ? `nothing was written, because ${loss}: if the change is meant, run \`countersign sync\``
+      : `${loss}: if these files are outdated, sync the current ones`,
+  )
+  return true
 }
 
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
@@ -180,19 +224,27 @@ async function prepare(context: Run, stored: readonly JsonObject[]) {
   result.warnings.push(...warnings)
   const unstated = findUnstatedChoices(stored, wanted, cluster.webhooks ?? {})
   if (unstated.length > 0) throw new AdmissionError('CONFIG_INVALID', unstated.join('; '))
-  if (chosen !== undefined && mode !== 'check') await precheck(context, token, caBundle)
-  return { wanted, isTokenCurrent: chosen?.isSuperseded === false }
+  const deployed =
+    chosen === undefined || mode === 'check' ? [] : await precheck(context, token, caBundle)
+  return { wanted, isTokenCurrent: chosen?.isSuperseded === false, deployed }
 }
 
-async function precheck(context: Run, token: string, caBundle: string | undefined): Promise<void> {
+async function precheck(
+  context: Run,
+  token: string,
+  caBundle: string | undefined,
+): Promise<Deployed[]> {
   const { trustingFetch, result, mode } = context
   const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
   const fetch = ca && trustingFetch ? await trustingFetch(fromUtf8(ca)) : context.fetch
   try {
-    result.warnings.push(...(await checkDeployment({ ...context, token, fetch })))
+    const { warnings, deployed } = await checkDeployment({ ...context, token, fetch })
+    result.warnings.push(...warnings)
+    return deployed
   } catch (thrown) {
     // A change is previewed before it is deployed.
     if (mode !== 'dry-run' || !(thrown instanceof AdmissionError)) throw thrown
     result.warnings.push(`a sync would stop: ${thrown.message}`)
+    return []
   }
 }

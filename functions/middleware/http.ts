@@ -43,6 +43,8 @@ export interface Bindings {
   refused?: AdmissionError | undefined
   /** Set if no policy bundle has been loaded, so that the embedded policies stand in for it. */
   isFallback?: boolean | undefined
+  /** The sequence of the policy bundle whose policies answer this request. */
+  sequence?: number | undefined
   /** Set if `/readyz` should fail, to the reason. */
   notReady?: string | undefined
   /** Registers background work with the runtime. If absent, the work runs detached. */

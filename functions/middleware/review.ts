@@ -5,7 +5,7 @@ import {
   type Deployment,
   getClusterPolicies,
 } from '#functions/deployment/deployment.ts'
-import { formatProbeAnswer, PROBE_POD } from '#shared/admission/probe.ts'
+import { PROBE_POD } from '#shared/admission/probe.ts'
 import { errorDecision, type Phase, toReview } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
@@ -25,10 +25,12 @@ import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
 import { type Bindings, type Env, jsonReply, respond, textReply } from './http.ts'
 import type { LogVariables, Outcome } from './log.ts'
+import type { AnswerProbe } from './probe.ts'
 import type { StaleUrl } from './stale-webhook.ts'
 
 /** The audit annotation on every response: a hash prefix of the policies and exceptions in force. */
 export const AUDIT_POLICY_SET = 'image-policy-set'
+const loadProbe = lazy(() => import('./probe.ts'))
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
 
 export interface ReviewOptions {
@@ -47,7 +49,7 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   policySet: string
   phase: Phase
   /** Set for the dry run with which `countersign sync` tests the webhooks. */
-  probeAnswer?: string
+  answerProbe?: AnswerProbe
 }
 
 type ReviewContext = Context<Env<ReviewVariables>>
@@ -81,8 +83,11 @@ export function review(
     c.set('policySet', granted.policySet)
     if ('request' in parsed) {
       c.set('request', parsed.request)
-      if (parsed.request.name === PROBE_POD && parsed.request.dryRun)
-        c.set('probeAnswer', formatProbeAnswer(c.req.path, hash))
+      if (parsed.request.name === PROBE_POD && parsed.request.dryRun) {
+        const { prepareProbeAnswer } = await loadProbe()
+        const about = { phase, policySet: granted.policySet }
+        c.set('answerProbe', prepareProbeAnswer(c.req.path, about, c.env, hash))
+      }
       const unknown = policies.filter((name) => !granted.names[scope].has(name))
       c.set('unknownPolicies', unknown)
       const url = { scope, policies, hashes, hasUnknownPolicies: unknown.length > 0 }
@@ -273,14 +278,11 @@ export function respondWithReview(
 
 /** The answer comes first, where no limit on warnings cuts it, and says what kept the policies from running. */
 function withProbeAnswer(c: ReviewContext, decision: EngineDecision, error?: AdmissionError) {
-  const answer = c.get('probeAnswer')
+  const answer = c.get('answerProbe')
   if (answer === undefined) return decision
   const unknown = c.get('call').stale ? undefined : c.get('unknownPolicies')[0]
   const problem = error?.code ?? (unknown && `policy ${unknown} is not deployed`)
-  return {
-    ...decision,
-    warnings: [problem ? `${answer}: ${problem}` : answer, ...decision.warnings],
-  }
+  return { ...decision, warnings: [...answer(problem), ...decision.warnings] }
 }
 
 function respondToUid(

@@ -9,6 +9,10 @@ import type { Webhook } from './types.ts'
 import { areShadowed, wantsVersion } from './versions.ts'
 import { matchesWorkload } from './workloads.ts'
 
+/** A generated webhook, or one that was read from a cluster. */
+type Needed = Omit<WebhookReach, 'matchConditions' | 'isReinvoked'> &
+  Pick<Webhook, 'matchConditions' | 'reinvocationPolicy'>
+
 /** The differences between the applied webhooks and the one that a policy needs. */
 export interface WebhookGaps {
   /** Why some requests do not reach the policy. */
@@ -22,7 +26,7 @@ export interface WebhookGaps {
  * broader webhooks make no difference. Match conditions are compared as text, so one that is not
  * known to be harmless is reported.
  */
-export function findGaps(needed: Webhook, applied: readonly WebhookReach[]): WebhookGaps {
+export function findGaps(needed: Needed, applied: readonly WebhookReach[]): WebhookGaps {
   const enforcing = applied.filter((each) => !keepsDigestsOnly(each))
   if (enforcing.length === 0) return { unsent: ['there is no webhook'], weaker: [] }
   const lacking: ResourceRule[] = []
@@ -74,7 +78,7 @@ function rulesText(rules: readonly ResourceRule[]): string {
   return [...byResource].map(([name, all]) => `${[...all].join(' and ')} of ${name}`).join(', ')
 }
 
-function unsentBy(applied: WebhookReach, needed: Webhook, rule: ResourceRule): string[] {
+function unsentBy(applied: WebhookReach, needed: Needed, rule: ResourceRule): string[] {
   const selectors = (['namespaceSelector', 'objectSelector'] as const).flatMap((field) =>
     findNarrowingTerms(applied[field], needed[field], field).map(
       (term) => `${field} requires ${term}`,
@@ -83,7 +87,7 @@ function unsentBy(applied: WebhookReach, needed: Webhook, rule: ResourceRule): s
   return [...selectors, ...unconverted(applied, needed, rule), ...skipping(applied, needed, rule)]
 }
 
-function unconverted(applied: WebhookReach, needed: Webhook, rule: ResourceRule): string[] {
+function unconverted(applied: WebhookReach, needed: Needed, rule: ResourceRule): string[] {
   if (needed.matchPolicy === 'Exact' || !wantsVersion(rule)) return []
   if (applied.matchPolicy === 'Exact') return ['matchPolicy is Exact']
   return areShadowed(needed.rules.filter(mayHaveVersions), applied.rules.filter(mayHaveVersions))
@@ -102,7 +106,7 @@ function mayHaveVersions({ apiGroups, resources }: ResourceRule): boolean {
   )
 }
 
-function skipping(applied: WebhookReach, needed: Webhook, rule: ResourceRule): string[] {
+function skipping(applied: WebhookReach, needed: Needed, rule: ResourceRule): string[] {
   const { matchConditions: own = [] } = needed
   const mayBeSkipped = own.flatMap((condition) => ownedWorkloads(condition) ?? [])
   return applied.matchConditions.flatMap((condition) => {
@@ -116,7 +120,7 @@ function skipping(applied: WebhookReach, needed: Webhook, rule: ResourceRule): s
   })
 }
 
-function weakerIn(applied: WebhookReach, needed: Webhook): string[] {
+function weakerIn(applied: WebhookReach, needed: Needed): string[] {
   const { failurePolicy, timeoutSeconds, isReinvoked } = applied
   return [
     failurePolicy === 'Ignore' &&

@@ -1,14 +1,20 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { PROBE_POD } from '#shared/admission/probe.ts'
 import { blocksOf, readPage } from '#test/docs/pages.ts'
+import { startObjects } from '#test/fakes/object-store.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { recordsOf } from '#test/fakes/served.ts'
+import { newKey } from '#test/functions/policy-bundle/setup.ts'
 import { pod } from './parts/objects.ts'
 import { freePort } from './parts/ports.ts'
 import { isMissing } from './parts/programs.ts'
+import type { Setup } from './parts/project.ts'
 import { installReportCrd } from './parts/reports.ts'
 import { BUILT, serverFile } from './parts/serve.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { validatingPolicy } from './parts/validating.ts'
 import { succeeded } from './parts/workspace.ts'
 
 const VALIDATE = 'validatingwebhookconfiguration validate.countersign.dev'
@@ -20,10 +26,14 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
   let variables: string[]
 
   /** Writes the config with these tasks, and applies their RBAC as the manual does. */
-  async function configure(tasks: object, more = {}): Promise<void> {
+  async function configure(tasks: object, more = {}, setup: Partial<Setup> = {}): Promise<void> {
     const { server } = JSON.parse(read('.kube/config')).clusters[0].cluster
     const controller = { server, caFile: 'ca.pem', tokenEnv: 'KUBE_TOKEN', ...tasks }
-    stage.project.write({ policies: [stage.policy('signed')], cluster: { controller, ...more } })
+    stage.project.write({
+      policies: [stage.policy('signed')],
+      cluster: { controller, ...more },
+      ...setup,
+    })
     succeeded(
       await stage.project.shell(
         MANUAL.find((text) => text.includes('countersign rbac')) ?? 'false',
@@ -127,4 +137,41 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
       expect(await ended).toMatchObject({ code: 0, stderr: '' })
     },
   )
+
+  test('does not sync to an older policy bundle than the functions run', async () => {
+    const store = await startObjects()
+    onTestFinished(() => store.close())
+    const { privateKey, pem } = newKey()
+    stage.workspace.write('policies.pub', pem)
+    stage.workspace.write('policies.key', `${privateKey.export({ type: 'pkcs8', format: 'pem' })}`)
+    const policyBundle = { url: `${store.url}/policies/prod.json`, key: { file: 'policies.pub' } }
+    const tasks = { sync: true, webhookTokenEnv: 'WEBHOOK_TOKEN' }
+    async function publish(sequence: number, ...more: object[]): Promise<void> {
+      await configure(tasks, {}, { policies: [stage.policy('signed'), ...more], policyBundle })
+      await stage.project.countersign(
+        `bundle --key policies.key --sequence ${sequence} --out b.json`,
+      )
+      store.put('/policies/prod.json', read('b.json'))
+    }
+    const isSent = async () => (await kubectl(`get ${VALIDATE} -o yaml`)).includes('services')
+
+    const resources = ['pods', 'services']
+    await publish(2, validatingPolicy({ name: 'a' }, ['true', 'a'], {}, { resources }))
+    await stage.project.deploy()
+    expect(await runOnce()).toMatchObject({ code: 0, sequence: 2, errors: [] })
+    const probe = pod(images.signed.pinned, { name: PROBE_POD })
+    const { stderr } = await ns.kubectl('create --dry-run=server -f -', probe)
+    expect(stderr.match(/countersign answered/g)).toHaveLength(3)
+    expect(stderr.match(/phase=\w+(?=.* sequence=2)/g)).toEqual(['phase=mutate', 'phase=validate'])
+    await publish(1)
+    const refused = { code: 2, errors: [expect.stringContaining('the functions run bundle 2')] }
+    expect(await runOnce()).toMatchObject(refused)
+    // With this, the controller can ask the functions only through the API server.
+    await configure(tasks, { bearer: [hashOf('secret')] }, { policyBundle })
+    expect(await runOnce()).toMatchObject(refused)
+    expect(await isSent()).toBe(true)
+    await publish(3)
+    expect(await runOnce()).toMatchObject({ code: 0, sequence: 3, errors: [] })
+    expect(await isSent()).toBe(false)
+  })
 })

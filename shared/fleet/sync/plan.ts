@@ -132,7 +132,7 @@ function replaces(webhook: JsonObject, old: JsonObject): boolean {
 }
 
 /** The scope, the phase and the policy names in a webhook's URL. */
-function getRoute(webhook: JsonObject): string[] {
+export function getRoute(webhook: JsonObject): string[] {
   const segments = parseWebhookUrl(webhook)?.path.split('/').slice(4) ?? []
   return segments.filter((segment) => !segment.endsWith(URL_HASH_SUFFIX))
 }

@@ -1,4 +1,5 @@
 import { formatProbeAnswer, PROBE_POD } from '../../admission/probe.ts'
+import { findProbeReports, type ProbeReport } from '../../admission/probe-report.ts'
 import { getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { JsonObject } from '../../json.ts'
@@ -55,17 +56,14 @@ export async function probeWebhooks(
   options: ProbeOptions,
 ): Promise<string[]> {
   const { namespaces } = options
-  let user: ReturnType<typeof readUser> | undefined
-  const getUser = () => (user ??= readUser(options.client))
+  const getUser = readUserOnce(options.client)
   const untested: string[] = []
   for (const group of GROUPS) {
     const webhooks = stored
       .flatMap(getWebhooks)
       .filter((webhook) => isInGroup(parseWebhookUrl(webhook), group))
     if (webhooks.length === 0) continue
-    const forPods = webhooks
-      .map(readReach)
-      .filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
+    const forPods = selectForPods(webhooks)
     const pods = () => generatePods(forPods, namespaces, getUser)
     if (await expectAnswer({ group, pods, stored }, options)) continue
     untested.push(
@@ -73,6 +71,34 @@ export async function probeWebhooks(
     )
   }
   return untested
+}
+
+/**
+ * Asks the functions what they run, by a dry-run Pod through the stored webhooks. A webhook that
+ * denies the Pod reports too. Empty if no Pod brings a report of the validate function.
+ */
+export async function readProbeReports(
+  stored: readonly JsonObject[],
+  { client, hash, namespaces }: Omit<ProbeOptions, 'settle'>,
+): Promise<ProbeReport[]> {
+  const validating = stored
+    .flatMap(getWebhooks)
+    .filter((webhook) => parseWebhookUrl(webhook)?.phase === 'validate')
+  const paths = listUrls(stored).map(({ path }) => path)
+  const pods = generatePods(selectForPods(validating), namespaces, readUserOnce(client))
+  let refusals = 0
+  for await (const pod of pods) {
+    const { warnings, refusal } = await createAsDryRun(pod, client)
+    const reports = findProbeReports(paths, hash, warnings)
+    if (reports.some(({ phase }) => phase === 'validate')) return reports
+    if (refusal === undefined || (!refusal.includes(NOT_ALLOWED) && ++refusals === MAX_REFUSALS))
+      break
+  }
+  return []
+}
+
+function selectForPods(webhooks: readonly JsonObject[]): WebhookReach[] {
+  return webhooks.map(readReach).filter(({ rules }) => matchesWorkload(rules, PODS, ['CREATE']))
 }
 
 interface Namespace {
@@ -88,6 +114,11 @@ export async function listNamespaces(client: KubeClient): Promise<Namespace[]> {
     { fieldSelector: 'status.phase=Active', metadataOnly: true },
   )
   return all.toSorted((a, b) => Number(b.name === 'default') - Number(a.name === 'default'))
+}
+
+function readUserOnce(client: KubeClient): () => Promise<JsonObject | undefined> {
+  let user: ReturnType<typeof readUser> | undefined
+  return () => (user ??= readUser(client))
 }
 
 /** Who the API server takes us for, which every user may ask. Undefined before Kubernetes 1.28. */
@@ -176,16 +207,7 @@ async function sendPod(
   { group, stored }: Probe,
   { client, hash }: ProbeOptions,
 ): Promise<{ text: string; mayBeNamespace?: boolean } | undefined> {
-  const namespace = stringAt(pod, 'metadata', 'namespace')
-  const { warnings, refusal } = await client
-    .create({ apiVersion: 'v1', resource: 'pods', namespace }, pod, { dryRun: true })
-    .then(
-      ({ warnings }) => ({ warnings, refusal: undefined }),
-      (thrown: unknown) => {
-        if (!(thrown instanceof KubeStatusError)) throw thrown
-        return { warnings: thrown.warnings, refusal: thrown.message }
-      },
-    )
+  const { warnings, refusal } = await createAsDryRun(pod, client)
   const isOurFailure = stored
     .flatMap(getWebhooks)
     .some(({ name }) => refusal?.includes(`failed calling webhook "${name}"`))
@@ -204,5 +226,20 @@ async function sendPod(
     }
   return {
     text: 'was admitted without an answer from the functions, so the API server cannot reach them and fails open: see its log, or run `countersign doctor`',
+  }
+}
+
+async function createAsDryRun(
+  pod: JsonObject,
+  client: KubeClient,
+): Promise<{ warnings: string; refusal?: string }> {
+  const namespace = stringAt(pod, 'metadata', 'namespace')
+  try {
+    return await client.create({ apiVersion: 'v1', resource: 'pods', namespace }, pod, {
+      dryRun: true,
+    })
+  } catch (thrown) {
+    if (!(thrown instanceof KubeStatusError)) throw thrown
+    return { warnings: thrown.warnings, refusal: thrown.message }
   }
 }

@@ -86,6 +86,18 @@ describe('the answer of the functions to the test Pod', () => {
     const { allowed, warnings = ['none'] } = JSON.parse(await answer.text()).response
     expect([allowed, warnings[0]]).toEqual([false, expect.stringMatching(warning)])
   })
+
+  test.each<[string, Told]>([
+    ['build', {}],
+    ['none', { refused: new AdmissionError('POLICY_BUNDLE_UNAVAILABLE', ''), isFallback: true }],
+  ])('can report the source of the policies as %s', async (source, told) => {
+    const { post } = await deploy()
+    const body = JSON.stringify(review({ name: PROBE_POD, dryRun: true }))
+    const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate`, body, told)
+    expect(JSON.parse(await answer.text()).response.warnings[1]).toMatch(
+      new RegExp(`^countersign reports .* source=${source}$`),
+    )
+  })
 })
 
 describe('the check of the deployment', () => {
@@ -149,7 +161,7 @@ describe('the check of the deployment', () => {
       hash: nodeHash,
       signal: new AbortController().signal,
     }).then(
-      (warnings) => `ok: ${warnings.join()}`,
+      ({ warnings }) => `ok: ${warnings.join()}`,
       (error: Error) => error.message,
     )
     expect(outcome).toMatch(expected)

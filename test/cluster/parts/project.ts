@@ -17,6 +17,7 @@ const CLI = path.resolve(
 export interface Setup {
   policies: readonly object[]
   staleWebhooks?: 'evaluate'
+  policyBundle?: object
   /** Members of `outcomes` in the config. */
   outcomes?: object
   /** `events` in the config. */
@@ -61,10 +62,19 @@ export function createProject(
       })
     },
 
-    write({ policies, staleWebhooks, outcomes, events, registries, cluster }: Setup): void {
+    write({
+      policies,
+      staleWebhooks,
+      policyBundle,
+      outcomes,
+      events,
+      registries,
+      cluster,
+    }: Setup): void {
       const config = {
         policies: 'policies',
         staleWebhooks,
+        policyBundle,
         endpoint: functions.url,
         outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] }, ...outcomes },
         events,

@@ -1,0 +1,58 @@
+import type { HashPort } from '../ports.ts'
+import { hashProbePath } from './probe.ts'
+
+/**
+ * What a function runs, as it tells the dry-run Pod in a second warning. The format is in
+ * docs/reference/formats.md#the-dry-run-pod.
+ */
+export interface ProbeReport {
+  /** `mutate` or `validate`. */
+  phase: string
+  /** The version of Countersign. */
+  version: string
+  /** The hash of the cluster's policies and exceptions. */
+  policySet: string
+  /** `build`, `bundle`, `fallback` or `none`. Later versions may add others. */
+  source: string
+  /** The sequence of the policy bundle in use. */
+  sequence?: number | undefined
+}
+
+/** Writes the warning for a request with this path. */
+export function formatProbeReport(path: string, hash: HashPort, report: ProbeReport): string {
+  const fields = Object.entries(report).filter(([, value]) => value !== undefined)
+  return [getStart(path, hash), ...fields.map((field) => field.join('='))].join(' ')
+}
+
+/**
+ * Finds the reports to webhooks with these paths in `Warning` headers, or in warnings on lines of
+ * their own. Older functions send none, and instances that differ send one each.
+ */
+export function findProbeReports(
+  paths: readonly string[],
+  hash: HashPort,
+  warnings: string,
+): ProbeReport[] {
+  return [...new Set(paths.map((path) => getStart(path, hash)))]
+    .flatMap((start) => [...warnings.matchAll(new RegExp(`${start} ([^"\n]*)`, 'g'))])
+    .flatMap(([, fields = '']) => parseFields(fields) ?? [])
+}
+
+const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
+
+function parseFields(text: string): ProbeReport | undefined {
+  const fields = new Map([...text.matchAll(/(\S+?)=(\S*)/g)].map(([, key, value]) => [key, value]))
+  const [phase, version, policySet, source, sequence] = FIELDS.map((key) => fields.get(key))
+  if (!phase || !version || !policySet || !source) return undefined
+  const report = { phase, version, policySet, source }
+  if (sequence === undefined) return report
+  return /^\d+$/.test(sequence) ? { ...report, sequence: Number(sequence) } : undefined
+}
+
+/**
+ * Only `/v1/<cluster>/<token>` is hashed, so that all webhooks of a function say the same. The API
+ * server passes equal warnings on once, and drops all warnings past 4,096 characters.
+ */
+function getStart(path: string, hash: HashPort): string {
+  return `countersign reports ${hashProbePath(path.split('/', 4).join('/'), hash)}`
+}
