@@ -1,7 +1,8 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
-import type { ClusterClient, ClusterSession } from '../../cluster/types.ts'
+import { Cache } from '../../cache.ts'
+import type { ClusterClient, ClusterSession, JsonRecord } from '../../cluster/types.ts'
 import { AdmissionError } from '../../errors.ts'
-import type { JsonObject } from '../../json.ts'
+import { type JsonObject, stringifyJson } from '../../json.ts'
 import { labelsIn, matchesNamespace } from '../../policy/selector.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '../../webhook/selectors.ts'
 import { getObject, getString } from '../fields.ts'
@@ -9,6 +10,9 @@ import { toCreateRequest } from './pod.ts'
 import type { AuditedCluster } from './policies.ts'
 import type { PodFinding } from './report.ts'
 import type { ObjectSource } from './resources.ts'
+
+/** Lists that the objects of one audit share: those of the whole cluster, and of a few namespaces. */
+const MAX_SHARED_LISTS = 16
 
 /** Why Pods are not judged. */
 export type Exclusion = Pick<PodFinding, 'type' | 'message' | 'isBreakGlass'>
@@ -68,6 +72,7 @@ export class Namespaces {
   toClient(api: ClusterClient | undefined): ClusterClient {
     const namespace: ClusterSession['namespace'] = async (name) =>
       this.#objects.get(name) ?? refuse(this.#whyMissing())
+    const share = shareLists()
     return {
       session: (context) => {
         const open = () =>
@@ -80,7 +85,8 @@ export class Namespaces {
         return {
           namespace,
           get: async (...call) => open().get(...call),
-          list: async (...call) => open().list(...call),
+          list: (...call) =>
+            share(stringifyJson([{ ...call[0] }, call[1]]), async () => open().list(...call)),
           resourceOf: async (...call) => open().resourceOf(...call),
         }
       },
@@ -96,6 +102,24 @@ export class Namespaces {
 
 function toRequestIn(namespace: string): AdmissionRequest {
   return toCreateRequest({ name: '', namespace, object: {}, containers: [] }, [])
+}
+
+/**
+ * Reads each list once. Otherwise a policy for unique hosts would list all Ingresses for each of
+ * them. After a transient error, the next object asks again.
+ */
+function shareLists() {
+  const lists = new Cache<Promise<JsonRecord>>(MAX_SHARED_LISTS)
+  return (key: string, read: () => Promise<JsonRecord>): Promise<JsonRecord> => {
+    const list =
+      lists.get(key, 0) ??
+      read().catch((thrown: unknown) => {
+        if (!(thrown instanceof AdmissionError) || thrown.transient) lists.delete(key)
+        throw thrown
+      })
+    lists.set(key, list, Number.POSITIVE_INFINITY)
+    return list
+  }
 }
 
 function refuse(message: string): never {

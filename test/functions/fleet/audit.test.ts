@@ -10,6 +10,7 @@ import { readPod } from '#shared/fleet/audit/pod.ts'
 import { createPodKey } from '#shared/fleet/audit/reads.ts'
 import { KubeClient, type KubeTransport } from '#shared/fleet/client.ts'
 import type { JsonObject } from '#shared/json.ts'
+import type { FetchPort } from '#shared/ports.ts'
 import { runningPod, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
@@ -59,6 +60,7 @@ async function audit(
     policy = policyText(world.keys),
     own = [] as object[],
     signal = new AbortController().signal,
+    fetch = globalThis.fetch as FetchPort,
   } = {},
 ) {
   const clusters = apis.map((_, at) => ({ name: `prod-${at}`, ...own[at] }))
@@ -68,7 +70,13 @@ async function audit(
     cluster,
     connect: async () => new KubeClient(apis[at]!, signal),
   }))
-  const platform = { env: {}, log: () => undefined, hash: nodeHash, maxBodyBytes: 0 }
+  const platform = {
+    env: { API: 'token' },
+    fetch,
+    log: () => undefined,
+    hash: nodeHash,
+    maxBodyBytes: 0,
+  }
   const report = await auditClusters(deployment, targets, { platform, signal })
   const failing = report.clusters.map(({ workloads }) =>
     workloads.flatMap(({ findings }) => findings.flatMap(({ pods }) => pods)).join(),
@@ -116,6 +124,25 @@ test.each([
   const own = apis.map(() => ({ api: { server: 'https://api.shop.test', tokenEnv: 'API' } }))
   const { failing } = await audit(apis, { policy: policyText(world.keys, { spec }), own })
   expect(failing).toEqual(['web-1,web-3', '', 'web-1,web-3'])
+})
+
+test('a list that a policy reads for every Pod is read once for each cluster', async () => {
+  const validations = `    - expression: "resource.List('v1', 'services', '').items.exists(s, s.metadata.name == request.name)"`
+  const asked: string[] = []
+  const fetch: FetchPort = async (url, init) => {
+    const { hostname, pathname } = new URL(url)
+    if (pathname !== '/api/v1/services') return globalThis.fetch(url, init)
+    asked.push(hostname)
+    return Response.json({ items: [{ metadata: { name: hostname.replace('.test', '') } }] })
+  }
+  const own = ['web-0', 'web-2'].map((name) => ({
+    api: { server: `https://${name}.test`, tokenEnv: 'API' },
+  }))
+  const spec = '  validationConfigurations: {required: false}'
+  const policy = policyText(world.keys, { spec, validations })
+  const { failing } = await audit([createApi(), createApi()], { policy, own, fetch })
+  expect(failing).toEqual(['web-1,web-2,web-3', 'web-0,web-1,web-3'])
+  expect(asked.sort()).toEqual(['web-0.test', 'web-2.test'])
 })
 
 test('everything is listed before anything is verified, and owners by their metadata', async () => {
