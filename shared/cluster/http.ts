@@ -1,13 +1,21 @@
 import { fromUtf8 } from '../bytes.ts'
 import { withDoubles } from '../cel/doubles.ts'
 import { AdmissionError } from '../errors.ts'
-import { decodeJson, goJson, isJsonObject, type JsonValue, setOwn } from '../json.ts'
+import { measureMemory } from '../json/measure.ts'
+import {
+  decodeJson,
+  estimateMemory,
+  goJson,
+  isJsonObject,
+  type JsonValue,
+  setOwn,
+} from '../json.ts'
 import {
   MAX_HTTP_ANSWER_BYTES,
   MAX_HTTP_HEADER_CHARS,
   MAX_HTTP_HEADERS,
 } from '../limits/cluster.ts'
-import { MAX_DOCUMENT_VALUES } from '../limits/registry.ts'
+import { MIB } from '../limits/units.ts'
 import type { FetchPort, TrustingFetch } from '../ports.ts'
 import { type CallContext, createGuardedFetch, type GuardedRequest } from '../registry/fetch.ts'
 import { asHttpError } from './errors.ts'
@@ -16,6 +24,9 @@ import type { HttpCall, HttpClient, JsonRecord } from './types.ts'
 
 /** One request of a policy without an answer, milliseconds. */
 const HTTP_CALL_TIMEOUT_MS = 5000
+
+/** The memory for parsing one response, bytes: ordinary JSON of the largest size takes half. */
+const MAX_HTTP_MEMORY_BYTES = 32 * MIB
 
 export interface HttpOptions {
   fetch: FetchPort
@@ -79,7 +90,16 @@ async function send(
     callTimeoutMs: options.callTimeoutMs ?? HTTP_CALL_TIMEOUT_MS,
   })
   const { status, body } = await guarded({ url, ...contentOf(call) }, context)
-  return answerOf(status, body)
+  const mostBytes = estimateMemory(new TextDecoder().decode(body))
+  if (mostBytes > MAX_HTTP_MEMORY_BYTES) {
+    refuse(
+      `parsing the response would exceed the limit of ${MAX_HTTP_MEMORY_BYTES / MIB} MiB of memory`,
+    )
+  }
+  const reservation = await context.memory?.reserve(mostBytes)
+  const answer = answerOf(status, body)
+  reservation?.shrink(measureMemory(answer))
+  return answer
 }
 
 function checkedUrl(text: string, origins: ReadonlySet<string>): URL {
@@ -144,7 +164,7 @@ function answerOf(status: number, bytes: Uint8Array): JsonValue {
 
 function jsonIn(bytes: Uint8Array): JsonValue | undefined {
   try {
-    return decodeJson(bytes, { maxValues: MAX_DOCUMENT_VALUES })
+    return decodeJson(bytes)
   } catch (thrown) {
     if (thrown instanceof AdmissionError) return undefined
     throw thrown

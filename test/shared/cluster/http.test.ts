@@ -123,6 +123,19 @@ describe('answers, in the shape of Kyverno', () => {
     expect(await send({})).toEqual(expected)
   })
 
+  test('a list of 150,000 values is JSON, and no text', async () => {
+    const blocked = Array.from({ length: 150_000 }, () => 'a')
+    answer = json({ blocked })
+    expect(await send({})).toHaveProperty('blocked.length', 150_000)
+  })
+
+  test('JSON that takes too much memory is an error, and no text', async () => {
+    answer = json({ blocked: Array.from({ length: 300_000 }, () => []) })
+    expect(await fault(send({}))).toBe(
+      'HTTP_REFUSED parsing the response would exceed the limit of 32 MiB of memory',
+    )
+  })
+
   test('a POST sends JSON', async () => {
     let type: string | undefined
     answer = (request, response) => {
