@@ -128,6 +128,25 @@ describe('a list', () => {
     expect(await (await serve(saying(`string(${count})`)))()).toBe('Policy rule failed: 10000')
   })
 
+  test.each([
+    [
+      'an expression that costs over 100 for each of 10,000 items is an error',
+      'A && B && C && D',
+      'cost limit exceeded',
+    ],
+    [
+      'its parts fit as variables',
+      'variables.a && variables.b && variables.c && variables.d',
+      'admitted',
+    ],
+  ])('%s', async (_, expression, said) => {
+    const part = `resource.List('networking.k8s.io/v1', 'ingresses', '').items.all(i,
+      i.spec.rules.all(r, r.http.paths.all(p, r.host + p.path != object.spec.rules[0].host + '/')))`
+    const variables = ['a', 'b', 'c', 'd'].map((name) => ({ name, expression: part }))
+    const validate = await serve({ variables, ...requiring(expression.replace(/[A-D]/g, part)) })
+    expect(await validate()).toContain(said)
+  })
+
   test('names the limit that as many Pods exceed on a Worker', async () => {
     const spec = requiring("resource.List('v1', 'pods', '').items.size() > 0")
     const validate = await serve(spec, { maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES })
