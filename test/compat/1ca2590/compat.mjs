@@ -1,150 +1,67 @@
 #!/usr/bin/env node
-// Does a later Countersign still do what version 1ca2590 promised? `node compat.mjs CHECKOUT`, with `dist` built in it. Node 20, no packages.
-// A line for each thing that no longer works, and `N passed, N failed` at the end; exit 1 when something failed. See docs/development/testing.md.
-import { execFile, spawn } from 'node:child_process'
+// Checks what release 1ca2590 promised: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import http from 'node:http'
-import https from 'node:https'
+import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import os from 'node:os'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { missing, readCsv, readXml, readYaml } from './shape.mjs'
+import pLimit from 'p-limit'
+import { expectCode, finish, check as runCheck, shorten } from '../harness/checks.mjs'
+import { readCsv, readXml, readYaml } from '../harness/formats.mjs'
+import { send } from '../harness/http.mjs'
+import { Registry } from '../harness/registry.mjs'
+import { findNarrower } from '../harness/schema.mjs'
+import { createComparison } from '../harness/shape.mjs'
+import { findUnknownInSources, readParameters } from '../harness/templates.mjs'
+import {
+  callFunctions,
+  checkout,
+  copyToWork,
+  countersign,
+  data,
+  env,
+  isRecording,
+  parseIfJson,
+  program,
+  read,
+  routePorts,
+  runMany,
+  scratch,
+  start,
+  work,
+} from '../harness/workspace.mjs'
 
-const here = path.dirname(fileURLToPath(import.meta.url))
-const args = process.argv.slice(2)
-/** Writes what the outputs are like now, once for each version that promises something. */
-const isRecording = args.includes('--record')
-const only = args.find((arg) => arg.startsWith('--only='))?.slice(7)
-const checkout = path.resolve(args.find((arg) => !arg.startsWith('--')) ?? '.')
-const program = path.join(checkout, 'dist/cli/countersign.mjs')
-if (!existsSync(program)) {
-  console.error(`${program} is not there: give a checkout with dist built`)
-  process.exit(2)
-}
-const data = path.join(here, 'data')
-const text = (name) => readFileSync(path.join(data, name), 'utf8')
+const missing = createComparison({
+  varying:
+    /^(version|semanticVersion|token|ms|bytes|size|ageSeconds|time|timestamp|timestamps|startTimeUtc|endTimeUtc|scanDateTime|nanos|seconds|deployment|hash|uid|bundle|caBundle|started|ended|issuedAt|today|now|Timestamp|fileSHA256|cost|varCost|line|startLine|startColumn|endLine|endColumn|column|guid|policySet|policySets|trace|expires|ends|countersign\.dev\/seal)$|(image-policy-set|[bB]ytes|[bB]udget)$/,
+  // A patch holds a seal, which differs with each run.
+  opaque: /^patch$/,
+  prose: /^(title|sent|what|image-policy-not-loaded|image-policy-warnings)$/,
+  // The servers of a demo listen on any free port, and each ImageReview gets a UUID.
+  drawn: /(?<=127\.0\.0\.1):\d{4,5}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g,
+})
+
+const text = (name) => read(data, name)
 const json = (name) => JSON.parse(text(name))
 const token = text('keys/caller-token').trim()
-const scratch = await mkdtemp(path.join(os.tmpdir(), 'countersign-compat-'))
-// Relative paths in outputs are those of the data folder, wherever it is.
-const work = path.join(scratch, 'work')
-await cp(data, work, { recursive: true })
+copyToWork(data)
 
-// --- What the product talks to: recorded images, a policy bundle and a Vault, all in this process -------------------------------------
-
-const asked = []
+// One server stands in for the registry, the store of the policy bundle and Vault.
 const layouts = path.join(data, 'tests/images/127.0.0.1_28000')
-const server = http.createServer((request, response) => {
-  const { pathname } = new URL(request.url, 'http://here')
-  asked.push({ path: pathname, headers: request.headers })
-  const answer = (status, type, body = '') => {
-    response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) })
-    response.end(request.method === 'HEAD' ? undefined : body)
-  }
-  if (pathname === '/policies.json')
-    return answer(200, 'application/json', readFileSync(path.join(data, 'bundle/follow.json')))
-  const [, repository, what, reference] =
-    /^\/v2\/(.+)\/(manifests|blobs|referrers)\/([^/]+)$/.exec(pathname) ?? []
-  const folder = path.join(layouts, repository ?? '')
-  if (repository === undefined || !existsSync(path.join(folder, 'index.json')))
-    return answer(pathname === '/v2/' ? 200 : 404, 'application/json', '{}')
-  const { manifests } = JSON.parse(readFileSync(path.join(folder, 'index.json'), 'utf8'))
-  if (what === 'referrers') {
-    return answer(
-      200,
-      'application/vnd.oci.image.index.v1+json',
-      '{"schemaVersion":2,"mediaType":"application/vnd.oci.image.index.v1+json","manifests":[]}',
-    )
-  }
-  const found = manifests.find(
-    ({ digest, annotations }) =>
-      reference === digest || annotations?.['org.opencontainers.image.ref.name'] === reference,
-  )
-  const digest = found?.digest ?? reference
-  const file = path.join(folder, 'blobs', digest.replace(':', '/'))
-  if (!/^sha256:[0-9a-f]{64}$/.test(digest) || !existsSync(file))
-    return answer(404, 'application/json', '{"errors":[{"code":"MANIFEST_UNKNOWN"}]}')
-  response.setHeader('docker-content-digest', digest)
-  return answer(200, found?.mediaType ?? 'application/octet-stream', readFileSync(file))
-})
-await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))
-const { port } = server.address()
+const registry = new Registry({ '/policies.json': text('bundle/follow.json') })
+registry.storeLayouts(layouts)
+const port = await registry.start()
+routePorts({ 28000: port, 28001: port, 28002: port })
 
-// --- Running it --------------------------------------------------------------------------------------------------------------------------
-
-const { now } = json('seal/when.json')
-const environment = {
-  PATH: process.env.PATH,
-  HOME: scratch,
-  TMPDIR: os.tmpdir(),
-  NO_COLOR: '1',
-  AWS_EC2_METADATA_DISABLED: 'true',
-  AWS_ACCESS_KEY_ID: 'test',
-  AWS_SECRET_ACCESS_KEY: 'test',
+Object.assign(env, {
   AWS_REGION: 'eu-central-1',
   SEAL_SECRET: text('seal/secret.txt').trim(),
-  COMPAT_PORTS: `28000=${port},28001=${port},28002=${port}`,
-  // A second after the seal was made, and before it ends.
-  COMPAT_NOW: String(now + 1000),
-}
-const preload = ['--import', path.join(here, 'preload.mjs')]
+  // The clock starts a second after the stored seal was made.
+  COMPAT_NOW: String(json('seal/when.json').now + 1000),
+})
 
-/** Runs Node on a file, in the copy of the data. */
-function node(file, parameters, { input = '', env = {} } = {}) {
-  return new Promise((resolve) => {
-    const options = {
-      cwd: work,
-      env: { ...environment, ...env },
-      maxBuffer: 64 * 1024 * 1024,
-      timeout: 100_000,
-    }
-    const child = execFile(
-      process.execPath,
-      [...preload, file, ...parameters],
-      options,
-      (error, out, err) => {
-        resolve({ code: error === null ? 0 : (error.code ?? error.signal), out, err })
-      },
-    )
-    child.stdin.on('error', () => undefined)
-    child.stdin.end(input)
-  })
-}
-const countersign = (parameters, options) => node(program, parameters, options)
-
-let passed = 0
-const failures = []
-const todo = []
-/** `work` returns lines that say what is wrong, or nothing. */
-function check(name, run) {
-  if (only !== undefined && !name.includes(only)) return
-  todo.push(async () => {
-    let wrong
-    try {
-      wrong = ((await run()) ?? []).filter((line) => line !== undefined && line !== false)
-    } catch (thrown) {
-      wrong = [String(thrown?.message ?? thrown).split('\n')[0]]
-    }
-    if (wrong.length === 0) passed++
-    else {
-      failures.push(name)
-      const more = wrong.length > 3 ? [`and ${wrong.length - 3} more`] : []
-      console.log(`FAILED ${name}: ${[...wrong.slice(0, 3), ...more].join('; ')}`)
-    }
-  })
-}
-
-async function workThrough(many) {
-  const next = async () => {
-    for (let task = todo.shift(); task !== undefined; task = todo.shift()) await task()
-  }
-  await Promise.all(Array.from({ length: many }, next))
-}
-
-const firstLine = (words) => words.trim().replaceAll(/\s+/g, ' ').slice(0, 300)
-const expectCode = ({ code, err, out }, wanted) =>
-  code !== wanted && `exit code ${code}, was ${wanted}: ${firstLine(err || out)}`
+const limit = pLimit(os.availableParallelism() + 1)
+const checks = []
+const check = (name, run) => checks.push(limit(runCheck, name, run))
 
 // --- Commands and flags: each is parsed, up to one that nobody knows ---------------------------------------------------------------------
 
@@ -154,19 +71,10 @@ const plainRuns = [['--version'], ['help', 'webhooks'], ['no-such-command']]
 let parsed
 /** What each command says to all of its flags and the unknown one, then the plain runs. */
 function parsedAll() {
-  parsed ??= (async () => {
-    const [runs, answers] = ['runs.json', 'parsed.json'].map((name) => path.join(scratch, name))
-    await writeFile(
-      runs,
-      JSON.stringify([
-        ...commands.map(([command, flags]) => [...command.split(' '), ...flags, probe]),
-        ...plainRuns,
-      ]),
-    )
-    const ran = await node(path.join(here, 'many.mjs'), [program, runs, answers])
-    if (!existsSync(answers)) throw new Error(`it ends early: ${firstLine(ran.err || ran.out)}`)
-    return JSON.parse(await readFile(answers, 'utf8'))
-  })()
+  parsed ??= runMany([
+    ...commands.map(([command, flags]) => [...command.split(' '), ...flags, probe]),
+    ...plainRuns,
+  ])
   return parsed
 }
 for (const [index, [command]] of commands.entries()) {
@@ -174,15 +82,15 @@ for (const [index, [command]] of commands.entries()) {
     const { code, err } = (await parsedAll())[index]
     return [
       code !== 2 && `exit code ${code} for an unknown flag, was 2`,
-      !err.includes(probe) && firstLine(err),
+      !err.includes(probe) && shorten(err),
     ]
   })
 }
 check('--version, help and an unknown command', async () => {
-  const [version, help, unknown] = (await parsedAll()).slice(-plainRuns.length)
+  const [version, help, unknown] = (await parsedAll()).slice(commands.length)
   return [
     expectCode(version, 0),
-    !/^\d+\.\d+\.\d+/.test(version.out) && `--version prints ${firstLine(version.out)}`,
+    !/^\d+\.\d+\.\d+/.test(version.out) && `--version prints ${shorten(version.out)}`,
     expectCode(help, 0),
     expectCode(unknown, 2),
   ]
@@ -490,7 +398,7 @@ check('VAULT_ADDR, VAULT_TOKEN and VAULT_NAMESPACE', async () => {
     VAULT_NAMESPACE: 'compat/eu',
   }
   await countersign(['verify', image, ...plain, '--key', 'hashivault://release'], { env })
-  const call = asked.find(({ headers }) => headers['x-vault-token'] === 'compat-vault')
+  const call = registry.requests.find(({ headers }) => headers['x-vault-token'] === 'compat-vault')
   return [
     call === undefined && 'Vault is not asked with them',
     call && call.headers['x-vault-namespace'] !== 'compat/eu' && 'the namespace is not told',
@@ -511,7 +419,7 @@ check('COUNTERSIGN_TRUSTED_ROOT', async () => {
   )
   return [
     expectCode(result, 2),
-    !result.err.includes('no-such-root.json') && `it is not looked at: ${firstLine(result.err)}`,
+    !result.err.includes('no-such-root.json') && `it is not looked at: ${shorten(result.err)}`,
   ]
 })
 check('DOCKER_CONFIG', async () => {
@@ -554,39 +462,7 @@ function buildOf(name) {
 async function functionsOf(name, calls, env = {}) {
   const { out, built } = await buildOf(name)
   if (built.code !== 0) throw new Error(`build: ${expectCode(built, 0)}`)
-  const folder = await mkdtemp(path.join(scratch, 'calls-'))
-  const [file, answers, connections] = ['calls.json', 'answers.json', 'connections'].map((end) =>
-    path.join(folder, end),
-  )
-  await writeFile(file, JSON.stringify(calls))
-  await writeFile(connections, '')
-  const ran = await node(path.join(here, 'functions.mjs'), [out, file, answers], {
-    env: { COMPAT_CALLS: connections, ...env },
-  })
-  if (!existsSync(answers))
-    throw new Error(`the functions do not start: ${firstLine(ran.err || ran.out)}`)
-  const logs = []
-  for (const line of ran.out.split('\n')) {
-    if (line.startsWith('@')) logs.push([])
-    else if (line.startsWith('{')) (logs.at(-1) ?? logs[logs.push([]) - 1]).push(JSON.parse(line))
-  }
-  const all = JSON.parse(await readFile(answers, 'utf8')).map((answer, index) => ({
-    ...answer,
-    review: asJson(answer.body),
-    log: logs[index] ?? [],
-  }))
-  return {
-    answers: all,
-    built: JSON.parse(built.out),
-    connections: (await readFile(connections, 'utf8')).split('\n').filter(Boolean),
-  }
-}
-function asJson(body) {
-  try {
-    return JSON.parse(body)
-  } catch {
-    return undefined
-  }
+  return { ...(await callFunctions(out, calls, env)), built: JSON.parse(built.out) }
 }
 
 check('an old seal opens, and validate asks nobody', async () => {
@@ -697,35 +573,28 @@ check('build of a config with everything', async () => [
 check('dev goes on with its old state', async () => {
   const state = path.join(work, 'dev-state')
   // With the real clock: it talks TLS, and makes a new certificate when the old one is old.
-  const env = { ...environment, COMPAT_NOW: '' }
-  const child = spawn(
-    process.execPath,
-    [...preload, program, 'dev', ...config('live'), '--port', '0', '--state', state],
-    { cwd: work, env },
-  )
-  let out = ''
-  child.stdout.on('data', (chunk) => (out += chunk))
-  child.stderr.on('data', (chunk) => (out += chunk))
-  const ended = new Promise((resolve) =>
-    child.once('exit', (code, signal) => resolve(code ?? signal)),
-  )
+  const parameters = ['dev', ...config('live'), '--port', '0', '--state', state]
+  const dev = start(program, parameters, { env: { COMPAT_NOW: '' } })
+  const { child } = dev
+  const getOutput = () => dev.out + dev.err
   try {
     const old = JSON.parse(text('dev-state/dev.json')).token
     const until = Date.now() + 60_000
-    while (!/Stop with/.test(out) && child.exitCode === null && Date.now() < until)
+    while (!/Stop with/.test(getOutput()) && child.exitCode === null && Date.now() < until)
       await new Promise((resolve) => setTimeout(resolve, 50))
-    const url = /https:\/\/\S+\/ivpol\/validate/.exec(out)?.[0]
-    if (url === undefined) return [`it prints no URL: ${firstLine(out)}`]
-    const answer = await send(
-      url,
-      readFileSync(path.join(state, 'ca.pem')),
-      json('seal/mutate-review.json'),
-    )
+    const url = /https:\/\/\S+\/ivpol\/validate/.exec(getOutput())?.[0]
+    if (url === undefined) return [`it prints no URL: ${shorten(getOutput())}`]
+    const answer = await send(url, json('seal/mutate-review.json'), {
+      hostname: '127.0.0.1',
+      servername: 'localhost',
+      ca: read(state, 'ca.pem'),
+    })
     child.kill('SIGTERM')
-    const code = await ended
+    const { code } = await dev.ended
     return [
       !url.includes(old) && 'its token is another one',
-      answer.response === undefined && `no review came back: ${JSON.stringify(answer)}`,
+      parseIfJson(answer.text)?.response === undefined &&
+        `no review came back: ${JSON.stringify(answer)}`,
       code !== 0 && `exit code ${code} after SIGTERM, was 0`,
     ]
   } finally {
@@ -733,115 +602,23 @@ check('dev goes on with its old state', async () => {
   }
 })
 
-function send(url, ca, body) {
-  return new Promise((resolve, reject) => {
-    const address = new URL(url)
-    const options = {
-      host: '127.0.0.1',
-      port: address.port,
-      path: address.pathname,
-      servername: 'localhost',
-      ca,
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-    }
-    const request = https.request(options, async (response) =>
-      resolve(
-        asJson(Buffer.concat(await response.toArray()).toString()) ?? {
-          status: response.statusCode,
-        },
-      ),
-    )
-    request.once('error', reject)
-    request.end(JSON.stringify(body))
-  })
-}
-
 // --- Files that others read: the config's schema, parameters of templates -------------------------------------------------------------------------
 
 check('the schema of the config', () =>
-  narrower(
-    json('schema.json'),
-    JSON.parse(readFileSync(path.join(checkout, 'infra/countersign.schema.json'), 'utf8')),
-    'config',
-  ),
+  findNarrower(json('schema.json'), JSON.parse(read(checkout, 'infra/countersign.schema.json'))),
 )
 
-/** Where a schema takes less than it took. */
-function narrower(before, after, where) {
-  if (after === undefined) return [`${where}: is not known any more`]
-  const lost = (before.enum ?? []).filter(
-    (value) => after.enum !== undefined && !after.enum.includes(value),
-  )
-  const more = (after.required ?? []).filter((name) => !(before.required ?? []).includes(name))
-  const bounds = [
-    ['minimum', 1],
-    ['minItems', 1],
-    ['maximum', -1],
-    ['maxItems', -1],
-  ].filter(
-    ([name, sign]) =>
-      after[name] !== undefined &&
-      (before[name] === undefined || (after[name] - before[name]) * sign > 0),
-  )
-  const members = Object.entries(before.properties ?? {}).flatMap(([name, value]) =>
-    narrower(value, after.properties?.[name], `${where}.${name}`),
-  )
-  const ways = ['anyOf', 'oneOf'].flatMap((name) =>
-    (before[name] ?? []).flatMap((way, index) =>
-      way.properties || way.type ? narrower(way, after[name]?.[index], where) : [],
-    ),
-  )
-  return [
-    ...lost.map((value) => `${where}: ${value} is no value any more`),
-    ...more.map((name) => `${where}.${name}: has become required`),
-    ...bounds.map(([name]) => `${where}: ${name} is narrower`),
-    ...members,
-    ...(before.items ? narrower(before.items, after.items, `${where}[]`) : []),
-    ...ways,
-  ]
-}
-
-/** Names and values below `params: default:` of serverless.yml. */
-function parametersOf(file) {
-  const [, block = ''] =
-    /\nparams:\n {2}default:\n([\s\S]*?)\n(?=\S)/.exec(readFileSync(file, 'utf8')) ?? []
-  return Object.fromEntries(
-    [...block.matchAll(/^ {4}(\w+): (.*)$/gm)].map(([, name, value]) => [name, value]),
-  )
-}
-check('parameters of serverless.yml', () => {
-  const now = parametersOf(path.join(checkout, 'serverless.yml'))
-  const before = json('templates.json').serverless
-  return Object.entries(before).flatMap(([name, value]) =>
-    now[name] === undefined
-      ? [`${name} is gone`]
-      : now[name] === value
-        ? []
-        : [`${name} is ${now[name]} by default, was ${value}`],
-  )
-})
-check('context keys, outputs and parameters of the CDK stack', () => {
-  const folder = path.join(checkout, 'infra/stack')
-  const sources = readdirSync(folder)
-    .filter((name) => /\.[cm]?[jt]s$/.test(name))
-    .map((name) => readFileSync(path.join(folder, name), 'utf8'))
-    .join('\n')
-  return json('templates.json')
-    .stack.filter((name) => !new RegExp(`['"\`/]${name}['"\`]`).test(sources))
-    .map((name) => `${name} is not known any more`)
-})
+check('parameters of serverless.yml', () =>
+  createComparison()(json('templates.json').serverless, readParameters()),
+)
+check('context keys, outputs and parameters of the CDK stack', () =>
+  findUnknownInSources('infra/stack', json('templates.json').stack),
+)
 check('files that deployments name', () =>
   json('templates.json')
     .files.filter((name) => !existsSync(path.join(checkout, name)))
     .map((name) => `${name} is gone`),
 )
 
-// --------------------------------------------------------------------------------------------------------------------------------------------------
-
-await workThrough(Number(process.env.COMPAT_JOBS ?? os.availableParallelism() + 1))
-server.close()
-server.closeAllConnections()
-await rm(scratch, { recursive: true, force: true })
-console.log(`${passed} passed, ${failures.length} failed`)
-process.exitCode = failures.length > 0 ? 1 : 0
+await Promise.all(checks)
+finish()

@@ -1,132 +1,74 @@
 #!/usr/bin/env node
-// Does a later Countersign still do what version 8e7b51a8 promised? `node compat.mjs CHECKOUT`, with `dist` built in it. Node 20, no packages.
-// A line for each thing that no longer works, and `N passed, N failed` at the end; exit 1 when something failed. See docs/development/testing.md.
-import { execFile, spawn } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import http from 'node:http'
+// Checks what release 8e7b51a8 added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import https from 'node:https'
-import os from 'node:os'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { missing, narrower } from './shape.mjs'
+import {
+  check,
+  checkOutputs,
+  compareRecorded,
+  finish,
+  getRecorded,
+  placeholders,
+  shorten,
+} from '../harness/checks.mjs'
+import { checkFlags } from '../harness/flags.mjs'
+import { scrapeMetrics, send, takePort } from '../harness/http.mjs'
+import { Registry } from '../harness/registry.mjs'
+import { createComparison, findGone } from '../harness/shape.mjs'
+import { checkAction, checkConfigKeys } from '../harness/templates.mjs'
+import {
+  checkout,
+  copyToWork,
+  data,
+  env,
+  isRecording,
+  node,
+  parseLog,
+  program,
+  read,
+  routePorts,
+  start,
+  waitForEvent,
+  words,
+  work,
+} from '../harness/workspace.mjs'
 
-const here = path.dirname(fileURLToPath(import.meta.url))
-const args = process.argv.slice(2)
-const isRecording = args.includes('--record')
-const checkout = path.resolve(args.find((arg) => !arg.startsWith('--')) ?? '.')
-const program = path.join(checkout, 'dist/cli/countersign.mjs')
-if (!existsSync(program)) {
-  console.error(`${program} is not there: give a checkout with dist built`)
-  process.exit(2)
-}
-const read = (...parts) => readFileSync(path.join(...parts), 'utf8')
-const data = path.join(here, 'data')
-const scratch = mkdtempSync(path.join(os.tmpdir(), 'countersign-compat-'))
-const work = path.join(scratch, 'work')
-cpSync(path.join(data, 'in'), work, { recursive: true })
-// The search for a config ends here.
-mkdirSync(path.join(work, '.git'))
-const children = new Set()
-process.on('exit', () => {
-  for (const child of children) child.kill('SIGKILL')
-  rmSync(scratch, { recursive: true, force: true })
+const missing = createComparison({
+  varying:
+    /^(version|semanticVersion|time|startTimeUtc|endTimeUtc|creationTimestamp|nanos|seconds|ms|elapsedMs|cost|size|uid|guid|resourceVersion|deployment|hash|serial|pid|port|metricsPort|trace|column|endColumn|startColumn|cases|patch|countersign\.dev\/seal|.*image-policy-set)$/,
+  // What the simulated API server makes of an object follows Kubernetes, and is no promise of ours.
+  opaque: /^(object|oldObject|before|after)$/,
+  remarks: /^(notices|assumptions|notes|warnings|toolExecutionNotifications)$/,
+  // Hashes, UUIDs, and the suffixes that Kubernetes draws for names.
+  drawn:
+    /[0-9a-f]{32,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<=-)[bcdfghjklmnpqrstvwxz2-9]{5,10}\b/g,
 })
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130))
-/** Any free port, unless COMPAT_PORT names the first of three. */
-const portAt = (offset) => (process.env.COMPAT_PORT ? Number(process.env.COMPAT_PORT) + offset : 0)
+const lacks = (file, name, value, compare = missing) => compareRecorded(file, name, value, compare)
 
-// --- All that the product talks to: a registry in memory, which also serves the stored policy bundle and takes events ----------------------
+copyToWork(path.join(data, 'in'))
+env.SEAL_SECRET = Buffer.alloc(32, 7).toString('base64')
 
-const digestOf = (bytes) => `sha256:${createHash('sha256').update(bytes).digest('hex')}`
-const INDEX = 'application/vnd.oci.image.index.v1+json'
-const stored = new Map()
-function store(repository, kind, bytes, type, tag) {
-  const entry = { repository, kind, bytes: Buffer.from(bytes), type, digest: digestOf(bytes) }
-  for (const name of [entry.digest, tag]) stored.set(`${repository}/${kind}/${name}`, entry)
-  return { mediaType: type, digest: entry.digest, size: entry.bytes.length }
-}
-const uploads = new Map()
-const server = http.createServer(async (request, response) => {
-  const body = Buffer.concat(await request.toArray().catch(() => []))
-  const { pathname, searchParams } = new URL(request.url, 'http://here')
-  const answer = (status, headers = {}, bytes = '') =>
-    response
-      .writeHead(status, { 'content-length': Buffer.byteLength(bytes), ...headers })
-      .end(bytes)
-  if (pathname === '/policies.json') return answer(200, {}, read(work, 'server/bundle.json'))
-  if (pathname === '/events') return answer(200)
-  const [, repository, kind, name] =
-    /^\/v2\/(.+?)\/(manifests|blobs|referrers)\/(.*)$/.exec(pathname) ?? []
-  if (repository === undefined) return answer(pathname === '/v2/' ? 200 : 404)
-  if (kind === 'referrers') {
-    const manifests = [...new Set(stored.values())].flatMap((each) => {
-      const { subject, artifactType, annotations } =
-        each.kind === 'manifests' && each.repository === repository ? JSON.parse(each.bytes) : {}
-      return subject?.digest === name
-        ? {
-            mediaType: each.type,
-            digest: each.digest,
-            size: each.bytes.length,
-            artifactType,
-            annotations,
-          }
-        : []
-    })
-    return answer(
-      200,
-      { 'content-type': INDEX },
-      JSON.stringify({ schemaVersion: 2, mediaType: INDEX, manifests }),
-    )
-  }
-  if (name.startsWith('uploads/')) {
-    const id = name.slice(8) || String(uploads.size)
-    uploads.set(id, Buffer.concat([uploads.get(id) ?? Buffer.alloc(0), body]))
-    if (!searchParams.has('digest'))
-      return answer(202, { location: `/v2/${repository}/blobs/uploads/${id}` })
-    return answer(201, {
-      'docker-content-digest': store(repository, kind, uploads.get(id), 'application/octet-stream')
-        .digest,
-    })
-  }
-  if (request.method === 'PUT') {
-    const { digest } = store(repository, kind, body, request.headers['content-type'], name)
-    const { subject } = JSON.parse(body)
-    return answer(201, {
-      'docker-content-digest': digest,
-      ...(subject && { 'oci-subject': subject.digest }),
-    })
-  }
-  const found = stored.get(`${repository}/${kind}/${name}`)
-  return found
-    ? answer(
-        200,
-        { 'content-type': found.type, 'docker-content-digest': found.digest },
-        found.bytes,
-      )
-    : answer(404, {}, '{"errors":[{"code":"MANIFEST_UNKNOWN"}]}')
-})
-await new Promise((resolve) => server.listen(portAt(0), '127.0.0.1', resolve))
-const registry = `127.0.0.1:${server.address().port}`
+// The registry also serves the stored policy bundle, and takes events.
+const server = new Registry({ '/policies.json': read(work, 'server/bundle.json'), '/events': '' })
+const port = await server.start()
+routePorts({ [port]: port })
+const registry = `127.0.0.1:${port}`
+placeholders.REGISTRY = registry
+writeFileSync(
+  path.join(work, 'server/countersign.yaml'),
+  read(work, 'server/countersign.yaml').replaceAll('REGISTRY', registry),
+)
+
 function image(name) {
   const mediaType = 'application/vnd.oci.image.manifest.v1+json'
-  const config = store(
+  const config = server.store(
     name,
     'blobs',
     JSON.stringify({ os: 'linux', architecture: 'amd64', author: name }),
     'application/vnd.oci.image.config.v1+json',
   )
-  store(
+  server.store(
     name,
     'manifests',
     JSON.stringify({ schemaVersion: 2, mediaType, config, layers: [] }),
@@ -134,180 +76,6 @@ function image(name) {
     '1',
   )
   return `${registry}/${name}:1`
-}
-writeFileSync(
-  path.join(work, 'server/countersign.yaml'),
-  read(work, 'server/countersign.yaml').replaceAll('REGISTRY', registry),
-)
-
-// --- Running it, and comparing -------------------------------------------------------------------------------------------------------------
-
-const env = {
-  PATH: process.env.PATH,
-  HOME: scratch,
-  NO_COLOR: '1',
-  AWS_EC2_METADATA_DISABLED: 'true',
-  AWS_ACCESS_KEY_ID: 'test',
-  AWS_SECRET_ACCESS_KEY: 'test',
-  SEAL_SECRET: Buffer.alloc(32, 7).toString('base64'),
-}
-function node(file, parameters = []) {
-  return new Promise((resolve) => {
-    const child = execFile(
-      process.execPath,
-      [file, ...parameters],
-      { cwd: work, env, maxBuffer: 1 << 26, timeout: 300_000 },
-      (error, out, err) => {
-        children.delete(child)
-        resolve({ code: error === null ? 0 : (error.code ?? error.signal), out, err })
-      },
-    )
-    children.add(child)
-    child.stdin.end()
-  })
-}
-let batches = 0
-/** The answers of runs that share a process. Those after its early end are missing. */
-async function many(runs) {
-  const [list, answers] = ['runs', 'answers'].map((name) =>
-    path.join(scratch, `${name}-${batches++}`),
-  )
-  writeFileSync(list, JSON.stringify(runs))
-  writeFileSync(answers, '')
-  await node(path.join(here, 'many.mjs'), [program, list, answers])
-  return read(answers)
-    .split('\n')
-    .filter(Boolean)
-    .map((line) => JSON.parse(line))
-}
-const words = (line) => line.split(' ')
-const brief = (text) => String(text).trim().replaceAll(/\s+/g, ' ').slice(0, 240)
-
-let passed = 0
-let failed = 0
-/** `run` returns lines that say what is wrong. */
-async function check(name, run) {
-  const wrong = (
-    await Promise.resolve()
-      .then(run)
-      .catch((thrown) => [brief(thrown?.message ?? thrown)])
-  ).filter(Boolean)
-  if (wrong.length === 0) return void passed++
-  failed++
-  console.log(
-    `FAILED ${name}: ${wrong.slice(0, 3).join('; ')}${wrong.length > 3 ? `; and ${wrong.length - 3} more` : ''}`,
-  )
-}
-const records = new Map()
-/** What was recorded in a file of data/out. */
-function recorded(file) {
-  if (!records.has(file))
-    records.set(file, isRecording ? {} : JSON.parse(read(data, 'out', `${file}.json`)))
-  return records.get(file)
-}
-/** What `value` lacks of the recorded one. */
-function lacks(file, name, value, compare = missing) {
-  const now = JSON.parse(
-    JSON.stringify(value ?? null)
-      .replaceAll(registry, 'REGISTRY')
-      .replaceAll(work, 'WORK'),
-  )
-  if (isRecording) recorded(file)[name] = now
-  return compare(recorded(file)[name], now)
-}
-
-// --- Commands, flags and their values: each is parsed, up to one that nobody knows ---------------------------------------------------------
-
-/** Flags that work, although `--help` does not list them. */
-const UNLISTED = {
-  simulate: '  --dry-run <mode>  (choices: "server", "none")',
-  report:
-    '  -f, --format <format>  (choices: "policyreport", "openreports", "sarif", "junit", "csv", "text", "json", "html")',
-  verify: '  --annotations <key=value...>  as --annotation',
-}
-/** Reads `--help`, for recording only. */
-async function commandsAt(level) {
-  const answers = await many(
-    level.flatMap((command) => [
-      [...command, '--help'],
-      [...command, ...PROBE],
-    ]),
-  )
-  const all = level.map((command, at) =>
-    described(command, answers[2 * at].out, answers[2 * at + 1].err),
-  )
-  const below = all.flatMap((each) => each.below)
-  return {
-    ...Object.fromEntries(all.flatMap(({ name, found }) => (name ? [[name, found]] : []))),
-    ...(below.length > 0 && (await commandsAt(below))),
-  }
-}
-function described(command, out, refusal) {
-  const required = /required option '(?:-\w, )?(--[\w-]+)/.exec(refusal)
-  // Only the first that is missing is named.
-  const found = {
-    base: [
-      ...command,
-      ...(required ? [`${required[1]}=1`] : []),
-      ...(command[0] === 'attest' ? ['--type=custom'] : []),
-    ],
-    flags: [],
-  }
-  for (const [, names, value, text] of `${out}\n${UNLISTED[command.join(' ')] ?? ''}`.matchAll(
-    /^ {2}(-[\w-]+(?:, -[\w-]+)?)(?: ([<[]\S+))? {2,}(.*(?:\n {6,}.*)*)/gm,
-  )) {
-    const choices = /\(choices:((?:\s+"[^"]*",?)+)/.exec(text)?.[1].match(/[^\s",]+/g)
-    const sample = /namespace\/name/.test(value)
-      ? 'a/b'
-      : /key=value|name=answer/.test(value)
-        ? 'a=allow'
-        : /duration|time/.test(value)
-          ? '10s'
-          : /connaisseur/.test(names)
-            ? '3.3'
-            : /kyverno/.test(names)
-              ? '1.18'
-              : /version/.test(value)
-                ? '1.34'
-                : '1'
-    for (const name of names
-      .split(', ')
-      .filter((each) => !/^(-h|--help|-V|--version)$/.test(each))) {
-      if (value === undefined || value.startsWith('[')) found.flags.push(name)
-      if (value !== undefined)
-        for (const each of choices ?? [sample])
-          found.flags.push(name.startsWith('--') ? `${name}=${each}` : `${name} ${each}`)
-    }
-  }
-  const below =
-    /^Commands:\n((?: {2}.*\n)+)/m.exec(out)?.[1].match(/(?<=^ {2})(?!help)[\w-]+/gm) ?? []
-  return { name: command.join(' '), found, below: below.map((name) => [...command, name]) }
-}
-/** Two, so that a switch that has begun to take a value shows, and still starts nothing. */
-const PROBE = ['--compat-unknown', '--compat-second']
-async function flags() {
-  if (isRecording) Object.assign(recorded('commands'), await commandsAt([[]]))
-  const runs = Object.entries(recorded('commands')).flatMap(([command, { base, flags }]) =>
-    ['', ...flags].map((flag) => ({
-      command,
-      flag,
-      parameters: [...base, ...(flag ? words(flag) : []), ...PROBE],
-    })),
-  )
-  const answers = await many(runs.map(({ parameters }) => parameters))
-  const isParsed = (answer) =>
-    answer?.code === 2 && answer.err.includes(PROBE[0]) && !/unknown command/.test(answer.err)
-  for (const command of Object.keys(recorded('commands'))) {
-    await check(`flags of ${command}`, async () => {
-      const wrong = []
-      for (const [index, run] of runs.entries()) {
-        if (run.command !== command || isParsed(answers[index]) || wrong.length > 3) continue
-        const alone = await node(program, run.parameters)
-        if (!isParsed(alone)) wrong.push(`${run.flag || command}: ${brief(alone.err || alone.out)}`)
-      }
-      return wrong
-    })
-  }
 }
 
 // --- Exit codes and outputs ----------------------------------------------------------------------------------------------------------------
@@ -492,37 +260,18 @@ const outputs = {
     ]),
   ],
 }
-async function compareOutputs(group) {
-  const runs = outputs[group]
-  const answers = await many(runs.map(([line]) => words(line)))
-  for (const [index, [line, keep]] of runs.entries()) {
-    const name = `${index + 1}. ${line.replaceAll(registry, 'REGISTRY')}`
-    const judge = (answer) => {
-      const was = recorded(group)[name]?.code ?? answer.code
-      if (answer.code !== was)
-        return [`exit code ${answer.code}, was ${was}: ${brief(answer.err || answer.out)}`]
-      return lacks(group, name, { code: answer.code, kept: keep(answer) })
-    }
-    await check(`${group} ${name}`, async () => {
-      const wrong = await Promise.resolve(answers[index])
-        .then(judge)
-        .catch(() => ['no usable answer'])
-      // Sharing a process is no promise, so what fails there gets one of its own.
-      return wrong.length === 0 ? [] : judge(await node(program, words(line)))
-    })
-  }
-}
+const compareOutputs = (group) => checkOutputs(group, outputs[group], missing)
 
 // --- The module ------------------------------------------------------------------------------------------------------------------------------
 
 async function module() {
   mkdirSync(path.join(work, 'node_modules'))
   symlinkSync(checkout, path.join(work, 'node_modules/countersign'), 'junction')
-  cpSync(path.join(here, 'module.mjs'), path.join(work, 'module.mjs'))
+  cpSync(path.join(data, '../module.mjs'), path.join(work, 'module.mjs'))
   const ran = await node('module.mjs')
-  if (ran.code !== 0) return check('module', () => [brief(ran.err)])
+  if (ran.code !== 0) return check('module', () => [shorten(ran.err)])
   const got = json(ran)
-  for (const name of Object.keys(isRecording ? got : recorded('module')))
+  for (const name of Object.keys(isRecording ? got : getRecorded('module')))
     await check(`module: ${name}`, () => lacks('module', name, got[name]))
   await check('module: exported types', () => {
     const declared = read(checkout, JSON.parse(read(checkout, 'package.json')).exports['.'].types)
@@ -531,43 +280,17 @@ async function module() {
         /export (?:type )?\{([^}]*)\}|export (?:declare )?(?:type|interface|function|const) (\w+)/g,
       ),
     ].flatMap(([, list, one]) => one ?? list.match(/\w+(?=\s*(?:,|$))/g))
-    return lacks('files', 'types', names, gone)
+    return lacks('files', 'types', names, findGone)
   })
 }
 
 // --- The server: routes, answers, log, metrics -----------------------------------------------------------------------------------------------
 
 async function serve() {
-  const line = `serve --config server/countersign.yaml --host 127.0.0.1 --port ${portAt(1)} --metrics-port ${portAt(2)} --tls-cert server/tls.crt --tls-key test.key --workers 2 --shutdown-delay 0`
-  const child = spawn(process.execPath, [program, ...words(line)], {
-    cwd: work,
-    env,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
-  children.add(child)
-  const late = setTimeout(() => child.kill('SIGKILL'), 300_000)
-  const ended = new Promise((resolve) =>
-    child.once('close', (code, signal) => resolve(code ?? signal)),
-  ).finally(() => clearTimeout(late))
-  let [out, err] = ['', '']
-  const log = () =>
-    out
-      .split('\n')
-      .slice(0, -1)
-      .map((each) => JSON.parse(each))
-  child.stderr.on('data', (text) => (err += text))
-  await Promise.race([
-    ended,
-    new Promise((resolve) =>
-      child.stdout.on('data', (text) => {
-        out += text
-        if (/"listening".*\n/.test(out)) resolve()
-      }),
-    ),
-  ])
-  const listening = log().find(({ event }) => event === 'listening')
-  if (listening === undefined)
-    return check('serve starts', () => [brief(err) || 'it logs no event "listening"'])
+  const line = `serve --config server/countersign.yaml --host 127.0.0.1 --port ${takePort()} --metrics-port ${takePort()} --tls-cert server/tls.crt --tls-key test.key --workers 2 --shutdown-delay 0`
+  const running = start(program, words(line))
+  const listening = await waitForEvent(running, 'listening').catch((thrown) => thrown)
+  if (listening instanceof Error) return check('serve starts', () => [shorten(listening.message)])
   // One connection, and so one worker.
   const agent = new https.Agent({
     keepAlive: true,
@@ -575,23 +298,7 @@ async function serve() {
     ca: read(work, 'server/tls.crt'),
     servername: 'localhost',
   })
-  const call = (url, body) =>
-    new Promise((resolve, reject) => {
-      const options = {
-        method: body ? 'POST' : 'GET',
-        headers: { 'content-type': 'application/json' },
-      }
-      const request = url.startsWith('/')
-        ? https.request(`https://127.0.0.1:${listening.port}${url}`, { ...options, agent })
-        : http.request(url, { agent: false })
-      request.on('error', reject).on('response', async (response) =>
-        resolve({
-          status: response.statusCode,
-          text: Buffer.concat(await response.toArray()).toString(),
-        }),
-      )
-      request.end(body && JSON.stringify(body))
-    })
+  const call = (route, body) => send(`https://127.0.0.1:${listening.port}${route}`, body, { agent })
   const token = '0123456789abcdef0123456789abcdef01234567'
   const review = (each) => ({
     kind: 'AdmissionReview',
@@ -638,29 +345,18 @@ async function serve() {
   await check('serve: metrics', async () => {
     // A busy worker's figures come with a later scrape.
     for (let tries = 5; ; tries--) {
-      const { text } = await call(`http://127.0.0.1:${listening.metricsPort}/metrics`)
-      const names = [...text.matchAll(/^# TYPE (\w+) (\w+)/gm)].map(
-        ([, name, type]) => `${name} ${type}`,
-      )
-      for (const [, name, labels] of text.matchAll(/^(\w+)\{(.*)\}/gm))
-        for (const [, label, value] of labels.matchAll(/(\w+)="([^"]*)"/g))
-          names.push(
-            /^(le|version|deployment)$/.test(label)
-              ? `${name}{${label}}`
-              : `${name}{${label}=${value}}`,
-          )
-      const wrong = lacks('serve', 'metrics', [...new Set(names)].sort(), gone)
+      const wrong = lacks('serve', 'metrics', await scrapeMetrics(listening.metricsPort), findGone)
       if (wrong.length === 0 || tries === 0) return wrong
     }
   })
   agent.destroy()
-  child.kill('SIGTERM')
+  running.child.kill('SIGTERM')
   await check('serve: its end on SIGTERM, and its log', async () => {
-    const code = await ended
+    const { code, out } = await running.ended
     const events = Object.fromEntries(
       words('listening stopping stopped').map((name) => [
         name,
-        log().find(({ event }) => event === name),
+        parseLog(out).find(({ event }) => event === name),
       ]),
     )
     return lacks('serve', 'end', {
@@ -672,75 +368,28 @@ async function serve() {
 
 // --- Files that users' configurations name ---------------------------------------------------------------------------------------------------
 
-function gone(before, now) {
-  return before.filter((name) => !now.includes(name)).map((name) => `${name} is not there any more`)
-}
 async function files() {
-  await check('every key of the config', () => {
-    const withoutTexts = (key, value) =>
-      /^(description|title|markdownDescription)$/.test(key) && typeof value === 'string'
-        ? undefined
-        : value
-    return lacks(
-      'schema',
-      'schema',
-      JSON.parse(read(checkout, 'infra/countersign.schema.json'), withoutTexts),
-      narrower,
-    )
-  })
-  await check('inputs and outputs of the GitHub Action', () => {
-    const action = read(checkout, 'infra/github-action/action.yml')
-    const entries = (section) => [
-      ...(new RegExp(`^${section}:\\n((?: .*\\n|\\n)*)`, 'm').exec(action)?.[1] ?? '').matchAll(
-        /^ {2}([\w-]+):\n((?: {4}.*\n)*)/gm,
-      ),
-    ]
-    const inputs = entries('inputs').map(
-      ([, name, body]) =>
-        `input ${name}, by default ${/^ {4}default: (.*)/m.exec(body)?.[1].replaceAll(/["']/g, '') || 'empty'}`,
-    )
-    return [
-      ...lacks(
-        'files',
-        'action',
-        [...inputs, ...entries('outputs').map(([, name]) => `output ${name}`)],
-        gone,
-      ),
-      ...entries('inputs').flatMap(([, name, body]) => [
-        /required: true/.test(body) && `input ${name} is required`,
-        !action.includes(`inputs.${name}`) && `input ${name} is not used`,
-      ]),
-    ]
-  })
+  await checkConfigKeys()
+  await checkAction()
   await check('hooks of pre-commit', () =>
     lacks(
       'files',
       'hooks',
       read(checkout, '.pre-commit-hooks.yaml').match(/(?<=^[ -]*id: )\S+/gm) ?? [],
-      gone,
+      findGone,
     ),
   )
   await check('files of the server', () =>
-    lacks('files', 'server', readdirSync(path.join(checkout, 'infra/server')), gone),
+    lacks('files', 'server', readdirSync(path.join(checkout, 'infra/server')), findGone),
   )
 }
 
 // The server's checks need the images that `sign` signs.
 await Promise.all([
   compareOutputs('sign').then(serve),
-  flags().then(module).then(files),
+  checkFlags().then(module).then(files),
   compareOutputs('scan')
     .then(() => compareOutputs('simulate'))
     .then(() => compareOutputs('migrate')),
 ])
-if (isRecording) {
-  for (const [name, all] of records)
-    writeFileSync(
-      path.join(data, 'out', `${name}.json`),
-      `{\n${Object.entries(all)
-        .map(([key, value]) => `${JSON.stringify(key)}: ${JSON.stringify(value)}`)
-        .join(',\n')}\n}\n`,
-    )
-}
-console.log(`${passed} passed, ${failed} failed`)
-process.exit(failed > 0 ? 1 : 0)
+finish()

@@ -1,0 +1,84 @@
+// Runs checks, compares their results with the recorded ones, and prints what releases.test.ts reads.
+import { writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { countersign, data, isRecording, read, runMany, words, work } from './workspace.mjs'
+
+/** `--only=TEXT` runs only the checks with TEXT in their name, each with all its differences. */
+const only = process.argv.find((arg) => arg.startsWith('--only='))?.slice('--only='.length) ?? ''
+const counts = { passed: 0, failed: 0 }
+
+export const shorten = (text) => String(text).trim().replaceAll(/\s+/g, ' ').slice(0, 300)
+
+export const expectCode = ({ code, err, out }, wanted) =>
+  code !== wanted && `exit code ${code}, was ${wanted}: ${shorten(err || out)}`
+
+/** `run` returns lines that say what is wrong. Falsy items are ignored. */
+export async function check(name, run) {
+  if (!name.includes(only)) return
+  const lines = await Promise.resolve()
+    .then(run)
+    .catch((thrown) => [shorten(thrown?.message || thrown)])
+  const wrong = lines.filter(Boolean)
+  counts[wrong.length === 0 ? 'passed' : 'failed']++
+  const shown = only ? wrong : wrong.slice(0, 3)
+  const more = wrong.length > shown.length ? [`and ${wrong.length - shown.length} more`] : []
+  if (wrong.length > 0) console.log(`FAILED ${name}: ${[...shown, ...more].join('; ')}`)
+}
+
+const records = new Map()
+
+/** The values in data/out/FILE.json, by name. */
+export function getRecorded(file) {
+  if (!records.has(file))
+    records.set(file, isRecording ? {} : JSON.parse(read(data, 'out', `${file}.json`)))
+  return records.get(file)
+}
+
+/** Texts that differ with each run, by the placeholder that the recordings have for them. */
+export const placeholders = { WORK: work }
+
+function withPlaceholders(text) {
+  return Object.entries(placeholders).reduce(
+    (all, [name, each]) => all.replaceAll(each, name),
+    text,
+  )
+}
+
+/** What `compare` finds between the recorded value and this one. `--record` stores this one. */
+export function compareRecorded(file, name, value, compare) {
+  const now = JSON.parse(withPlaceholders(JSON.stringify(value ?? null)))
+  if (isRecording) getRecorded(file)[name] = now
+  return compare(getRecorded(file)[name], now)
+}
+
+/** Checks rows of `[command line, what is kept of the answer besides its exit code]`, in order. */
+export async function checkOutputs(file, rows, compare) {
+  const answers = await runMany(rows.map(([line]) => words(line)))
+  for (const [index, [line, keep]] of rows.entries()) {
+    const name = `${index + 1}. ${withPlaceholders(line)}`
+    const judge = (answer) => {
+      const wrong = expectCode(answer, getRecorded(file)[name]?.code ?? answer.code)
+      if (wrong) return [wrong]
+      return compareRecorded(file, name, { code: answer.code, kept: keep(answer) }, compare)
+    }
+    await check(`${file} ${name}`, async () => {
+      const wrong = await Promise.resolve(answers[index])
+        .then(judge)
+        .catch(() => ['no usable answer'])
+      // No release promised that commands can share a process, so a failed one gets its own.
+      return wrong.length === 0 ? [] : judge(await countersign(words(line)))
+    })
+  }
+}
+
+/** Writes the recordings under `--record`, prints the counts, and ends the process. */
+export function finish() {
+  for (const [file, values] of isRecording ? records : []) {
+    const lines = Object.entries(values).map((entry) =>
+      entry.map((each) => JSON.stringify(each)).join(': '),
+    )
+    writeFileSync(path.join(data, 'out', `${file}.json`), `{\n${lines.join(',\n')}\n}\n`)
+  }
+  console.log(`${counts.passed} passed, ${counts.failed} failed`)
+  process.exit(counts.failed > 0 ? 1 : 0)
+}
