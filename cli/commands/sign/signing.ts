@@ -112,7 +112,9 @@ async function getExpectation({
   const { spki, hash: hashAlgorithm } = key
   return {
     trust: await loadTrustedRoot(utf8(trustedRoot), { logs: logs.length, times }),
-    signer: token ? { identity: () => true } : { key: key.verifying, spki, hashAlgorithm },
+    signer: token
+      ? { identity: () => ({ isMatch: true }) }
+      : { key: key.verifying, spki, hashAlgorithm },
   }
 }
 

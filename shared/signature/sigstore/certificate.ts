@@ -5,6 +5,7 @@ import { CODE_SIGNING } from '../x509/leaf.ts'
 import { printName } from '../x509/name.ts'
 import { findChain, whyUnchained } from './authority.ts'
 import { readIdentity } from './fulcio.ts'
+import type { IdentityMatch } from './identity.ts'
 import { Refusal } from './refusal.ts'
 import { sctError } from './sct.ts'
 import { refuseUnsupportedKey } from './signer.ts'
@@ -74,13 +75,21 @@ export function verifyIdentity(
   }
   if (issuer === undefined) throw new Refusal('certificate names no issuer')
   const found = { signer: names.join(', '), issuer }
-  if (!signer.identity(identity)) {
-    throw new Refusal(
-      `signed by ${JSON.stringify(names)} of ${JSON.stringify(issuer)}, expected another identity`,
-      found,
-    )
-  }
-  return found
+  const { isMatch, differing } = signer.identity(identity)
+  if (isMatch) return found
+  const reason =
+    differing === undefined
+      ? `signed by ${JSON.stringify(names)} of ${JSON.stringify(issuer)}, expected another identity`
+      : describeExtensions(differing)
+  throw new Refusal(reason, found)
+}
+
+function describeExtensions(differing: NonNullable<IdentityMatch['differing']>): string {
+  const parts = differing.map(({ name, expected, found }) => {
+    const value = found === undefined ? 'missing' : JSON.stringify(found)
+    return `${name} is ${value}, expected ${JSON.stringify(expected)}`
+  })
+  return `the subject and issuer match, but certificate extension ${parts.join(', and ')}`
 }
 
 function profileError(certificate: Certificate, isIdentity: boolean): string | undefined {

@@ -139,7 +139,7 @@ describe('an identity with extensions', () => {
   })
   const matches = async (extensions: Record<string, string>) => {
     const matcher = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT, extensions }])
-    return matcher(readIdentity(certificate))
+    return matcher(readIdentity(certificate)).isMatch
   }
 
   test.each<[Record<string, string>, boolean]>([

@@ -575,6 +575,19 @@ describe('bundles that do not', () => {
       reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
     },
     {
+      name: 'the right subject with other extensions',
+      identities: [
+        { issuer: ISSUER, subject: 'x', extensions: { runnerEnvironment: 'self-hosted' } },
+        { issuer: ISSUER, subject: SUBJECT, extensions: { issuer: 'y', buildTrigger: 'push' } },
+      ],
+      reason: `the subject and issuer match, but certificate extension issuer is "${ISSUER}", expected "y", and buildTrigger is missing, expected "push"`,
+    },
+    {
+      name: 'another subject with other extensions',
+      identities: [{ issuer: ISSUER, subject: 'x', extensions: { buildTrigger: 'push' } }],
+      reason: `signed by ["${SUBJECT}"] of "${ISSUER}", expected another identity`,
+    },
+    {
       name: 'a certificate without a name',
       bundle: { leaf: { names: {} } },
       reason: `signed by [] of "${ISSUER}", expected another identity`,
