@@ -14,7 +14,7 @@ import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import type { Artifact, SigstoreSigner } from '#shared/signature/sigstore/types.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 
@@ -59,7 +59,7 @@ async function verify(io: Io, named: string, options: VerifyBundleOptions): Prom
   const root = rootFile
     ? await readBytes(rootFile, MAX_TRUSTED_ROOT_BYTES)
     : loadPublicGoodSeed().trustedRoot
-  const trust = await loadTrustedRoot(root)
+  const trust = await loadTrustedRoots(root)
   const bundle = await readBytes(options.bundle, MAX_ATTESTATION_BYTES)
   const artifact = await artifactOf(named)
   const verdict = await verifyBundle(bundle, { artifact, trust, signer, now: Date.now() })

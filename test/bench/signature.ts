@@ -2,7 +2,7 @@ import { generateKeyPairSync, sign } from 'node:crypto'
 import { type Bytes, utf8 } from '#shared/bytes.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 import { mintSigner, SignerWorld } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
@@ -48,7 +48,7 @@ async function keylessBenches(): Promise<Record<'keyless' | 'rekor2' | 'load', B
   const signer = mintSigner({ issuer: middle, hash: 'sha384', scts })
   const document = plain.rootWith([middle, root])
   const text = utf8(JSON.stringify(document))
-  const trust = await loadTrustedRoot(text)
+  const trust = await loadTrustedRoots(text)
   const identity = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT }])
   const verify = (bundle: Json) => {
     const json = utf8(JSON.stringify(bundle))
@@ -65,6 +65,6 @@ async function keylessBenches(): Promise<Record<'keyless' | 'rekor2' | 'load', B
       name: 'keyless: Rekor v2 and a timestamp, chain known',
       run: verify(plain.bundle({ rekor: 'v2' })),
     },
-    load: { name: 'a trusted root, loaded', run: () => loadTrustedRoot(text), runs: 20 },
+    load: { name: 'a trusted root, loaded', run: () => loadTrustedRoots(text), runs: 20 },
   }
 }

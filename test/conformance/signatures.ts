@@ -4,7 +4,7 @@ import { toAdmissionError } from '#shared/errors.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import type { BundleVerdict, SigstoreSigner } from '#shared/signature/sigstore/types.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 import type { SuiteResult } from '#test/conformance/cel.ts'
@@ -40,7 +40,7 @@ async function judge(dir: string, name: string): Promise<BundleVerdict> {
   const text = (file: string, otherwise: string) =>
     existsSync(at(file)) ? readFileSync(at(file), 'utf8').trim() : otherwise
   try {
-    const trust = await loadTrustedRoot(
+    const trust = await loadTrustedRoots(
       read('trusted_root.json', join(dir, '..', 'trusted_root.json')),
     )
     const signer = existsSync(at('key.pub'))

@@ -5,7 +5,7 @@ import type { Attached } from '#cli/signing/attach.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { readIdentity } from '#shared/signature/sigstore/fulcio.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import type { Expectation } from '#shared/signature/sigstore/types.ts'
 import { certificatesFromPem } from '#shared/signature/x509/pem.ts'
 import type { Claim } from './claim.ts'
@@ -111,7 +111,7 @@ async function getExpectation({
   const times = timestampAuthorities.length + logs.filter(({ version }) => version === 1).length
   const { spki, hash: hashAlgorithm } = key
   return {
-    trust: await loadTrustedRoot(utf8(trustedRoot), { logs: logs.length, times }),
+    trust: await loadTrustedRoots(utf8(trustedRoot), { logs: logs.length, times }),
     signer: token
       ? { identity: () => ({ isMatch: true }) }
       : { key: key.verifying, spki, hashAlgorithm },

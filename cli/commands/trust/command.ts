@@ -27,7 +27,7 @@ import { readYaml } from '#cli/files/yaml.ts'
 import type { TrustEntry } from '#functions/deployment/config.ts'
 import { equal } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { formatTrustReport, type TrustReport } from './text.ts'
 
 interface TrustOptions {
@@ -147,7 +147,7 @@ async function online(
 async function readable(refreshed: Refreshed): Promise<Refreshed> {
   if (refreshed.status !== 'verified') return refreshed
   try {
-    await loadTrustedRoot(new Uint8Array(refreshed.trustedRoot))
+    await loadTrustedRoots(new Uint8Array(refreshed.trustedRoot))
     return refreshed
   } catch (thrown) {
     const reason = toAdmissionError(thrown, 'reading it').message
@@ -211,7 +211,7 @@ async function onDisk({ mirror, file }: Target, now: number): Promise<TrustRepor
     }
   }
   try {
-    await loadTrustedRoot(new Uint8Array(bytes))
+    await loadTrustedRoots(new Uint8Array(bytes))
   } catch (cause) {
     const message = `${file}: ${toAdmissionError(cause, 'reading it').message}`
     throw new CommandError(message, { cause })

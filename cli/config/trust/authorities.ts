@@ -1,6 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { type Bytes, fromBase64 } from '#shared/bytes.ts'
-import { decodeJson, type JsonValue } from '#shared/json.ts'
+import type { JsonValue } from '#shared/json.ts'
+import { parseTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 
 /** Warn this long before the last key of a kind expires, days: time for a refresh and a rollout. */
@@ -38,12 +39,16 @@ const MEMBERS: readonly [string, AuthorityKind][] = [
   ['timestampAuthorities', 'timestamp authority'],
 ]
 
-/** Lists the authorities of a root that `loadTrustedRoot` has accepted. Throws `JSON_INVALID`. */
-export function listAuthorities(trustedRoot: Uint8Array): TrustedAuthority[] {
-  const json = decodeJson(trustedRoot)
-  return MEMBERS.flatMap(([member, kind]) =>
-    listOf(dig(json, member)).map((each) => read(kind, each)),
+/** Lists the authorities of each root that `loadTrustedRoots` has accepted. Throws `CONFIG_INVALID`. */
+export function listAuthoritiesByRoot(trustedRoot: Uint8Array): TrustedAuthority[][] {
+  return parseTrustedRoots(trustedRoot).map((json) =>
+    MEMBERS.flatMap(([member, kind]) => listOf(dig(json, member)).map((each) => read(kind, each))),
   )
+}
+
+/** The same as one list. */
+export function listAuthorities(trustedRoot: Uint8Array): TrustedAuthority[] {
+  return listAuthoritiesByRoot(trustedRoot).flat()
 }
 
 function read(kind: AuthorityKind, value: JsonValue): TrustedAuthority {

@@ -6,8 +6,8 @@ import { type Bytes, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
-import { describeExpired, describeExpiring, listAuthorities } from './authorities.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
+import { describeExpired, describeExpiring, listAuthoritiesByRoot } from './authorities.ts'
 import {
   describeStaleness,
   metadataFolder,
@@ -108,10 +108,10 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
   const fix = `\`${formatTrustCommand(entry, folder)}\` writes it`
   const trustedRoot = await attempt(at('trustedRoot'), errors, async () => {
     const bytes = await readBounded(file, fix)
-    await loadTrustedRoot(bytes)
-    const reason = describeExpired(listAuthorities(bytes), now)
-    if (reason !== undefined)
-      throw new AdmissionError('CONFIG_INVALID', `${file}: ${reason}; ${fix}`)
+    await loadTrustedRoots(bytes)
+    const reasons = listAuthoritiesByRoot(bytes).map((each) => describeExpired(each, now))
+    if (!reasons.includes(undefined))
+      throw new AdmissionError('CONFIG_INVALID', `${file}: ${reasons[0]}; ${fix}`)
     return bytes
   })
   const rootHash = await attempt(at('root'), errors, async () => {
@@ -146,10 +146,12 @@ export function getRootWarnings(
   now: number,
 ): string[] {
   const stale = describeStaleness(state, now)
-  return [
-    ...describeExpiring(listAuthorities(trustedRoot), now),
-    ...(stale === undefined ? [] : [stale]),
-  ]
+  const expiring = listAuthoritiesByRoot(trustedRoot).flatMap((authorities, at, { length }) =>
+    describeExpiring(authorities, now).map((each) =>
+      length > 1 ? `root ${at + 1}: ${each}` : each,
+    ),
+  )
+  return stale === undefined ? expiring : [...expiring, stale]
 }
 
 /** The command line that writes an entry's trusted root. */

@@ -19,7 +19,7 @@ import { verifyBundle, verifyLayer } from './verify.ts'
 
 /** An attestor's expected signer and trust, parsed and ready for verification. */
 export interface SignerAndTrust {
-  trust: Trust
+  trust: readonly Trust[]
   /** Undefined for a key, which may be in a key service. */
   signer?: SigstoreSigner
 }
@@ -57,7 +57,7 @@ export async function createCertificateAttestor(
  */
 export async function loadSignerAndTrust(
   attestor: CosignAttestor,
-  loaded?: Trust,
+  loaded?: readonly Trust[],
 ): Promise<SignerAndTrust> {
   const signer = await signerOf(attestor)
   // Without `trust`, neither a log entry nor an SCT is required.
@@ -95,7 +95,7 @@ async function signerOf(attestor: CosignAttestor): Promise<SigstoreSigner | unde
 export async function checkSigstore(
   content: SignedContent,
   signer: SigstoreSigner,
-  trust: Trust,
+  trust: readonly Trust[],
   now: number,
   note?: (step: CheckStep) => void,
 ): Promise<BundleVerdict> {

@@ -10,7 +10,7 @@ import { Refusal } from './refusal.ts'
 import { sctError } from './sct.ts'
 import { refuseUnsupportedKey } from './signer.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
-import type { Expectation, SigstoreSigner, Trust } from './types.ts'
+import type { RootExpectation, SigstoreSigner, Trust } from './types.ts'
 
 /**
  * Verifies the certificate's profile, then that it and its chain to a trust anchor were valid at
@@ -21,7 +21,7 @@ export async function verifyCertificateChain(
   certificate: Certificate,
   untrusted: readonly Certificate[],
   signing: SigningTimes,
-  expected: Expectation,
+  expected: RootExpectation,
 ): Promise<readonly Certificate[]> {
   const error = profileError(certificate, 'identity' in expected.signer)
   if (error !== undefined) throw new Refusal(`certificate ${error}`)
@@ -109,7 +109,7 @@ async function trustedChain(
   certificate: Certificate,
   untrusted: readonly Certificate[],
   signing: SigningTimes,
-  { signer, trust }: Expectation,
+  { signer, trust }: RootExpectation,
 ): Promise<readonly Certificate[] | string> {
   if (!('certificate' in signer)) {
     return findChain(certificate, trust, { signing, untrusted })

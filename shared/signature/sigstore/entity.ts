@@ -11,7 +11,7 @@ import { readLayerEvidence } from './layer.ts'
 import type { ExpectedEntry } from './log-body.ts'
 import { Refusal } from './refusal.ts'
 import type { SignerKey } from './signer.ts'
-import type { Artifact, Expectation, OpenedBundle, Trust } from './types.ts'
+import type { Artifact, OpenedBundle, RootExpectation, Trust } from './types.ts'
 
 /** A parsed signature with its evidence, whether from a Sigstore bundle or a cosign layer. */
 export interface SignedEntity {
@@ -29,7 +29,7 @@ const ALGORITHMS: readonly HashAlgorithm[] = ['sha512', 'sha384', 'sha256']
 /** Parses a Sigstore bundle. Throws `SIGNATURE_MALFORMED` or `JSON_INVALID`. */
 export function bundleEntity(
   source: Uint8Array | OpenedBundle,
-  { artifact, trust }: Expectation & { artifact: Artifact },
+  { artifact, trust }: RootExpectation & { artifact: Artifact },
 ): SignedEntity {
   const bundle = parseSigstoreBundle(source, { entries: readsEntries(trust) })
   const { content } = bundle
@@ -45,7 +45,7 @@ export function bundleEntity(
 export function layerEntity(
   { message, signature, statement }: SignedContent,
   layer: LayerEvidence,
-  { signer, trust }: Expectation,
+  { signer, trust }: RootExpectation,
 ): SignedEntity {
   return {
     evidence: readLayerEvidence(layer, {

@@ -7,7 +7,7 @@ import { Refusal } from './refusal.ts'
 import type { SignerKey } from './signer.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
 import { verifyTimestamp } from './tsa.ts'
-import type { Expectation, Trust } from './types.ts'
+import type { RootExpectation, Trust } from './types.ts'
 
 /**
  * The signing times from SETs and RFC 3161 timestamps, or the current time when there is none and
@@ -17,7 +17,7 @@ export async function verifyTimestamps(
   { evidence, timestamped }: SignedEntity,
   { certificate }: SignerKey,
   inclusions: readonly LogInclusion[],
-  { trust, now }: Expectation,
+  { trust, now }: RootExpectation,
 ): Promise<SigningTimes> {
   const witnesses = new Set<string>()
   const times = new Set<number>()

@@ -9,7 +9,7 @@ import { buildChain, getKey, isSelfIssued } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { ALWAYS, findIssuers, type Issuer } from './authority.ts'
-import { loadTrustedRoot } from './trusted-root.ts'
+import { loadTrustedRoots } from './trusted-root.ts'
 import { createTimestampAuthority, type TimestampAuthority } from './tsa.ts'
 import type { CertificateSigner, Thresholds, TransparencyLog, Trust } from './types.ts'
 
@@ -18,17 +18,25 @@ const MAX_POLICY_CHAIN_CERTIFICATES = 11
 
 /**
  * Parses a policy's trust settings; this takes milliseconds, so cache the result. Each explicit key
- * or chain replaces that part of the trusted root. `thresholds` default as in `loadTrustedRoot`. A
+ * or chain replaces that part of each trusted root. `thresholds` default as in `loadTrustedRoots`. A
  * log entry is required unless `ignoreTlog` is set; then the signing time is a timestamp's, or now.
  * Throws `CONFIG_INVALID` for missing or unreadable keys and certificates.
  */
 export async function createTrust(
   trust: SigstoreTrust,
   thresholds: Partial<Thresholds> = {},
+): Promise<readonly Trust[]> {
+  const roots = trust.root ? await loadTrustedRoots(utf8(trust.root), thresholds) : [EMPTY_TRUST]
+  return Promise.all(roots.map((root) => applySettings(root, trust, thresholds)))
+}
+
+async function applySettings(
+  root: Trust,
+  trust: SigstoreTrust,
+  thresholds: Partial<Thresholds>,
 ): Promise<Trust> {
   const { root: json, roots, rekorPubKey, ctLogPubKey, tsaCertChain } = trust
   const { ignoreTlog = false, ignoreSct = false } = trust
-  const root = json ? await loadTrustedRoot(utf8(json), thresholds) : EMPTY_TRUST
   if (!json && !rekorPubKey && !ignoreTlog) {
     throw invalid('ctlog', 'set a trusted root or a transparency log key, or ignore the log')
   }

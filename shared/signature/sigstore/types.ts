@@ -111,10 +111,14 @@ export interface Trust {
 
 /** The trust and signer to verify against. None of it comes from the evidence. */
 export interface Expectation {
-  trust: Trust
+  /** One for each trusted root. All that vouches for a signature must come from the same one. */
+  trust: readonly Trust[]
   signer: SigstoreSigner
   /** Epoch milliseconds. Used as the signing time only when none is required or available. */
   now: number
   /** Called with each check in order. Only the last one can have failed. */
   note?: ((step: CheckStep) => void) | undefined
 }
+
+/** An `Expectation` under one of its trusted roots. */
+export type RootExpectation = Pick<Expectation, 'signer' | 'now'> & { trust: Trust }

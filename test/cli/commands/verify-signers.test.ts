@@ -38,6 +38,8 @@ beforeAll(async () => {
   const key = localSigner(privateKey)
   const write = (name: string, text: string) => writeFile(path.join(folder, name), text)
   await write('root.json', JSON.stringify(sigstore.trustedRoot()))
+  const roots = [new LocalSigstore(sigstore.signedAt), sigstore].map((each) => each.trustedRoot())
+  await write('roots.jsonl', roots.map((each) => `${JSON.stringify(each)}\n`).join(''))
   await write('key.pub', publicKey.export({ type: 'spki', format: 'pem' }).toString())
   await write('ca.pem', pemOf(ca))
   await write('leaf.pem', pemOf(leaf))
@@ -86,6 +88,12 @@ describe('verify without a policy', () => {
       args: [...identity, ...root],
       last: 'certificate',
     },
+    ...['keyless', 'keyless-bundle'].map((repository) => ({
+      name: `an identity under the second of two trusted roots, for ${repository}`,
+      repository,
+      args: [...identity, '--trusted-root', '$/roots.jsonl'],
+      last: 'certificate',
+    })),
     {
       name: 'an identity by regular expressions',
       repository: 'keyless',

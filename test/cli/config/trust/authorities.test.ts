@@ -58,7 +58,7 @@ describe('listAuthorities', () => {
     expect(authority?.until).toBe('2025-06-01T00:00:00.000Z')
   })
 
-  test('throws nothing but JSON_INVALID, whatever it is given', () => {
+  test('throws nothing but CONFIG_INVALID, whatever it is given', () => {
     const members = ['certificateAuthorities', 'tlogs', 'ctlogs', 'timestampAuthorities']
     const document = fc.record(Object.fromEntries(members.map((name) => [name, fc.jsonValue()])))
     fc.assert(
@@ -70,7 +70,7 @@ describe('listAuthorities', () => {
           }
         } catch (thrown) {
           expect(thrown).toBeInstanceOf(AdmissionError)
-          expect((thrown as AdmissionError).code).toBe('JSON_INVALID')
+          expect((thrown as AdmissionError).code).toBe('CONFIG_INVALID')
         }
       }),
     )

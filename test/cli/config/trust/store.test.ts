@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { TrustEntry } from '#functions/deployment/config.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { SIGNED_AT, SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { TufRepository } from '#test/fakes/tuf.ts'
 
@@ -38,6 +38,8 @@ beforeAll(async () => {
   )
   for (const log of root.tlogs) log.publicKey.validFor.end = new Date(NOW).toISOString()
   await put('logs-end.json', JSON.stringify({ ...root, timestampAuthorities: [] }))
+  const lasting = { ...world.trustedRoot(), certificateAuthorities: [], timestampAuthorities: [] }
+  await put('two.jsonl', `${JSON.stringify(lasting)}\n${JSON.stringify(world.trustedRoot())}\n`)
   await put('large.json', new Uint8Array(1024 * 1024 + 1))
   await put('tuf-root.json', repository.root)
   await put('kept.json', JSON.stringify({ ...root, tlogs: world.trustedRoot().tlogs }))
@@ -63,7 +65,9 @@ describe('loadTrust', () => {
 
   test('has a public-good root that the functions can read', async () => {
     const { trustedRoot } = loadPublicGoodSeed()
-    await expect(loadTrustedRoot(trustedRoot)).resolves.toMatchObject({ logs: expect.any(Array) })
+    await expect(loadTrustedRoots(trustedRoot)).resolves.toMatchObject([
+      { logs: expect.any(Array) },
+    ])
   })
 
   test.each([undefined, PUBLIC_GOOD, `${PUBLIC_GOOD}/`])(
@@ -179,6 +183,13 @@ describe('notes', () => {
     )
   }
   const world = { mirror: GITHUB, trustedRoot: 'root.json' }
+
+  test('name the one of several roots that has ended, while the other still serves', async () => {
+    expect(await notesAt({ mirror: GITHUB, trustedRoot: 'two.jsonl' }, CA_ENDS + 1)).toEqual([
+      'trust[0].trustedRoot: root 2: its last certificate authority expired on 2025-07-27',
+      'trust[0].trustedRoot: root 2: its last timestamp authority expired on 2025-06-19',
+    ])
+  })
 
   test.each([
     { name: 'more than 30 days before the end', now: TSA_ENDS - 30 * DAY - 1, says: [] },

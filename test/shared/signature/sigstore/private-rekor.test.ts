@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { utf8 } from '#shared/bytes.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 import type { Json } from '#test/fakes/sigstore.ts'
 
@@ -52,7 +52,7 @@ test.each<{ name: string; version: string; change?: (material: Json) => void; re
   const spki = publicKeyFromPem(material.publicKey)
   const verdict = await verifyBundle(utf8(JSON.stringify(material.bundle)), {
     artifact: { bytes: utf8('an artifact') },
-    trust: await loadTrustedRoot(utf8(JSON.stringify(material.trustedRoot))),
+    trust: await loadTrustedRoots(utf8(JSON.stringify(material.trustedRoot))),
     signer: { key: await importVerifyingKey(spki), spki },
     now: 0,
   })

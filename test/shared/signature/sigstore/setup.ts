@@ -1,6 +1,6 @@
 import { type Bytes, utf8 } from '#shared/bytes.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import type { BundleVerdict, SigstoreSigner, Thresholds } from '#shared/signature/sigstore/types.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 import type { Identity } from '#shared/signature/types.ts'
@@ -23,7 +23,7 @@ export async function judgeBundle(
     now?: number
   } = {},
 ): Promise<BundleVerdict> {
-  const trust = await loadTrustedRoot(utf8(JSON.stringify(root)), options.thresholds)
+  const trust = await loadTrustedRoots(utf8(JSON.stringify(root)), options.thresholds)
   const identity = await createIdentityMatcher(options.identities ?? [IDENTITY])
   return verifyBundle(utf8(JSON.stringify(bundle)), {
     artifact: { bytes: ARTIFACT as Bytes },

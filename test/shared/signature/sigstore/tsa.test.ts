@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { type Bytes, concat, toBase64, utf8 } from '#shared/bytes.ts'
 import { createTrust } from '#shared/signature/sigstore/trust.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { verifyTimestamp } from '#shared/signature/sigstore/tsa.ts'
 import { authorityOf } from '#test/fakes/fulcio.ts'
 import {
@@ -62,7 +62,7 @@ async function stamp({
 }: Setup) {
   const root = new SigstoreWorld().trustedRoot()
   root.timestampAuthorities = [authorityOf(trusted, validFor)]
-  const { timestampAuthorities } = await loadTrustedRoot(utf8(JSON.stringify(root)))
+  const { timestampAuthorities } = (await loadTrustedRoots(utf8(JSON.stringify(root))))[0]!
   const made = mintToken({ message, chain: usual.chain, genTime: digits(AT), ...token })
   return verifyTimestamp(response(made, status), SIGNATURE, timestampAuthorities)
 }
@@ -295,10 +295,8 @@ describe('a timestamp does not count', () => {
   })
 
   test('whatever bytes it is made of', async () => {
-    const { timestampAuthorities } = await createTrust({
-      tsaCertChain: pems(usual.chain),
-      ignoreTlog: true,
-    })
+    const trust = await createTrust({ tsaCertChain: pems(usual.chain), ignoreTlog: true })
+    const { timestampAuthorities } = trust[0]!
     const whole = response(
       mintToken({ message: SIGNATURE, chain: usual.chain, genTime: digits(AT) }),
     )

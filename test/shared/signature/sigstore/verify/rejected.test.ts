@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { type Bytes, fromBase64, sha256, toBase64, toHex, utf8 } from '#shared/bytes.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import { verifyBundle } from '#shared/signature/sigstore/verify.ts'
 import {
   ARTIFACT,
@@ -641,7 +641,7 @@ test('ASN.1 nested to the bound is a no', async () => {
 })
 
 test('no bundle whatsoever throws, and none without its bytes verifies', async () => {
-  const trust = await loadTrustedRoot(utf8(JSON.stringify(world.trustedRoot())))
+  const trust = await loadTrustedRoots(utf8(JSON.stringify(world.trustedRoot())))
   const identity = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT }])
   const whole = utf8(JSON.stringify(world.bundle()))
   const wanted = { artifact: { bytes: ARTIFACT as Bytes }, trust, signer: { identity }, now: 0 }

@@ -1,7 +1,7 @@
 import { type Bytes, toBase64, utf8 } from '#shared/bytes.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
-import { loadTrustedRoot } from '#shared/signature/sigstore/trusted-root.ts'
+import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
 import type {
   Artifact,
   BundleVerdict,
@@ -42,7 +42,7 @@ export async function judge(setup: Setup): Promise<BundleVerdict> {
   setup.change?.(bundle)
   const document = world.trustedRoot()
   setup.changeRoot?.(document)
-  const trust = await loadTrustedRoot(utf8(JSON.stringify(document)), setup.thresholds)
+  const trust = await loadTrustedRoots(utf8(JSON.stringify(document)), setup.thresholds)
   const signer: SigstoreSigner =
     setup.key === undefined
       ? {
