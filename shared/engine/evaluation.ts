@@ -15,6 +15,7 @@ import { isImagePolicy } from '../policy/types.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { describeUncovered } from './host-calls/call-parts.ts'
 import { describeInconclusive } from './host-calls/inconclusive.ts'
+import type { Lookups } from './host-calls/lookups.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { Learned, Settled } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
@@ -72,16 +73,22 @@ export interface Applied {
   findings: readonly Finding[]
 }
 
+interface ConditionOptions {
+  /** Epoch milliseconds. */
+  now: () => number
+  /** The names of the cluster's exceptions; all when absent. */
+  enabled: ReadonlySet<string> | undefined
+  lookups: Lookups
+}
+
 /**
  * Evaluates match conditions and exceptions. Unmatched policies are dropped; a policy whose
- * conditions fail, or that an exception covers entirely, gets its finding at once. `now` gives
- * epoch milliseconds; `enabled` names the cluster's exceptions, all when absent.
+ * conditions fail, or that an exception covers entirely, gets its finding at once.
  */
 export function applyConditions(
   policies: readonly PreparedPolicy[],
   view: RequestView,
-  now: () => number,
-  enabled?: ReadonlySet<string>,
+  { now, enabled, lookups }: ConditionOptions,
 ): Applied {
   const applied: PreparedPolicy[] = []
   const exemptions = new Map<PreparedPolicy, PartialExemption>()
@@ -96,7 +103,8 @@ export function applyConditions(
       findings.push(settled)
       continue
     }
-    const result = matchConditions(prepared, view, early?.status === 'partial' ? early : undefined)
+    const values = early?.status === 'partial' ? early : undefined
+    const result = matchConditions(prepared, view, lookups(policy), values)
     if (result.status === 'matched') {
       const exemption = early ?? exceptions?.about(view, now(), enabled)
       const found = exemption && exemptFinding(prepared, exemption)

@@ -27,11 +27,12 @@ export type ConditionsResult =
  * error whatever the failurePolicy (Kyverno would go on with the name label alone).
  *
  * Then evaluates the match conditions in order: any `false` decides, even after an error; errors
- * without a `false` go to the failurePolicy.
+ * without a `false` go to the failurePolicy. A pending lookup is such an error until it is settled.
  */
 export function matchConditions(
   prepared: PreparedPolicy,
   view: RequestView,
+  host: Host = NO_LOOKUPS,
   exemption?: PartialExemption,
 ): ConditionsResult {
   const selected = selectsNamespace(prepared, view)
@@ -44,7 +45,7 @@ export function matchConditions(
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   const errors: string[] = []
   for (const { name, program } of prepared.matchConditions) {
-    const result = program.evaluate(activation, { budget })
+    const result = program.evaluate(activation, { host, budget })
     if (result.kind === 'error') errors.push(`match condition ${name}: ${result.message}`)
     else if (result.value !== true) return { status: 'unmatched', condition: name }
   }
@@ -54,6 +55,8 @@ export function matchConditions(
     ? { status: 'failed-open', message }
     : { status: 'error', message }
 }
+
+const NO_LOOKUPS: Host = ({ name }) => ({ kind: 'error', message: `${name} was not looked up` })
 
 /** Undefined when the namespace matches. */
 export function selectsNamespace(

@@ -16,7 +16,12 @@ import { attestorValues } from './attestor-values.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
 import { compileGlob, type Glob } from './glob.ts'
 import { AttestorValue, IMAGE_LIBRARY } from './image-library.ts'
-import type { CompiledPolicy, PolicyAttestor, UnresolvedAttestor } from './types.ts'
+import type {
+  CompiledCondition,
+  CompiledPolicy,
+  PolicyAttestor,
+  UnresolvedAttestor,
+} from './types.ts'
 
 /** A policy with planned expressions, made once per instance and shared by concurrent requests. */
 export interface PreparedPolicy {
@@ -112,7 +117,7 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
   const program = (expression: CheckedExpression) => planned(policy, expression, options)
   return {
     policy,
-    matchConditions: policy.matchConditions.map(({ name, expression }) => ({
+    matchConditions: withLookupsLast(policy.matchConditions).map(({ name, expression }) => ({
       name,
       program: program(expression),
     })),
@@ -141,6 +146,16 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
     ...readsNamespace(policy),
     ...exceptionsOf(policy, program, runtime),
   }
+}
+
+/** True for a condition that reads the cluster, a service, a registry or the time. */
+export function looksUp({ expression }: CompiledCondition): boolean {
+  return expression.needs.some((need) => need !== 'regex' && need !== NAMESPACE_NEED)
+}
+
+/** A condition that is false without a lookup then saves the lookups of the others. */
+function withLookupsLast(conditions: readonly CompiledCondition[]): CompiledCondition[] {
+  return [...conditions].sort((a, b) => Number(looksUp(a)) - Number(looksUp(b)))
 }
 
 function attestorsOf(

@@ -7,6 +7,7 @@ import { getImages } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
+import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 
@@ -21,7 +22,26 @@ export async function withoutJudgedPods(
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
   if (policies.length === 0) return policies
-  const pods = await matchPods(view, run)
+  return withoutMatching(policies, await matchPods(view, run, treatsAllCreatorsAlike(run)))
+}
+
+/**
+ * Drops the policies that match the workload's Pods, whatever they would say about them. An autogen
+ * variant is about Pods even if its conditions skip their creation.
+ */
+export async function withoutMatchedPods(
+  policies: readonly PreparedPolicy[],
+  view: RequestView,
+  run: EngineRun,
+): Promise<readonly PreparedPolicy[]> {
+  const written = policies.filter(({ policy }) => policy.autogen === undefined)
+  if (written.length === 0) return written
+  const granted = new Set(written.map(({ policy }) => policyKey(policy)))
+  const narrowed = { ...run, call: { ...run.call, granted } }
+  return withoutMatching(written, await matchPods(view, narrowed, () => true))
+}
+
+function withoutMatching(policies: readonly PreparedPolicy[], pods: readonly MatchedPod[]) {
   return policies.filter(
     ({ policy }) => !pods.every(({ matching }) => matching.has(policyKey(policy))),
   )
@@ -33,7 +53,7 @@ export async function selectJudgingPodImages(
   view: RequestView,
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
-  const pods = await matchPods(view, run)
+  const pods = await matchPods(view, run, treatsAllCreatorsAlike(run))
   return policies.filter((prepared) => {
     const requested = getImages(prepared, view)
     return pods.every((pod) => {
@@ -54,11 +74,29 @@ interface MatchedPod {
   matching: ReadonlyMap<string, PreparedPolicy>
 }
 
+type PodFilter = (prepared: PreparedPolicy, pod: RequestView) => boolean
+
+/** Keeps the policies that cannot pass a Pod merely because a controller created it. */
+function treatsAllCreatorsAlike({ call, instance }: EngineRun): PodFilter {
+  return ({ policy, exceptions }, pod) => {
+    if (mayTrustControllers(policy)) return false
+    const names = exceptionsByCreator(policy)
+      .map(({ name }) => name)
+      .filter((name) => call.exceptions?.has(name) ?? true)
+    const exemption = exceptions?.about(pod, instance.options.now(), new Set(names))
+    return (exemption?.status ?? 'none') === 'none'
+  }
+}
+
 /** Matches the workload's Pod once for each user that may create it. */
-function matchPods(workload: RequestView, run: EngineRun): Promise<MatchedPod[]> {
+function matchPods(
+  workload: RequestView,
+  run: EngineRun,
+  filter: PodFilter,
+): Promise<MatchedPod[]> {
   const { request } = workload
   return Promise.all(
-    creatorsOf(request).map((creator) => matchPod(podOf(request, creator), workload, run)),
+    creatorsOf(request).map((creator) => matchPod(podOf(request, creator), workload, run, filter)),
   )
 }
 
@@ -66,20 +104,19 @@ async function matchPod(
   pod: AdmissionRequest | undefined,
   workload: RequestView,
   { call, instance, resolver }: EngineRun,
+  filter: PodFilter,
 ): Promise<MatchedPod> {
   if (pod === undefined) return { view: workload, matching: new Map() }
   const view = createView(pod, workload)
   const selected = await instance.select(pod, call)
   await learnNamespace(selected, view, resolver, 'match')
-  const matching = selected.filter((each) => {
-    if (mayTrustControllers(each.policy) || matchConditions(each, view).status !== 'matched')
-      return false
-    const names = exceptionsByCreator(each.policy)
-      .map(({ name }) => name)
-      .filter((name) => call.exceptions?.has(name) ?? true)
-    const exemption = each.exceptions?.about(view, instance.options.now(), new Set(names))
-    return (exemption?.status ?? 'none') === 'none'
-  })
+  const matching = await withLookups({ resolver }, (lookups) =>
+    selected.filter(
+      (each) =>
+        filter(each, view) &&
+        matchConditions(each, view, lookups(each.policy)).status === 'matched',
+    ),
+  )
   return { view, matching: new Map(matching.map((each) => [policyKey(each.policy), each])) }
 }
 

@@ -2,13 +2,14 @@ import type { Host } from '../../cel/types.ts'
 import { evaluate, matchConditions } from '../../policy/evaluate.ts'
 import { COUNTS } from '../../policy/image-library.ts'
 import { getImages } from '../../policy/images.ts'
-import type { PreparedPolicy } from '../../policy/prepare.ts'
+import { looksUp, type PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { matchesObject } from '../../policy/selector.ts'
 import { changesVerdict } from '../../policy/update/affected.ts'
 import { addedTo } from '../../policy/update/new-images.ts'
 import { applyConditions, evaluateAll, type Finding } from '../evaluation.ts'
 import type { CallCache } from '../host-calls/call-cache.ts'
+import { withLookups } from '../host-calls/lookups.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import { requireEvidence } from '../required.ts'
 
@@ -65,8 +66,12 @@ function failedBefore(
   if (old.status === 'fail' && isSure) return true
   if (old.status !== found.status || old.message !== found.message) return false
   if (!isInconclusive) return true
-  // Without the namespace it is unknown whether the policy even matched the old object.
-  return view.namespace.state.status !== 'unknown' && !changesVerdict(found.prepared, view)
+  // Without the namespace, or what a condition looks up, it is unknown whether the policy even
+  // matched the old object.
+  const isMatchKnown =
+    view.namespace.state.status !== 'unknown' &&
+    !found.prepared.policy.matchConditions.some(looksUp)
+  return isMatchKnown && !changesVerdict(found.prepared, view)
 }
 
 /** The findings for the old object; none for policies that did not match it. */
@@ -79,11 +84,15 @@ async function judgeBefore(
     { ...unchanged.request, operation: 'CREATE', oldObject: null },
     unchanged,
   )
-  const applied = policies
-    .filter(({ policy }) => matchesObject(policy.matchConstraints.objectSelector, created.request))
-    .map((each) =>
-      applyConditions([each], viewForConditions(each, created, unchanged), now, enabled),
-    )
+  const selected = policies.filter(({ policy }) =>
+    matchesObject(policy.matchConstraints.objectSelector, created.request),
+  )
+  const applied = await withLookups({ resolver, callCache }, (lookups) =>
+    selected.map((each) => {
+      const view = viewForConditions(each, created, unchanged, lookups(each.policy))
+      return applyConditions([each], view, { now, enabled, lookups })
+    }),
+  )
   const evaluated = await evaluateAll(
     applied.flatMap((each) => each.policies),
     unchanged,
@@ -103,8 +112,9 @@ function viewForConditions(
   prepared: PreparedPolicy,
   created: RequestView,
   unchanged: RequestView,
+  host: Host,
 ): RequestView {
-  return matchConditions(prepared, created).status === 'error' ? unchanged : created
+  return matchConditions(prepared, created, host).status === 'error' ? unchanged : created
 }
 
 function isBad({ status, failedOpen }: Finding): boolean {

@@ -9,6 +9,7 @@ import { findOldImage, findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
 import { withTimeout } from '../../timeout.ts'
+import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
 import { isPod } from '../pinning.ts'
@@ -91,7 +92,10 @@ async function isExemptTag(
   for (const [index, { prepared, view }] of claims.entries()) {
     if (exemptions[index] !== undefined) continue
     await learnNamespace([prepared], view, resolver, 'match')
-    if (matchConditions(prepared, view).status !== 'unmatched') return false
+    const { status } = await withLookups({ resolver }, (lookups) =>
+      matchConditions(prepared, view, lookups(prepared.policy)),
+    )
+    if (status !== 'unmatched') return false
   }
   return true
 }

@@ -18,6 +18,7 @@ import type {
   Verifier,
 } from '../../signature/types.ts'
 import type { CallCache } from './call-cache.ts'
+import { valueKey } from './call-parts.ts'
 import { readPayload } from './payload.ts'
 import type { Settled, VerificationQuery } from './settled.ts'
 import type { Live, PullSecrets, Question, ResolverOptions, ValueQuestion } from './types.ts'
@@ -37,6 +38,8 @@ export class Resolver {
   #verifier: Verifier | undefined
   #kmsCallsBefore = 0
   readonly #found = new Map<string, Promise<Verification | AttestationVerification>>()
+  /** Match conditions and validations have call caches of their own, and must see the same. */
+  readonly #contextValues = new Map<string, Promise<JsonValue | AdmissionError>>()
   readonly #cached = new Set<unknown>()
   #cacheHits = 0
   #isInconclusive = false
@@ -140,8 +143,12 @@ export class Resolver {
 
   #readValue(question: ValueQuestion): Promise<JsonValue | AdmissionError> {
     if (question.kind === 'payload') return this.#payload(question)
-    if (question.kind === 'context') return this.#callContext(question)
-    return question.kind === 'tag' ? this.#isCurrentTag(question) : this.#data(question)
+    if (question.kind === 'tag') return this.#isCurrentTag(question)
+    if (question.kind === 'data') return this.#data(question)
+    const key = valueKey(question)
+    const value = this.#contextValues.get(key) ?? this.#callContext(question)
+    this.#contextValues.set(key, value)
+    return value
   }
 
   /** Identical verifications within one scope run once, whichever policy asks. */

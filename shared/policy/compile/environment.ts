@@ -107,7 +107,7 @@ export const PURE_FUNCTIONS: readonly FunctionDeclaration[] = [
   ...KYVERNO_FUNCTIONS,
 ]
 
-/** For match conditions and image extractors: they run before images are known, so they see neither them nor `variables`. */
+/** For exceptions and image extractors: they run before images are known, so they see neither them nor `variables`. */
 export const requestEnvironment = once(() =>
   createEnvironment({
     profile: 'kyverno',
@@ -143,6 +143,24 @@ function environmentWith(resources: readonly FunctionDeclaration[]): Environment
       ...resources,
     ],
   })
+}
+
+const conditionBase = once(() => conditionEnvironmentWith(KYVERNO_PORTS.resource))
+
+const namespacedConditionBase = once(() => conditionEnvironmentWith(NAMESPACED_RESOURCE_FUNCTIONS))
+
+function conditionEnvironmentWith(resources: readonly FunctionDeclaration[]): Environment {
+  return createEnvironment({
+    profile: 'kyverno',
+    variables: { ...REQUEST_VARIABLES, ...CONTEXT_VARIABLES },
+    objectTypes: KYVERNO_TYPES,
+    declare: [...PURE_FUNCTIONS, ...METADATA_FUNCTIONS, ...CONTEXT_FUNCTIONS, ...resources],
+  })
+}
+
+/** For the match conditions of an image policy: they may look something up, but verify nothing. */
+export function conditionEnvironment(isNamespaced = false): Environment {
+  return isNamespaced ? namespacedConditionBase() : conditionBase()
 }
 
 /** For match conditions and image extractors in JSON mode, which has no request. */
@@ -184,8 +202,8 @@ const VALIDATING_FUNCTIONS: readonly FunctionDeclaration[] = [
   fn('orValue', member(LENIENT_OR_VALUE, ['dyn', 'dyn'], 'dyn')),
 ]
 
-/** For the match conditions of a ValidatingPolicy, which come after its exceptions. */
-export const validatingConditionEnvironment = once(() =>
+/** For the exceptions of a ValidatingPolicy. */
+export const validatingExceptionEnvironment = once(() =>
   createEnvironment({
     profile: 'kyverno',
     variables: { ...REQUEST_VARIABLES, exceptions: EXCEPTIONS },
@@ -209,12 +227,17 @@ function validatingEnvironmentWith(resources: readonly FunctionDeclaration[]): E
   })
 }
 
+/** For the match conditions of a ValidatingPolicy, which come after its exceptions and before its variables. */
+export function validatingConditionEnvironment(isNamespaced = false): Environment {
+  return isNamespaced ? namespacedValidatingBase() : validatingBase()
+}
+
 /** Like `policyEnvironment`, for a ValidatingPolicy in either evaluation mode: nothing verifies images. */
 export function validatingEnvironment(
   variables: ReadonlyMap<string, TypeName>,
   isNamespaced = false,
 ): Environment {
-  const base = isNamespaced ? namespacedValidatingBase() : validatingBase()
+  const base = validatingConditionEnvironment(isNamespaced)
   return base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) })
 }
 
@@ -228,7 +251,7 @@ function once(make: () => Environment): () => Environment {
 }
 
 const EARLY =
-  'is not available here: external calls cannot be made while a request is matched; use it in variables or validations'
+  "is not available in exceptions, image extractors or matchImageReferences; use it in a policy's match conditions, variables or validations"
 
 /**
  * Kyverno names that are unsupported, or unavailable in some environments, with the reason to
@@ -242,7 +265,10 @@ export const UNSUPPORTED_NAMES: ReadonlyMap<string, string> = new Map([
     'is not supported: the cluster is not watched between requests; use resource.list or resource.get',
   ],
   ['x509', 'has only decode, and only in a ValidatingPolicy'],
-  ['time', 'has only toCron and truncate here: time.now is for variables and validations'],
+  [
+    'time',
+    "has only toCron and truncate here: time.now is for a policy's match conditions, variables and validations",
+  ],
   ...['resource', 'http', 'random', 'yaml', 'gzip'].map((name): [string, string] => [name, EARLY]),
 ])
 

@@ -43,7 +43,10 @@ export async function loadException(
   const refs = read?.spec.policyRefs ?? []
   const namesValidating = !options.ignoreValidatingPolicies && refs.some(isValidatingRef)
   const isValidating = namesValidating && refs.every(isValidatingRef)
-  const compiled = await compileExpressions(written, specPath, errors, { isValidating })
+  const compiled = await compileExpressions(written, specPath, errors, {
+    isValidating,
+    isException: true,
+  })
   if (read?.spec.evaluationMode === 'JSON' && options.jsonMode !== true) {
     errors.add([...specPath, 'evaluationMode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
@@ -78,7 +81,7 @@ export async function loadException(
   if (!namesValidating) return loaded
   const again = isValidating
     ? compiled
-    : await compileExpressions(written, specPath, errors, { isValidating: true })
+    : await compileExpressions(written, specPath, errors, { isValidating: true, isException: true })
   if (errors.count > 0) return undefined
   const label = read.metadata.labels?.[PRIORITY_LABEL] ?? ''
   const priority = /^\d{1,15}$/.test(label) && { priority: Number(label) }

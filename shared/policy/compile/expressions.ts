@@ -17,6 +17,7 @@ import { type Diagnostics, formatPath, own, type Path } from '../document/shape.
 import { createRuntime, NAMESPACE_NEED, planOptions } from '../prepare.ts'
 import type { PolicyError } from '../types.ts'
 import {
+  conditionEnvironment,
   fileEnvironment,
   filePolicyEnvironment,
   policyEnvironment,
@@ -26,6 +27,7 @@ import {
   UNSUPPORTED_NAMES,
   validatingConditionEnvironment,
   validatingEnvironment,
+  validatingExceptionEnvironment,
 } from './environment.ts'
 import { VariableOrder } from './variable-order.ts'
 
@@ -99,6 +101,8 @@ export interface ExpressionOptions {
   isNamespaced?: boolean
   /** The expressions are for a ValidatingPolicy or its namespaced kind. */
   isValidating?: boolean
+  /** They are the conditions of an exception, which look nothing up. */
+  isException?: boolean
   /** Variables that the expressions must not use, and why. */
   forbidden?: ReadonlyMap<string, string>
 }
@@ -140,15 +144,18 @@ class Environments {
 
   for(role: ExpressionRole): Environment {
     if (role === 'imageReference') return referenceEnvironment()
+    const { isValidating, isJson, isNamespaced, isException } = this.#options
     const isEarly = role === 'matchCondition' || role === 'image'
-    if (this.#options.isValidating) {
-      if (isEarly) return validatingConditionEnvironment()
-      this.#policy ??= validatingEnvironment(this.#variables, this.#options.isNamespaced)
+    if (isValidating) {
+      if (isException) return validatingExceptionEnvironment()
+      if (isEarly) return validatingConditionEnvironment(isNamespaced)
+      this.#policy ??= validatingEnvironment(this.#variables, isNamespaced)
       return this.#policy
     }
-    if (this.#options.isJson) return isEarly ? fileEnvironment() : filePolicyEnvironment()
-    if (isEarly) return requestEnvironment()
-    this.#policy ??= policyEnvironment(this.#variables, this.#options.isNamespaced)
+    if (isJson) return isEarly ? fileEnvironment() : filePolicyEnvironment()
+    if (isException || role === 'image') return requestEnvironment()
+    if (isEarly) return conditionEnvironment(isNamespaced)
+    this.#policy ??= policyEnvironment(this.#variables, isNamespaced)
     return this.#policy
   }
 }

@@ -2,6 +2,7 @@ import { isControllerOwned } from '../../admission/owner.ts'
 import { applyPolicies } from '../../engine/apply-policies.ts'
 import type { Finding } from '../../engine/evaluation.ts'
 import { markPreexisting } from '../../engine/existing/preexisting.ts'
+import { withLookups } from '../../engine/host-calls/lookups.ts'
 import { requireEvidence } from '../../engine/required.ts'
 import { policiesToJudge } from '../../engine/validate.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
@@ -155,9 +156,9 @@ export async function matchPolicy(
   prepared: PreparedPolicy,
   exam: Examination,
 ): Promise<AppliedImagePolicy | ImageOutcome> {
-  const { view, callCache, call, instance, resolver } = exam
+  const { view, callCache } = exam
   const { value: applied, unknownReasons } = await callCache.watch(() =>
-    applyPolicies([prepared], view, { call, instance, resolver }),
+    applyPolicies([prepared], view, exam),
   )
   const [unknownReason] = unknownReasons
   if (unknownReason === undefined && applied.policies.length > 0)
@@ -200,13 +201,16 @@ export function getOutcome(
 /** One condition that is certainly false overrides any unknown ones. */
 async function falseCondition(
   prepared: PreparedPolicy,
-  { view, callCache }: Examination,
+  exam: Examination,
 ): Promise<string | undefined> {
+  const { view, callCache } = exam
   const matchConstraints = { ...prepared.policy.matchConstraints, namespaceSelector: {} }
   const policy = { ...prepared.policy, matchConstraints }
   for (const condition of prepared.matchConditions) {
     const alone = { ...prepared, policy, matchConditions: [condition] }
-    const { value, unknownReasons } = await callCache.watch(() => matchConditions(alone, view))
+    const { value, unknownReasons } = await callCache.watch(() =>
+      withLookups(exam, (lookups) => matchConditions(alone, view, lookups(policy))),
+    )
     if (value.status === 'unmatched' && !unknownReasons.some(({ isGuess }) => isGuess))
       return condition.name
   }

@@ -18,6 +18,7 @@ import {
   START,
   type World,
 } from '#test/fakes/world.ts'
+import { policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
 
 const IMAGE = `registry.example/app@sha256:${'a'.repeat(64)}`
 const POD = podWith([IMAGE])
@@ -419,6 +420,68 @@ describe('resource', () => {
     const decision = await it.validate(requestFor(POD), callFor({ scope: 'nivpol' }))
     expect(messageOf(decision)).toBeUndefined()
     expect(api.requests).toEqual(['GET /api/v1/namespaces/shop/configmaps/policy-cm'])
+  })
+})
+
+describe.each([
+  ['an image policy', 'ivpol'],
+  ['a ValidatingPolicy', 'vpol'],
+] as const)('a lookup in a match condition of %s', (_, scope) => {
+  const ENV = 'resource.Get("v1", "configmaps", "shop", "policy-cm").data.env'
+  const off = { mutateDigest: false, verifyDigest: false, required: false }
+  const decide = async (conditions: string[], more = {}, request = requestFor(POD)) => {
+    const spec = {
+      matchConditions: conditions.map((expression, at) => ({ name: `c${at}`, expression })),
+      validations: [{ expression: 'false', message: 'matched' }],
+      ...more,
+    }
+    const document =
+      scope === 'vpol'
+        ? validatingDocument(spec, 'p')
+        : policyDocument({ ...spec, validationConfigurations: off }, 'p')
+    return (await engine([JSON.stringify(document)])).validate(request, callFor({ scope }))
+  }
+
+  test.each<[string, string[], string | undefined, number]>([
+    ['applies the policy if it holds', [`${ENV} == "prod"`], 'Policy p failed: matched', 1],
+    ['skips the policy if it does not', [`${ENV} == "dev"`], undefined, 1],
+    ['is not made if a later condition is false', [`${ENV} == "prod"`, '1 == 2'], undefined, 0],
+    [
+      'may depend on another lookup',
+      [`resource.Get("v1", "configmaps", "shop", ${ENV}).data.on == "yes"`],
+      'Policy p failed: matched',
+      2,
+    ],
+  ])('%s', async (_, conditions, message, requests) => {
+    api.put({ ...CONFIG_MAP, metadata: { name: 'prod', namespace: 'shop' }, data: { on: 'yes' } })
+    expect([messageOf(await decide(conditions)), api.requests.length]).toEqual([message, requests])
+  })
+
+  test('is made once, although a validation makes it too', async () => {
+    const { allowed } = await decide([`${ENV} == "prod"`], {
+      validations: [{ expression: `${ENV} == "prod"` }],
+    })
+    expect([allowed, api.requests.length]).toEqual([true, 1])
+  })
+
+  test.each([
+    ['denies', 'Fail', false, 0],
+    ['admits with a warning under failurePolicy: Ignore', 'Ignore', true, 1],
+  ])('that gets no answer %s', async (_, failurePolicy, allowed, warnings) => {
+    context = {}
+    const decision = await decide([`${ENV} == "dev"`], { failurePolicy })
+    expect([decision.allowed, decision.warnings.length]).toEqual([allowed, warnings])
+  })
+
+  test('that gets no answer denies an update that may bring the object under the policy', async () => {
+    context = {}
+    const labelled = (env: string) => ({ ...POD, metadata: { name: 'web', labels: { env } } })
+    const update = {
+      ...requestFor(labelled('prod')),
+      operation: 'UPDATE' as const,
+      oldObject: labelled('dev'),
+    }
+    expect((await decide([`object.metadata.labels.env == ${ENV}`], {}, update)).allowed).toBe(false)
   })
 })
 

@@ -84,7 +84,7 @@ describe('what is refused when a policy loads', () => {
   })
 
   const early = (name: string) =>
-    `${name} is not available here: external calls cannot be made while a request is matched; use it in variables or validations`
+    `${name} is not available in exceptions, image extractors or matchImageReferences; use it in a policy's match conditions, variables or validations`
 
   test.each<[string, string]>([
     ['resource.get("v1", "pods", "a", "b").kind == ""', early('resource')],
@@ -94,13 +94,30 @@ describe('what is refused when a policy loads', () => {
     ['gzip.compress("a") == b""', early('gzip')],
     [
       'time.now() > timestamp("2026-01-01T00:00:00Z")',
-      'time has only toCron and truncate here: time.now is for variables and validations',
+      "time has only toCron and truncate here: time.now is for a policy's match conditions, variables and validations",
     ],
-  ])('as a match condition: %s', async (expression, message) => {
-    expect(await errorsOf({ matchConditions: [{ name: 'a', expression }] })).toEqual([
-      { code: 'POLICY_UNSUPPORTED', path: 'spec.matchConditions[0].expression', message },
-    ])
-  })
+  ])(
+    'in an extractor and an exception, but not in a match condition: %s',
+    async (expression, message) => {
+      const matchConditions = [{ name: 'a', expression }]
+      const error = { code: 'POLICY_UNSUPPORTED', message }
+      expect(await errorsOf({ matchConditions })).toEqual([])
+      expect(
+        await errorsOf({ images: [{ name: 'a', expression: `${expression} ? ["a"] : ["b"]` }] }),
+      ).toMatchObject([error])
+      for (const kind of ['ImageValidatingPolicy', 'ValidatingPolicy']) {
+        const { errors } = await load([
+          {
+            apiVersion: 'policies.kyverno.io/v1',
+            kind: 'PolicyException',
+            metadata: { name: 'a', namespace: 'shop' },
+            spec: { policyRefs: [{ kind, name: 'a' }], matchConditions },
+          },
+        ])
+        expect(errors).toMatchObject([error])
+      }
+    },
+  )
 
   test('namespaceObject where there is only a reference', async () => {
     const matchImageReferences = [{ expression: 'namespaceObject.metadata.name == ref' }]
