@@ -12,6 +12,12 @@ import type { CompiledPolicy } from '../types.ts'
 import { changes, readBy } from './affected.ts'
 
 /**
+ * The object itself, and the subresources through which its controllers report on it and finish its
+ * deletion. Any other subresource, such as `scale`, is an action that no creation has stood for.
+ */
+const EXCUSABLE_SUBRESOURCES = ['', 'status', 'finalize']
+
+/**
  * The ValidatingPolicies that have to judge an UPDATE. None has to if it only removes finalizers or
  * changes nothing: otherwise an object that is older than a policy could never finish its deletion.
  * `workload` is the real request where the view is that of a custom workload's Pod template.
@@ -24,6 +30,7 @@ export function filterByUpdate(
   const request = workload ?? view.request
   const { object, oldObject } = request
   if (object === null || oldObject === null) return policies
+  if (!EXCUSABLE_SUBRESOURCES.includes(request.subResource ?? '')) return policies
   if (equals(object, oldObject) || onlyRemovesFinalizers(object, oldObject, request)) return []
   // A template that is new or renamed makes other Pods than before.
   if (workload && (view.request.oldObject === null || changes([['metadata', 'name']], view)))
@@ -64,6 +71,52 @@ function onlyRemovesFinalizers(
   )
 }
 
+/** What the Deployment controller notes on its ReplicaSets. */
+const ROLLOUT_ANNOTATIONS = [
+  'revision',
+  'revision-history',
+  'desired-replicas',
+  'max-replicas',
+].map((name) => `deployment.kubernetes.io/${name}`)
+
+/**
+ * True for an update of a ReplicaSet that only lowers `replicas` or sets the Deployment controller's
+ * annotations. It starts no Pod, and a rollout cannot end without it.
+ */
+export function onlyScalesDown({
+  kind,
+  subResource,
+  object,
+  oldObject,
+}: AdmissionRequest): boolean {
+  if (kind.group !== 'apps' || kind.kind !== 'ReplicaSet' || subResource) return false
+  if (object === null || oldObject === null) return false
+  const [after, before] = [splitReplicas(object), splitReplicas(oldObject)]
+  return after.replicas <= before.replicas && equals(after.rest, before.rest)
+}
+
+function splitReplicas(object: JsonObject) {
+  const [metadata, spec] = [getOwn(object, 'metadata'), getOwn(object, 'spec')]
+  const replicas = isJsonObject(spec) ? getOwn(spec, 'replicas') : undefined
+  const annotations = isJsonObject(metadata) ? getOwn(metadata, 'annotations') : undefined
+  return {
+    replicas: Number(replicas ?? 1),
+    rest: {
+      ...object,
+      metadata: {
+        ...omit(metadata, BOOKKEEPING),
+        annotations: omit(annotations, ROLLOUT_ANNOTATIONS),
+      },
+      spec: omit(spec, ['replicas']),
+    },
+  }
+}
+
+function omit(fields: JsonValue | undefined, keys: readonly string[]): JsonObject {
+  const entries = isJsonObject(fields) ? Object.entries(fields) : []
+  return Object.fromEntries(entries.filter(([key]) => !keys.includes(key)))
+}
+
 /** The API server changes these with every write. */
 const BOOKKEEPING = ['managedFields', 'resourceVersion', 'generation']
 
@@ -77,9 +130,7 @@ function splitFinalizers(object: JsonObject, parts: readonly string[]) {
     if (!Array.isArray(list)) continue
     for (const each of list) finalizers.push(`${part} ${JSON.stringify(each)}`)
     const dropped = part === 'metadata' ? ['finalizers', ...BOOKKEEPING] : ['finalizers']
-    rest[part] = Object.fromEntries(
-      Object.entries(fields).filter(([key]) => !dropped.includes(key)),
-    )
+    rest[part] = omit(fields, dropped)
   }
   return { rest, finalizers }
 }

@@ -1,6 +1,6 @@
 import type { ServedResource } from '../../apiserver/catalog.ts'
+import { withoutExcused } from '../../engine/validating.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import { filterByUpdate } from '../../policy/update/validating.ts'
 import { toWrittenFields } from '../attribution/written.ts'
 import type { JudgedRequest } from '../ports.ts'
 import type { Examination } from './checks.ts'
@@ -19,7 +19,8 @@ import { checkValidations } from './validations.ts'
 import { getReach, type ImageWebhook } from './webhooks.ts'
 
 const UNCHANGED = {
-  skipped: 'the update only removes finalizers, or changes nothing that the policy reads',
+  skipped:
+    'the update only removes finalizers, scales a ReplicaSet down, or changes nothing that the policy reads',
 }
 
 /** Runs a request through the ValidatingPolicies. Those that do not match give no outcome. */
@@ -77,8 +78,7 @@ async function examine(
 ): Promise<[CompiledPolicy, ImageOutcome][]> {
   const { view, instance, call, asked } = exam
   const selected = await instance.select(view.request, call)
-  const concerned =
-    view.request.operation === 'UPDATE' ? filterByUpdate(selected, view, call.workload) : selected
+  const concerned = await withoutExcused(selected, view, exam)
   const outcomes: [CompiledPolicy, ImageOutcome][] = []
   for (const prepared of selected) {
     const isConcerned = concerned === selected || concerned.includes(prepared)
