@@ -1,14 +1,6 @@
 import { ruleMismatch } from '../admission/rule.ts'
+import { POD_CREATION } from '../policy/match.ts'
 import { type CompiledPolicy, isImagePolicy, type ResourceRule } from '../policy/types.ts'
-
-export const POD_CREATION = {
-  group: '',
-  version: 'v1',
-  resource: 'pods',
-  operation: 'CREATE',
-  subresource: '',
-  isNamespaced: true,
-} as const
 
 /** One entry of `resources` in a rule of a ValidatingPolicy. */
 export interface ResourceNeed {

@@ -97,11 +97,22 @@ export function hasPodTemplate(request: AdmissionRequest): boolean {
   return request.operation !== 'CONNECT' && podSpecPath(request) !== undefined
 }
 
-/** The Pod template of the request's object. Undefined for a Pod and for kinds without one. */
-export function getPodTemplate(request: AdmissionRequest): JsonObject | undefined {
+/** The paths at which Kubernetes' own kinds have a Pod template. */
+export const TEMPLATE_PATHS: readonly (readonly string[])[] = [...new Set(Object.values(POD_SPECS))]
+  .filter((path) => path !== POD)
+  .map((path) => path.slice(0, -1))
+
+/**
+ * The Pod template of the request's object, or of another version of it. Undefined for a Pod and
+ * for kinds without one.
+ */
+export function getPodTemplate(
+  request: AdmissionRequest,
+  object: JsonValue | undefined = reviewedObject(request),
+): JsonObject | undefined {
   const path = hasPodTemplate(request) ? podSpecPath(request) : undefined
   if (path === undefined || path === POD) return undefined
-  let at: JsonValue | undefined = reviewedObject(request)
+  let at: JsonValue | undefined = object
   for (const key of path.slice(0, -1)) at = isJsonObject(at) ? getOwn(at, key) : undefined
   return isJsonObject(at) ? at : undefined
 }

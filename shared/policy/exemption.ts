@@ -1,10 +1,14 @@
 import type { Program } from '../cel/run/program.ts'
-import type { Budget, Host } from '../cel/types.ts'
+import type { Host } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { parseReference } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
-import { CEL_MATCH_CONDITIONS_COST } from '../limits/cel.ts'
 import { failsOpen } from './decide.ts'
+import {
+  isAskedBesidePods,
+  matchException,
+  type PreparedCondition,
+} from './exception-conditions.ts'
 import { compileGlob, type Glob } from './glob.ts'
 import { TAG_CALL } from './image-library.ts'
 import type { RequestView } from './request-view.ts'
@@ -53,7 +57,7 @@ export interface Exceptions {
 
 /** An exception whose expressions are planned. */
 interface Prepared extends CompiledException {
-  conditions: readonly { name: string; program: Program }[]
+  conditions: readonly PreparedCondition[]
   globs: readonly Glob[]
 }
 
@@ -62,7 +66,10 @@ interface Prepared extends CompiledException {
  * the policy, whatever others apply; one that names images exempts just those.
  */
 export function prepareExceptions(
-  policy: Pick<CompiledPolicy, 'exceptions' | 'kind' | 'failurePolicy'>,
+  policy: Pick<
+    CompiledPolicy,
+    'exceptions' | 'kind' | 'failurePolicy' | 'autogen' | 'matchConstraints'
+  >,
   plan: (expression: CompiledException['matchConditions'][number]['expression']) => Program,
 ): Exceptions {
   const all = policy.exceptions.map(
@@ -78,11 +85,28 @@ export function prepareExceptions(
   return {
     about(view, now, enabled) {
       const valid = all.filter((each) => (enabled?.has(each.name) ?? true) && !isExpired(each, now))
-      return isImagePolicy(policy)
-        ? about(valid, view)
-        : applyToValidating(valid, view, failsOpen(policy))
+      const applying: Prepared[] = []
+      const errors = new Map<string, string>()
+      for (const exception of valid) {
+        const match = matchException(exception.conditions, policy, view)
+        if (match === true) applying.push(exception)
+        else if (match !== false) errors.set(exception.name, match.error)
+      }
+      if (applying.length + errors.size === 0) return { status: 'none' }
+      if (isImagePolicy(policy)) return applyToImages({ applying, errors })
+      // A template lacks what admission adds to a Pod, so an error there says nothing about the Pods.
+      return applyToValidating(
+        { applying, errors },
+        failsOpen(policy) || isAskedBesidePods(policy, view),
+      )
     },
   }
+}
+
+interface Matches {
+  applying: readonly Prepared[]
+  /** The errors of the exceptions that could not be evaluated, by their names. */
+  errors: ReadonlyMap<string, string>
 }
 
 /**
@@ -90,18 +114,7 @@ export function prepareExceptions(
  * `failurePolicy`, unless another exception skips the policy, and the first exception of the
  * highest priority says what is reported.
  */
-function applyToValidating(
-  all: readonly Prepared[],
-  view: RequestView,
-  ignoresErrors: boolean,
-): Exemption {
-  const applying: Prepared[] = []
-  const errors: string[] = []
-  for (const exception of all) {
-    const match = matches(exception, view)
-    if (match === true) applying.push(exception)
-    else if (match !== false) errors.push(`exception ${exception.name}: ${match}`)
-  }
+function applyToValidating({ applying, errors }: Matches, ignoresErrors: boolean): Exemption {
   const exceptions = applying.map(({ name }) => name)
   if (applying.some(isTotal)) {
     const { reportResult: result } = applying.reduce((highest, each) =>
@@ -111,25 +124,17 @@ function applyToValidating(
     const message = `rule is ${verb} due to policy exception: ${exceptions.join(', ')}`
     return { status: 'skipped', exceptions, message, result }
   }
-  if (errors.length > 0 && !ignoresErrors) {
-    return { status: 'error', message: `failed to load context: ${errors.join('; ')}` }
+  if (errors.size > 0 && !ignoresErrors) {
+    const texts = [...errors].map(([name, error]) => `exception ${name}: ${error}`)
+    return { status: 'error', message: `failed to load context: ${texts.join('; ')}` }
   }
-  if (applying.length + errors.length === 0) return { status: 'none' }
   // Only the expressions know what `images` exempts here.
-  return { ...partial(applying, new Set(errors)), withValues: exceptions }
+  return { ...partial({ applying, errors }), withValues: exceptions }
 }
 
-function about(all: readonly Prepared[], view: RequestView): Exemption {
-  const applying: Prepared[] = []
-  const unjudged = new Set<string>()
-  for (const exception of all) {
-    const match = matches(exception, view)
-    if (match === true) applying.push(exception)
-    else if (match !== false) unjudged.add(notApplied(exception.name, match))
-  }
-  if (applying.length === 0 && unjudged.size === 0) return { status: 'none' }
-  const total = applying.filter(isTotal)
-  return total.length > 0 ? skipped(total) : partial(applying, unjudged)
+function applyToImages(matches: Matches): Exemption {
+  const total = matches.applying.filter(isTotal)
+  return total.length > 0 ? skipped(total) : partial(matches)
 }
 
 function notApplied(exception: string, reason: string): string {
@@ -142,21 +147,6 @@ export function isExpired(
   now: number,
 ): boolean {
   return expiresAt !== undefined && now > expiresAt
-}
-
-/**
- * Any `false` decides, even after an error, as for a policy's conditions. A string is the error.
- */
-function matches({ conditions }: Prepared, view: RequestView): boolean | string {
-  const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
-  let error: string | undefined
-  for (const condition of conditions) {
-    const result = condition.program.evaluate(view.activation, { budget })
-    if (result.kind === 'error') {
-      error ??= `match condition ${condition.name}: ${result.message}`
-    } else if (result.value !== true) return false
-  }
-  return error ?? true
 }
 
 function isTotal({ images, allowedValues }: Prepared): boolean {
@@ -173,7 +163,8 @@ function skipped(total: readonly Prepared[]): Exemption {
   }
 }
 
-function partial(applying: readonly Prepared[], unjudged: Set<string>): PartialExemption {
+function partial({ applying, errors }: Matches): PartialExemption {
+  const unjudged = new Set([...errors].map(([name, error]) => notApplied(name, error)))
   const merged = (field: 'images' | 'allowedValues') => [
     ...new Set(applying.flatMap((exception) => exception[field] ?? [])),
   ]

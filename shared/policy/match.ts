@@ -36,6 +36,21 @@ export function matchesConstraints(
   )
 }
 
+/** What a rule is compared with when a Pod is created. */
+export const POD_CREATION: RuleTarget = {
+  group: '',
+  version: 'v1',
+  resource: 'pods',
+  subresource: '',
+  operation: 'CREATE',
+  isNamespaced: true,
+}
+
+/** True if one of the rules is about the creation of Pods. */
+export function matchesPodCreation({ resourceRules }: MatchConstraints): boolean {
+  return resourceRules.some((rule) => ruleMismatch(rule, POD_CREATION) === undefined)
+}
+
 /**
  * Before the API server has generated the name, a listed name matches as a prefix of
  * `generateName`.

@@ -13,6 +13,7 @@ import type { CheckedExpression, RegexEngine } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import type { Attestation } from '../signature/types.ts'
 import { attestorValues } from './attestor-values.ts'
+import type { PreparedCondition } from './exception-conditions.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
 import { compileGlob, type Glob } from './glob.ts'
 import { AttestorValue, IMAGE_LIBRARY } from './image-library.ts'
@@ -26,7 +27,7 @@ import type {
 /** A policy with planned expressions, made once per instance and shared by concurrent requests. */
 export interface PreparedPolicy {
   readonly policy: CompiledPolicy
-  readonly matchConditions: readonly { name: string; program: Program }[]
+  readonly matchConditions: readonly PreparedCondition[]
   /** `matchImageReferences`: an image matches if any does, or if there are none. */
   readonly references: readonly (Glob | Program)[]
   readonly extractors: readonly { name: string; program: Program }[]

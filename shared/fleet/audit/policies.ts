@@ -1,15 +1,15 @@
-import { ruleMismatch } from '../../admission/rule.ts'
 import { loadRegex } from '../../cel/regex/load.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import type { EngineCall } from '../../engine/types.ts'
 import { AdmissionError } from '../../errors.ts'
+import { matchesPodCreation } from '../../policy/match.ts'
 import { everyExpression } from '../../policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
 import { groupPolicySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
-import { listNeeds, POD_CREATION } from '../needs.ts'
+import { listNeeds } from '../needs.ts'
 import { readsRequest } from './reads.ts'
 import type { AuditedPolicy } from './report.ts'
 
@@ -101,10 +101,7 @@ export function whySkipped(policy: CompiledPolicy): string | undefined {
   if (background === false) return 'evaluation.background.enabled is false'
   if (!isImagePolicy(policy))
     return listNeeds([policy]).length > 0 ? undefined : 'it does not match the creation of objects'
-  const { resourceRules } = matchConstraints
-  return resourceRules.some((rule) => ruleMismatch(rule, POD_CREATION) === undefined)
-    ? undefined
-    : 'it does not match the creation of Pods'
+  return matchesPodCreation(matchConstraints) ? undefined : 'it does not match the creation of Pods'
 }
 
 /** Throws `CONFIG_INVALID` if there are policies and all are left out: nothing would be checked. */

@@ -2,6 +2,7 @@ import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { equals } from '../../cel/run/equality.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
+import { TEMPLATE_PATHS } from '../../image/extract.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
 import type { PreparedPolicy } from '../prepare.ts'
 import type { RequestView } from '../request-view.ts'
@@ -54,19 +55,21 @@ export function changes(paths: readonly Path[], { request }: RequestView): boole
 const known = new WeakMap<PreparedPolicy, Reads>()
 
 function readsOf(prepared: PreparedPolicy): Reads {
-  const { matchConditions, images, exceptions, variables, validations, attestors } = prepared.policy
+  const { matchConditions, images, variables, validations, attestors } = prepared.policy
   const reads = known.get(prepared) ?? {
     matching: [
       ...(selectsObjects(prepared.policy) ? [['metadata', 'labels']] : []),
       ...readBy(matchConditions),
     ],
     extracting: readBy(images),
-    judging: readBy([
-      ...exceptions.flatMap((each) => each.matchConditions),
-      ...variables,
-      ...validations,
-      ...attestors.flatMap((each) => (each.kind === 'unresolved' ? each.expressions : [])),
-    ]),
+    judging: [
+      ...readByExceptions(prepared.policy),
+      ...readBy([
+        ...variables,
+        ...validations,
+        ...attestors.flatMap((each) => (each.kind === 'unresolved' ? each.expressions : [])),
+      ]),
+    ],
   }
   known.set(prepared, reads)
   return reads
@@ -80,6 +83,12 @@ export function selectsObjects({ matchConstraints }: CompiledPolicy): boolean {
 /** The fields of the object that these expressions may read. */
 export function readBy(expressions: readonly { expression: CheckedExpression }[]): Path[] {
   return expressions.flatMap(({ expression }) => pathsIn(expression.ast))
+}
+
+/** The fields that a policy's exceptions may read. In a workload they also see the Pod template. */
+export function readByExceptions({ exceptions }: CompiledPolicy): Path[] {
+  const paths = readBy(exceptions.flatMap((each) => each.matchConditions))
+  return [[], ...TEMPLATE_PATHS].flatMap((start) => paths.map((path) => [...start, ...path]))
 }
 
 /** The fields of the object that an expression may read. */

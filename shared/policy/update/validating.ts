@@ -9,7 +9,7 @@ import type { PreparedPolicy } from '../prepare.ts'
 import type { RequestView } from '../request-view.ts'
 import { isNamespace, selectsAll } from '../selector.ts'
 import type { CompiledPolicy } from '../types.ts'
-import { changes, readBy } from './affected.ts'
+import { changes, readBy, readByExceptions } from './affected.ts'
 
 /**
  * The object itself, and the subresources through which its controllers report on it and finish its
@@ -149,11 +149,7 @@ function findDecidingFields(policy: CompiledPolicy): Fields | undefined {
   const all = [...policy.matchConditions, ...judging]
   const judged = readBy(judging)
   if (judged.length === 0 || all.some(({ expression }) => readsMore(expression))) return undefined
-  return [
-    ...judged,
-    ...readBy(policy.matchConditions),
-    ...readBy(policy.exceptions.flatMap((each) => each.matchConditions)),
-  ]
+  return [...judged, ...readBy(policy.matchConditions), ...readByExceptions(policy)]
 }
 
 /** The members of `request` that are the same for every request about one object, and the object. */

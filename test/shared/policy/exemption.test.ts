@@ -19,7 +19,12 @@ function exception(changes: Partial<CompiledException> = {}): CompiledException 
 }
 
 function about(exceptions: readonly CompiledException[], now = 0) {
-  const policy = { kind: 'ImageValidatingPolicy', failurePolicy: 'Fail', exceptions } as const
+  const policy = {
+    kind: 'ImageValidatingPolicy',
+    failurePolicy: 'Fail',
+    matchConstraints: { resourceRules: [], excludeResourceRules: [] },
+    exceptions,
+  } as const
   const plan = () => {
     throw new TypeError('there is no expression')
   }

@@ -6,7 +6,10 @@ import { sampleRequest } from '#test/fakes/review.ts'
 import { callFor } from '#test/fakes/world.ts'
 import { listed, load, POD_RULE } from '#test/shared/policy/documents.ts'
 
-export async function engineOf(documents: readonly object[]) {
+export async function engineOf(
+  documents: readonly object[],
+  onMissing: 'deny' | 'verify' = 'deny',
+) {
   const { policies, errors } = await load(documents)
   expect(listed(errors)).toEqual([])
   const live = () => Promise.reject(new Error('no registry is asked'))
@@ -14,7 +17,7 @@ export async function engineOf(documents: readonly object[]) {
   return createEngine({
     policies,
     live,
-    outcomes: { onMissing: 'deny', lifetimeMs: 1 },
+    outcomes: { onMissing, lifetimeMs: 1 },
     now: () => 0,
   })
 }
@@ -23,8 +26,9 @@ export async function validate(
   documents: readonly object[],
   changes: Partial<AdmissionRequest> = {},
   call: Partial<EngineCall> = {},
+  onMissing?: 'deny' | 'verify',
 ) {
-  const engine = await engineOf(documents)
+  const engine = await engineOf(documents, onMissing)
   return engine.validate(sampleRequest(changes), callFor({ scope: 'vpol', ...call }))
 }
 

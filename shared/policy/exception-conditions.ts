@@ -1,0 +1,127 @@
+import type { Activation } from '../cel/run/frame.ts'
+import type { Program } from '../cel/run/program.ts'
+import type { Budget } from '../cel/types.ts'
+import { getPodTemplate } from '../image/extract.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
+import { CEL_MATCH_CONDITIONS_COST } from '../limits/cel.ts'
+import { matchesPodCreation } from './match.ts'
+import type { RequestView } from './request-view.ts'
+import type { CompiledPolicy } from './types.ts'
+
+export interface PreparedCondition {
+  name: string
+  program: Program
+}
+
+/** Whether an exception's conditions hold, or their error. */
+export type ExceptionMatch = boolean | { error: string }
+
+type Policy = Pick<CompiledPolicy, 'autogen' | 'matchConstraints'>
+
+/**
+ * True if a policy that judges Pods is asked about a workload, or about a subresource that is no
+ * Pod. An exception that was written for its Pods may not find its fields there.
+ */
+export function isAskedBesidePods(policy: Policy, { request }: RequestView): boolean {
+  if (policy.autogen !== undefined) return true
+  if (request.kind.kind === 'Pod' || !matchesPodCreation(policy.matchConstraints)) return false
+  return Boolean(request.subResource) || getPodTemplate(request) !== undefined
+}
+
+/**
+ * Evaluates the conditions of an exception. Kyverno shows them the workload alone, so that one which
+ * was written for Pods fails on every Deployment. Here it also applies to a workload if it holds for
+ * the Pod template. That lets nothing more run, because the Pods are judged when they are created.
+ */
+export function matchException(
+  conditions: readonly PreparedCondition[],
+  policy: Policy,
+  view: RequestView,
+): ExceptionMatch {
+  const hasTemplate = getPodTemplate(view.request) !== undefined
+  if (!hasTemplate || policy.autogen === undefined) {
+    // A policy that lists workloads itself keeps the answer that Kyverno gives, where it gives one.
+    const written = evaluateConditions(conditions, view.activation)
+    if (typeof written === 'boolean' || !hasTemplate || !isAskedBesidePods(policy, view))
+      return written
+  }
+  const own = evaluateConditions(
+    conditions,
+    withTemplate(view, (metadata) => metadata),
+  )
+  if (own === true) return own
+  const ofPods = evaluateConditions(conditions, withTemplate(view, toPodMetadata))
+  return typeof ofPods === 'boolean' ? ofPods : own
+}
+
+/** Any `false` decides, even after an error, as for a policy's conditions. */
+function evaluateConditions(
+  conditions: readonly PreparedCondition[],
+  activation: Activation,
+): ExceptionMatch {
+  const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
+  let error: string | undefined
+  for (const { name, program } of conditions) {
+    const result = program.evaluate(activation, { budget })
+    if (result.kind === 'error') error ??= `match condition ${name}: ${result.message}`
+    else if (result.value !== true) return false
+  }
+  return error === undefined ? true : { error }
+}
+
+/** The variables of a workload's request, in which `spec` also has the fields of the Pod template. */
+function withTemplate(
+  { request, activation }: RequestView,
+  getMetadata: (own: JsonObject, ofTemplate: JsonObject) => JsonObject,
+): Activation {
+  const convert = (variable: unknown): JsonValue => {
+    // The cast holds: `object` and `oldObject` are the review's JSON.
+    const workload = variable as JsonValue
+    if (!isJsonObject(workload)) return null
+    const template = getPodTemplate(request, workload)
+    return overlay(workload, {
+      spec: overlay(getObject(template, 'spec'), getObject(workload, 'spec')),
+      metadata: getMetadata(getObject(workload, 'metadata'), getObject(template, 'metadata')),
+    })
+  }
+  const objects = {
+    get object() {
+      return convert(activation.object)
+    },
+    get oldObject() {
+      return convert(activation.oldObject)
+    },
+  }
+  return overlay(activation, objects, { request: overlay(Object(activation.request), objects) })
+}
+
+/** The name stays the workload's, which is how Kyverno's exceptions select one. */
+function toPodMetadata(own: JsonObject, ofTemplate: JsonObject): JsonObject {
+  return overlay(own, {
+    labels: getObject(ofTemplate, 'labels'),
+    annotations: getObject(ofTemplate, 'annotations'),
+    get generateName() {
+      return `${getOwn(own, 'name') ?? ''}-`
+    },
+  })
+}
+
+/**
+ * Like a spread, but a member is read only when an expression asks for it. A scan notes each read of
+ * a value that it does not know.
+ */
+function overlay<T extends object>(base: T, ...layers: readonly T[]): T {
+  const merged = Object.create(null)
+  for (const layer of [base, ...layers]) {
+    for (const key of Object.keys(layer)) {
+      const get = () => Reflect.get(layer, key)
+      Object.defineProperty(merged, key, { get, enumerable: true, configurable: true })
+    }
+  }
+  return merged
+}
+
+function getObject(parent: JsonObject | undefined, key: string): JsonObject {
+  const value = parent && getOwn(parent, key)
+  return isJsonObject(value) ? value : {}
+}
