@@ -23,10 +23,6 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       message: finding.message,
       auditAnnotations: finding.auditAnnotations,
       validationIndex: finding.validationIndex,
-      writtenMessage:
-        finding.status === 'fail' && finding.validationIndex !== undefined
-          ? policy.validations[finding.validationIndex]?.message
-          : undefined,
       isExempt: finding.exempt,
       images: finding.images,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),

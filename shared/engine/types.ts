@@ -117,8 +117,6 @@ export interface AppliedPolicy {
   auditAnnotations: Readonly<Record<string, string>>
   /** The position of the validation that ended a ValidatingPolicy: `cel.validationIndex` in reports. */
   validationIndex?: number | undefined
-  /** The fixed `message` of that validation, if it failed and has one. */
-  writtenMessage?: string | undefined
   /** An exception covers the whole policy, so it was not evaluated. */
   isExempt?: true | undefined
   /** The matched images; empty if they could not be extracted. */

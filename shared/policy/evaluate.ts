@@ -1,6 +1,5 @@
 import { isMirrorPod } from '../admission/patchable.ts'
 import type { Activation } from '../cel/run/frame.ts'
-import type { Program } from '../cel/run/program.ts'
 import { Variables } from '../cel/run/variables.ts'
 import type { Budget, Host } from '../cel/types.ts'
 import { CEL_MATCH_CONDITIONS_COST, CEL_POLICY_COST } from '../limits/cel.ts'
@@ -11,7 +10,7 @@ import { getImages, hasDigest, matchesImage } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import { type RequestView, runsImages } from './request-view.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
-import { isImagePolicy } from './types.ts'
+import { isImagePolicy, type PlannedExpression } from './types.ts'
 import { isNewImage } from './update/new-images.ts'
 
 /** The result of a policy's namespace selector and match conditions. */
@@ -314,7 +313,7 @@ class Run {
     return { status: 'done', values }
   }
 
-  #evaluate(program: Program, budget: Budget) {
+  #evaluate(program: PlannedExpression, budget: Budget) {
     return program.evaluate(this.#activation, { host: this.#host, budget })
   }
 }

@@ -1,16 +1,15 @@
 import type { Activation } from '../cel/run/frame.ts'
-import type { Program } from '../cel/run/program.ts'
 import type { Budget } from '../cel/types.ts'
 import { getPodTemplate } from '../image/extract.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { CEL_MATCH_CONDITIONS_COST } from '../limits/cel.ts'
 import { matchesPodCreation } from './match.ts'
 import type { RequestView } from './request-view.ts'
-import type { CompiledPolicy } from './types.ts'
+import type { CompiledPolicy, PlannedExpression } from './types.ts'
 
 export interface PreparedCondition {
   name: string
-  program: Program
+  program: PlannedExpression
 }
 
 /** Whether an exception's conditions hold, or their error. */

@@ -1,4 +1,3 @@
-import type { Program } from '../cel/run/program.ts'
 import type { Host } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { parseReference } from '../image/reference.ts'
@@ -17,6 +16,7 @@ import {
   type CompiledPolicy,
   type ImagesResult,
   isImagePolicy,
+  type PlannedExpression,
 } from './types.ts'
 
 /** The effect of a policy's exceptions on one request. */
@@ -70,7 +70,9 @@ export function prepareExceptions(
     CompiledPolicy,
     'exceptions' | 'kind' | 'failurePolicy' | 'autogen' | 'matchConstraints'
   >,
-  plan: (expression: CompiledException['matchConditions'][number]['expression']) => Program,
+  plan: (
+    expression: CompiledException['matchConditions'][number]['expression'],
+  ) => PlannedExpression,
 ): Exceptions {
   const all = policy.exceptions.map(
     (exception): Prepared => ({

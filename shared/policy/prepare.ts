@@ -17,27 +17,31 @@ import type { PreparedCondition } from './exception-conditions.ts'
 import type { Exceptions, prepareExceptions } from './exemption.ts'
 import { compileGlob, type Glob } from './glob.ts'
 import { AttestorValue, IMAGE_LIBRARY } from './image-library.ts'
-import type {
-  CompiledCondition,
-  CompiledPolicy,
-  PolicyAttestor,
-  UnresolvedAttestor,
+import type { WithholdSecrets } from './secrets.ts'
+import {
+  type CompiledCondition,
+  type CompiledPolicy,
+  type PlannedExpression,
+  type PolicyAttestor,
+  SECRET_RESOURCES,
+  type UnresolvedAttestor,
 } from './types.ts'
 
 /** A policy with planned expressions, made once per instance and shared by concurrent requests. */
 export interface PreparedPolicy {
   readonly policy: CompiledPolicy
+  /** In the order in which they run. */
   readonly matchConditions: readonly PreparedCondition[]
   /** `matchImageReferences`: an image matches if any does, or if there are none. */
   readonly references: readonly (Glob | Program)[]
-  readonly extractors: readonly { name: string; program: Program }[]
+  readonly extractors: readonly { name: string; program: PlannedExpression }[]
   readonly variables: readonly { name: string; program: Program }[]
   readonly validations: readonly {
-    program: Program
+    program: PlannedExpression
     message: string | undefined
-    messageProgram: Program | undefined
+    messageProgram: PlannedExpression | undefined
   }[]
-  readonly auditAnnotations: readonly { key: string; program: Program }[]
+  readonly auditAnnotations: readonly { key: string; program: PlannedExpression }[]
   /**
    * Makes the CEL variable `attestors`. `activation` is called only if an attestor's expression
    * runs.
@@ -60,6 +64,7 @@ export interface Runtime {
   /** The extended library; absent if the core library is enough. */
   library?: Library
   prepareExceptions?: typeof prepareExceptions
+  withholdSecrets?: WithholdSecrets
 }
 
 /** Loads the optional parts of the runtime that a policy needs. */
@@ -69,7 +74,18 @@ export async function loadRuntime(policy: CompiledPolicy): Promise<Runtime> {
     const { prepareExceptions } = await import('./exemption.ts')
     runtime.prepareExceptions = prepareExceptions
   }
+  if (maySeeSecrets(policy)) {
+    runtime.withholdSecrets = (await import('./secrets.ts')).createSecretFilter(policy)
+  }
   return runtime
+}
+
+function maySeeSecrets(policy: CompiledPolicy): boolean {
+  const resources = policy.matchConstraints.resourceRules.flatMap((rule) => rule.resources)
+  return (
+    resources.some((each) => each[0] === '*' || SECRET_RESOURCES.has(each.split('/')[0] ?? '')) ||
+    everyExpression(policy).some(({ needs }) => needs.includes('resource'))
+  )
 }
 
 /** Loads the optional parts of the runtime that these expressions need. */
@@ -116,36 +132,40 @@ function isWithin(library: Library, node: Node): boolean {
 export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): PreparedPolicy {
   const options = planOptions(runtime)
   const program = (expression: CheckedExpression) => planned(policy, expression, options)
+  const { withholdSecrets = (each) => each } = runtime
+  // The results of variables and attestors reach nobody but through one of these.
+  const filtered = (expression: CheckedExpression) => withholdSecrets(program(expression))
   return {
     policy,
     matchConditions: withLookupsLast(policy.matchConditions).map(({ name, expression }) => ({
       name,
-      program: program(expression),
+      program: filtered(expression),
     })),
     references: policy.matchImageReferences.map((reference) =>
       'glob' in reference ? compileGlob(reference.glob) : program(reference.expression),
     ),
     extractors: policy.images.map(({ name, expression }) => ({
       name,
-      program: program(expression),
+      program: filtered(expression),
     })),
     variables: policy.variables.map(({ name, expression }) => ({
       name,
       program: program(expression),
     })),
-    validations: policy.validations.map(({ expression, message, messageExpression }) => ({
-      program: program(expression),
-      message,
-      messageProgram: messageExpression === undefined ? undefined : program(messageExpression),
+    validations: policy.validations.map((each) => ({
+      program: filtered(each.expression),
+      message: each.message,
+      messageProgram:
+        each.messageExpression && withholdSecrets(program(each.messageExpression), each),
     })),
     auditAnnotations: policy.auditAnnotations.map(({ key, valueExpression }) => ({
       key,
-      program: program(valueExpression),
+      program: withholdSecrets(program(valueExpression), null),
     })),
     attestors: attestorsOf(policy, program),
     attestations: byName(policy.attestations, (name) => name),
     ...readsNamespace(policy),
-    ...exceptionsOf(policy, program, runtime),
+    ...exceptionsOf(policy, filtered, runtime),
   }
 }
 
@@ -188,7 +208,7 @@ function readsNamespace(policy: CompiledPolicy): Pick<PreparedPolicy, 'readsName
 /** Throws rather than run a policy without its exceptions, which would give wrong verdicts. */
 function exceptionsOf(
   policy: CompiledPolicy,
-  program: (expression: CheckedExpression) => Program,
+  program: (expression: CheckedExpression) => PlannedExpression,
   { prepareExceptions }: Runtime,
 ): Pick<PreparedPolicy, 'exceptions'> {
   if (policy.exceptions.length === 0) return {}

@@ -1,3 +1,4 @@
+import type { Program } from '../cel/run/program.ts'
 import type { CheckedExpression } from '../cel/types.ts'
 import type { CredentialNames } from '../registry/types.ts'
 import type { Attestation, Attestor, AttestorDraft } from '../signature/types.ts'
@@ -130,6 +131,15 @@ export interface CompiledPolicy {
   category?: string
   severity?: string
 }
+
+/** An expression of a policy that is ready to run. */
+export type PlannedExpression = Pick<Program, 'checked' | 'evaluate'>
+
+/** Resource → group, of the objects that hold secret values. A TokenReview holds a bearer token. */
+export const SECRET_RESOURCES: ReadonlyMap<string, string> = new Map([
+  ['secrets', ''],
+  ['tokenreviews', 'authentication.k8s.io'],
+])
 
 /** A condition that must hold for a request. */
 export interface CompiledCondition {

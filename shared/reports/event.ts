@@ -9,7 +9,6 @@ import {
   MAX_RECORDED_CHARS,
 } from '../limits/events.ts'
 import { isImagePolicy } from '../policy/types.ts'
-import { withoutSecretValues } from './secrets.ts'
 
 /**
  * Statuses as policy reports spell them. `warn`: admitted unevaluated, because failurePolicy is
@@ -133,7 +132,7 @@ export function policyEvents(
   const wanted = applied.filter(({ status }) => wants(status))
   if (wanted.length === 0) return []
   const common = getCommon(reviewed)
-  return wanted.map((policy) => getEvent(common, withoutSecretValues(policy, reviewed.request)))
+  return wanted.map((policy) => getEvent(common, policy))
 }
 
 type Common = ReturnType<typeof getCommon>

@@ -1,5 +1,4 @@
 import { findAllChains } from '../../cel/chains.ts'
-import type { Program } from '../../cel/run/program.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { CelError } from '../../cel/values.ts'
 import { isPinned } from '../../image/pin.ts'
@@ -12,7 +11,7 @@ import {
   preparePolicy,
 } from '../../policy/prepare.ts'
 import { selectsAll } from '../../policy/selector.ts'
-import type { CompiledPolicy } from '../../policy/types.ts'
+import type { CompiledPolicy, PlannedExpression } from '../../policy/types.ts'
 import { pathsIn, selectsObjects, valueAt } from '../../policy/update/affected.ts'
 import type { RunningPod } from './pod.ts'
 
@@ -21,7 +20,7 @@ interface Reads {
   /** Expressions of which every field that they name counts. */
   expressions: CheckedExpression[]
   /** Image extractors of which only the result counts. */
-  extractors: { expression: CheckedExpression; program: Program }[]
+  extractors: { expression: CheckedExpression; program: PlannedExpression }[]
 }
 
 /**
@@ -67,9 +66,9 @@ export function readsRequest({ ast }: CheckedExpression, member: string): boolea
  */
 async function findReads(policy: CompiledPolicy): Promise<Reads> {
   const prepared = preparePolicy(policy, await loadRuntime(policy))
-  const matchConditions = policy.matchConditions.filter(
-    ({ expression }, at) => !isDecidedByCreation(expression, prepared.matchConditions[at]?.program),
-  )
+  const matchConditions = prepared.matchConditions
+    .filter(({ program }) => !isDecidedByCreation(program))
+    .map(({ name, program }) => ({ name, expression: program.checked }))
   const extractors = policy.images.flatMap(({ expression }, at) => {
     const program = prepared.extractors[at]?.program
     return program && isSameInEveryReplay(expression) ? [{ expression, program }] : []
@@ -79,9 +78,9 @@ async function findReads(policy: CompiledPolicy): Promise<Reads> {
 }
 
 /** CEL drops an error only where it cannot change the result, so the Pod is passed as one. */
-function isDecidedByCreation({ ast }: CheckedExpression, program: Program | undefined): boolean {
+function isDecidedByCreation(program: PlannedExpression): boolean {
   const unknown = () => new CelError('not known')
-  const isOperationOnly = findAllChains(ast, 'request').every(
+  const isOperationOnly = findAllChains(program.checked.ast, 'request').every(
     ({ steps }) => steps[0]?.key === 'operation',
   )
   const activation = {
@@ -90,7 +89,7 @@ function isDecidedByCreation({ ast }: CheckedExpression, program: Program | unde
     oldObject: null,
     request: isOperationOnly ? { operation: 'CREATE' } : unknown,
   }
-  return program?.evaluate(activation, createBudget()).kind === 'value'
+  return program.evaluate(activation, createBudget()).kind === 'value'
 }
 
 /** True if the expression reads only the object, and not the containers, whose images vary. */

@@ -7,7 +7,7 @@ import { planWith } from '../../cel/run/plan/planner.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression, Issue, TypeName } from '../../cel/types.ts'
 import { isRecord } from '../../json.ts'
-import { Dependencies } from '../analysis/dependencies.ts'
+import { Dependencies } from '../dependencies.ts'
 import {
   type ExpressionRole,
   listExpressions,

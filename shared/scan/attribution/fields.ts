@@ -2,7 +2,7 @@ import type { ServedKind } from '../../apiserver/catalog.ts'
 import type { ChainContext } from '../../apiserver/context.ts'
 import { createActivation, type ExpressionInput } from '../../apiserver/expressions/activation.ts'
 import { createAuthorizerHost } from '../../apiserver/expressions/authorizer.ts'
-import { getPlanner } from '../../apiserver/expressions/compile.ts'
+import { type AdmissionExpression, getPlanner } from '../../apiserver/expressions/compile.ts'
 import type { PolicyPrograms } from '../../apiserver/policies/compile.ts'
 import type { JsonObject } from '../../json.ts'
 import { CEL_POLICY_COST } from '../../limits/cel.ts'
@@ -66,7 +66,7 @@ const policies = new WeakMap<PolicyPrograms, AttributedPolicy>()
 const plans = new WeakMap<PolicyExpression, AttributionPlan>()
 
 export function createAttributedPolicy(
-  variables: ReadonlyMap<string, PolicyExpression>,
+  variables: ReadonlyMap<string, Pick<AdmissionExpression, 'program'>>,
   plan: FieldEvaluatorSetup['plan'],
 ): AttributedPolicy {
   const named = [...variables].map(([name, { program }]) => ({ name, program }))

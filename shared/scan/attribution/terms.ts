@@ -1,4 +1,3 @@
-import type { AdmissionExpression } from '../../apiserver/expressions/compile.ts'
 import type { CallNode, FoldNode, IdentNode, Node, SelectNode } from '../../cel/ast.ts'
 import { macroShape } from '../../cel/macro-shape.ts'
 import type { Program } from '../../cel/run/program.ts'
@@ -9,7 +8,9 @@ import { getChildren } from '../../cel/tree.ts'
 export const READS = { fields: 1, params: 2, request: 4, authorizer: 8 } as const
 
 /** A planned expression of any kind of policy. */
-export type PolicyExpression = Pick<AdmissionExpression, 'program'>
+export interface PolicyExpression {
+  program: Pick<Program, 'checked'> | { error: string }
+}
 
 type PolicyVariables = ReadonlyMap<string, PolicyExpression>
 

@@ -19,10 +19,11 @@ function exception(changes: Partial<CompiledException> = {}): CompiledException 
 }
 
 function about(exceptions: readonly CompiledException[], now = 0) {
+  const matchConstraints = { resourceRules: [], excludeResourceRules: [] }
   const policy = {
     kind: 'ImageValidatingPolicy',
     failurePolicy: 'Fail',
-    matchConstraints: { resourceRules: [], excludeResourceRules: [] },
+    matchConstraints,
     exceptions,
   } as const
   const plan = () => {

@@ -4,7 +4,6 @@ import type { AppliedPolicy } from '../../../engine/types.ts'
 import { createValidate } from '../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../errors.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
-import { withoutSecretValues } from '../../../reports/secrets.ts'
 import { withTimeout } from '../../../timeout.ts'
 import type { JudgePorts, PodVerdict } from '../judge.ts'
 import type { PlannedPolicy } from '../policies.ts'
@@ -87,7 +86,7 @@ function createJudge(plan: ObjectPlan, { live, context, now, signal }: JudgePort
 
 function toVerdict(
   results: readonly AppliedPolicy[],
-  { request, controller }: StoredObject,
+  { controller }: StoredObject,
   { policies }: ObjectPlan,
 ): PodVerdict {
   const passed: string[] = []
@@ -96,7 +95,7 @@ function toVerdict(
     // An old ReplicaSet keeps a template that its Deployment has replaced.
     if (result.autogen !== undefined && controller !== undefined) continue
     const { readsUser } = policies.get(result.policy) ?? {}
-    const finding = toFinding(withoutSecretValues(result, request), readsUser)
+    const finding = toFinding(result, readsUser)
     if (finding !== undefined) findings.push(finding)
     else if (result.status === 'pass') passed.push(result.policy)
   }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { fixFiles } from '#shared/scan/fix/files.ts'
 import type { ScanInput } from '#shared/scan/input.ts'
 import { formatField } from '#shared/scan/names.ts'
@@ -182,4 +182,39 @@ test('every format has the message, and the report has the severity', async () =
   expect(report.policies[0]?.severity).toBe('high')
   for (const format of REPORT_FORMATS)
     expect(await rendered(format, { report, files: [] })).toContain('no host network')
+})
+
+describe("no report has a Secret's value", () => {
+  const MARK = 'Tr0ub4dor'
+  const secret = object('Secret', 'db', { stringData: { key: MARK } })
+  const value = (from: string) => `string(base64.decode(${from}.data.key))`
+  const FETCHED = value("resource.Get('v1', 'secrets', 'default', 'db')")
+  const ofSecrets = {
+    matchConstraints: { resourceRules: [{ ...POD_RULE, resources: ['secrets'] }] },
+  }
+
+  test.each<[string, object, object]>([
+    ['from an error', { expression: `{'a': true}[${value('object')}]` }, ofSecrets],
+    ['from a message', { expression: 'false', messageExpression: value('object') }, ofSecrets],
+    [
+      'from a message about one that was fetched',
+      { expression: 'false', messageExpression: FETCHED },
+      {},
+    ],
+    ['as the fix for a field', { expression: `object.spec.hostname == ${FETCHED}` }, {}],
+  ])('%s', async (_, validation, spec) => {
+    const policies = [checking([], { validations: [validation], ...spec })]
+    const report = await scanned(yamlOf(secret, pod({ hostname: 'a' })), policies)
+    expect(report.counts.fail).toBe(1)
+    for (const format of REPORT_FORMATS)
+      expect(await rendered(format, { report, files: [] })).not.toContain(MARK)
+  })
+})
+
+test.each<[string, object[], string[] | 'pass']>([
+  ['applies the policy by a given object', [settings('yes')], FAILED],
+  ['is unknown without that object', [], ['unknown p matchConditions']],
+])('a lookup in a match condition %s', async (_, given, expected) => {
+  const report = await scanned(yamlOf(...given, pod(HOST)), [checking(NO_HOST, when(SETTING))])
+  expect(reported(report)).toEqual(expected)
 })
