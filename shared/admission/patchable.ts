@@ -24,8 +24,8 @@ export function isPatchable(request: AdmissionRequest): boolean {
  * pinned here would be a lie. Anyone can set the annotation, so it is trusted from nodes only.
  */
 export function isMirrorPod({ object, kind, userInfo }: AdmissionRequest): boolean {
-  if (object === null || kind.kind !== 'Pod' || !userInfo.groups?.includes('system:nodes'))
-    return false
+  const isPod = kind.group === '' && kind.kind === 'Pod'
+  if (object === null || !isPod || !userInfo.groups?.includes('system:nodes')) return false
   const metadata = getOwn(object, 'metadata')
   const annotations = isJsonObject(metadata) ? getOwn(metadata, 'annotations') : undefined
   return (

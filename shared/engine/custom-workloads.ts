@@ -128,7 +128,7 @@ export async function refuse(
 /** One finding for all templates. A template that is excused or exempt never hides another. */
 function combine(findings: readonly Finding[]): Finding[] {
   const deciding =
-    findings.find((each) => isBad(each) && !each.preexisting) ??
+    findings.find((each) => isBad(each) && !each.excuse) ??
     findings.find(isBad) ??
     findings.find(({ failedOpen }) => failedOpen) ??
     findings.findLast(({ exempt }) => !exempt) ??

@@ -1,6 +1,7 @@
 import type { Host } from '../cel/types.ts'
 import { type AdmissionError, unreachable } from '../errors.ts'
 import { MAX_SETTLE_ROUNDS } from '../limits/cel.ts'
+import type { Excuse } from '../policy/denial-message.ts'
 import {
   type EvaluationResult,
   evaluate,
@@ -59,8 +60,8 @@ export interface Finding {
   /** Also set on a pass, which `required` may still turn into a failure. */
   reasons: readonly Reason[]
   failedOpen?: true
-  /** The object already failed before this update, which adds no image: reported, not denied. */
-  preexisting?: true
+  /** Why the failure is reported, but not denied. */
+  excuse?: Excuse
 }
 
 /** Exceptions for single images, by policy. */

@@ -1,5 +1,5 @@
 import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
-import { isPatchable } from '../admission/patchable.ts'
+import { isMirrorPod, isPatchable } from '../admission/patchable.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { lazy } from '../lazy.ts'
@@ -73,7 +73,8 @@ async function validateOthers(
   custom: readonly Finding[],
 ): Promise<EngineDecision> {
   const { judgeValidating } = await loadValidating()
-  return toDecision([...(await judgeValidating(view, run)), ...custom], run.resolver, 'unused')
+  const findings = [...(await judgeValidating(view, run)), ...custom]
+  return toDecision(excuseMirrorPod(findings, view), run.resolver, 'unused')
 }
 
 /** A stale webhook may be the only one that sends the request, so it gets the policies of every kind. */
@@ -102,7 +103,11 @@ async function validateImages(
   const evaluation = await evaluatePolicies(matched, view, seal, run)
   const explained = await explainFailures(evaluation, view, seal, run)
   const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
-  const decision = toDecision([...findings, ...others], run.resolver, seal.use)
+  const decision = toDecision(
+    excuseMirrorPod([...findings, ...others], view),
+    run.resolver,
+    seal.use,
+  )
   const warnings = warnOfSkipped(matched, view)
   return warnings.length === 0
     ? decision
@@ -201,6 +206,15 @@ async function excuseOldFailures(
   const { markPreexisting } = await import('./existing/preexisting.ts')
   const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
   return markPreexisting(findings, view, options)
+}
+
+/** An admitted mirror Pod shows in `kubectl get pods` and in an audit. */
+function excuseMirrorPod(
+  findings: readonly Finding[],
+  { request }: RequestView,
+): readonly Finding[] {
+  if (!isMirrorPod(request)) return findings
+  return findings.map((each) => (isPass(each) ? each : { ...each, excuse: 'mirror-pod' }))
 }
 
 function isPass({ status }: Finding): boolean {

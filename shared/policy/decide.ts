@@ -104,7 +104,7 @@ function isAgainst(result: PolicyResult, action: ValidationAction): boolean {
 }
 
 function isDenied(result: PolicyResult): boolean {
-  return isAgainst(result, 'Deny') && result.preexisting === undefined
+  return isAgainst(result, 'Deny') && result.excuse === undefined
 }
 
 /**

@@ -10,6 +10,17 @@ export interface FailedImage {
   reason: string
 }
 
+/** The reasons to admit a failure under Deny, each with what its warning says. */
+const EXCUSES = {
+  /** The object failed before this update too, which adds no image. */
+  preexisting: 'already failing before this update',
+  /** A kubelet runs a static Pod whatever admission says, and a denial would only hide it. */
+  'mirror-pod':
+    'admitted, because this mirrors a static Pod that the node runs anyway; change its manifest on the node',
+} as const
+
+export type Excuse = keyof typeof EXCUSES
+
 /** The result of one policy for one request. */
 export interface PolicyResult {
   /** The name used in messages. */
@@ -26,8 +37,8 @@ export interface PolicyResult {
   auditAnnotations?: Readonly<Record<string, string>>
   /** The policy was not applied because its match conditions failed and its failurePolicy is Ignore. */
   failedOpen?: true
-  /** The object already failed before this update, so the update is not denied. */
-  preexisting?: true
+  /** Why the failure does not deny the request. */
+  excuse?: Excuse
   /** Describes what exceptions exempted. */
   exempted?: string
   /** Where the policy failed: the images, as far as they are known. */
@@ -38,8 +49,8 @@ export interface PolicyResult {
 export function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
   const verb = result.status === 'error' ? 'error' : 'failed'
-  const since = result.preexisting ? ' (already failing before this update)' : ''
-  return `Policy ${result.policy} ${verb}: ${result.message}${since}`
+  const excuse = result.excuse ? ` (${EXCUSES[result.excuse]})` : ''
+  return `Policy ${result.policy} ${verb}: ${result.message}${excuse}`
 }
 
 /** The status that `kubectl` shows: one sentence per denying policy, and a cause per image. */

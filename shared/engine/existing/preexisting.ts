@@ -48,7 +48,7 @@ export async function markPreexisting(
     const old = before.get(finding.prepared)
     const isPreexisting =
       bad.includes(finding) && old !== undefined && failedBefore(old, finding, view, options)
-    return isPreexisting ? { ...finding, preexisting: true } : finding
+    return isPreexisting ? { ...finding, excuse: 'preexisting' } : finding
   })
 }
 

@@ -23,7 +23,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
       message,
       auditAnnotations,
       ...(failedOpen && { failedOpen }),
-      ...(finding.preexisting && { preexisting: true as const }),
+      ...(finding.excuse && { excuse: finding.excuse }),
       ...(finding.exceptions && { exempted: exemptedText(finding, finding.exceptions) }),
       ...(status === 'fail' || status === 'error' ? { images: failedImages(finding) } : {}),
     }

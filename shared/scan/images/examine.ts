@@ -136,7 +136,7 @@ async function excuse(
   } = await callCache.watch(() => markPreexisting(found, view, options))
   return checks.map((check) => {
     if (isUnknown(check)) return check
-    if (marked?.preexisting && (marked.status === 'fail' || !unknownReason))
+    if (marked?.excuse && (marked.status === 'fail' || !unknownReason))
       return { ...check, status: 'tolerated' }
     if (unknownReason === undefined) return check
     const message = `${check.message}; denied unless the stored object fails too: ${unknownReason.message}`

@@ -75,10 +75,14 @@ describe('what must not be patched', () => {
   })
 
   test.each([
-    { name: "a node's mirror Pod is judged by its tag", image: () => signed, says: 'admitted' },
-    { name: 'an unsigned one is refused', image: () => unsigned, says: 'must be signed' },
+    { name: "a node's mirror Pod is judged by its tag", image: () => signed },
     {
-      name: 'so is one of which nobody can tell',
+      name: 'an unsigned one is admitted with a warning',
+      image: () => unsigned,
+      says: 'must be signed',
+    },
+    {
+      name: 'so is one that is inconclusive',
       image: () => signed,
       isDown: true,
       says: 'is unavailable',
@@ -88,7 +92,19 @@ describe('what must not be patched', () => {
     const engine = await world.engine([aboutPods()])
     const request = by('system:nodes', mirror(image().tagged))
     expect((await engine.mutate(request, callFor())).patch).toEqual([])
-    expect(said(await engine.validate(request, callFor()))).toContain(says)
+    const { allowed, warnings, auditAnnotations } = await engine.validate(request, callFor())
+    const finding = says && expect.stringMatching(`${says}.*mirrors a static Pod`)
+    expect([allowed, warnings[0], auditAnnotations['image-policy-findings']]).toEqual([
+      true,
+      finding,
+      finding,
+    ])
+  })
+
+  test("a node's other Pods are denied", async () => {
+    const engine = await world.engine([aboutPods()])
+    const request = by('system:nodes', objectOf('Pod', { c: unsigned.pinned }))
+    expect(said(await engine.validate(request, callFor()))).toContain('must be signed')
   })
 
   test('the annotation of a mirror Pod means nothing from anybody else', async () => {

@@ -98,6 +98,17 @@ describe("a ValidatingPolicy gives Kyverno's verdict and message", () => {
     expect(said(await validate([validatingDocument(spec)], request))).toBe(FAILED)
   })
 
+  test.each([
+    ['a node, which is admitted with a warning', 'system:nodes', 'admitted', 1],
+    ['anybody else, which is denied', 'people', FAILED, 0],
+  ])('for a mirror Pod of %s', async (_, group, expected, warnings) => {
+    const decision = await validate([validatingDocument(checks('false'))], {
+      object: { ...object, metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } },
+      userInfo: { username: 'system:node:one', groups: [group] },
+    })
+    expect([said(decision), decision.warnings.length]).toEqual([expected, warnings])
+  })
+
   test('with the index of the validation, and without opening a seal', async () => {
     const decision = await validate([validatingDocument(checks('true', 'false'))])
     expect(decision.applied?.()).toMatchObject([{ kind: 'ValidatingPolicy', validationIndex: 1 }])
