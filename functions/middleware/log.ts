@@ -122,9 +122,11 @@ export function toDecisionRecord(
   }
 }
 
+const ERROR_CAUSES = ['ImageVerificationError', 'ValidationError']
+
 /**
- * Why a request is denied, or would be outside audit mode: a policy rejected it, or verification
- * was inconclusive. Alarms watch the latter.
+ * Why a request is denied, or would be outside audit mode: a policy rejected it, or could
+ * not decide. Alarms watch the latter.
  */
 function getCause(
   { status, audited }: EngineDecision,
@@ -133,7 +135,7 @@ function getCause(
   const denial = status ?? audited
   if (denial === undefined) return undefined
   const causes = denial.details?.causes ?? []
-  return hasError || causes.some(({ reason }) => reason === 'ImageVerificationError')
+  return hasError || causes.some(({ reason }) => ERROR_CAUSES.includes(reason))
     ? 'inconclusive'
     : 'rejected'
 }

@@ -43,6 +43,26 @@ async function post(
   return response.allowed ? 'admitted' : response.status.message
 }
 
+test.each([
+  ['says no', 'false', 'rejected'],
+  [
+    'cannot read the cluster',
+    'resource.Get("v1", "configmaps", "a", "b").data.open == "yes"',
+    'inconclusive',
+  ],
+])(
+  'the denial of a ValidatingPolicy that %s has its cause in the log',
+  async (_, expression, cause) => {
+    const documents = [validatingDocument({ validations: [{ expression }] })]
+    const release = await createRelease(world, documents, { api: 'down' })
+    await post(release, 'vpol/validate', signed)
+    expect(release.lines.find(({ event }) => event === 'decision')).toMatchObject({
+      verdict: 'deny',
+      cause,
+    })
+  },
+)
+
 describe('an image policy and a ValidatingPolicy of the same name', () => {
   const documents = () => [signedBy(world, 'release', 'rule'), validatingDocument(ONE)]
 
