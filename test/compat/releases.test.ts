@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { ROOT } from '#test/architecture/imports.ts'
 
-const RELEASES = ['1ca2590', '8e7b51a8']
+const RELEASES = ['1ca2590', '8e7b51a8', 'a9155503']
 
 test.each(RELEASES)('what %s promised holds, but for the listed corrections', async (release) => {
   const folder = path.join(ROOT, 'test/compat', release)

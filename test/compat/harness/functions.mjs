@@ -14,6 +14,7 @@ for (const {
   body,
   headers = {},
   afterMs,
+  event: scheduled,
 } of JSON.parse(readFileSync(calls, 'utf8'))) {
   if (afterMs) await new Promise((resolve) => setTimeout(resolve, afterMs))
   const text = body === undefined ? undefined : JSON.stringify(body)
@@ -41,7 +42,9 @@ for (const {
         requestContext,
         body: text,
       }
-      const answer = await handler(event, { getRemainingTimeInMillis: () => 15_000 })
+      // The templates' default timeouts of the controller and of mutate.
+      const leftMs = scheduled ? 600_000 : 15_000
+      const answer = await handler(scheduled ?? event, { getRemainingTimeInMillis: () => leftMs })
       all.push({ status: answer.statusCode, body: answer.body })
     }
   } catch (thrown) {

@@ -1,0 +1,2 @@
+resources: [../base]
+labels: [{pairs: {stage: production}}]
