@@ -37,6 +37,7 @@ export function toBundleRecord(
 ): Record<string, unknown> {
   const { kind, accepted } = outcome
   const error = 'error' in outcome ? outcome.error : undefined
+  const errorCount = error === undefined ? 0 : 1
   return {
     level: error === undefined ? 'info' : 'error',
     event: 'policy-bundle',
@@ -44,7 +45,9 @@ export function toBundleRecord(
     phase,
     ...inUse(accepted),
     policyBundleAge: Math.max(0, Math.round(ageMs / 1000)),
-    policyBundleErrors: error === undefined ? 0 : 1,
+    policyBundleFaults: errorCount,
+    // One release logged the count under this name only, so log queries may use it.
+    policyBundleErrors: errorCount,
     ...(error && { error: { code: error.code, message: error.message } }),
     ...(metrics && { _aws: { Timestamp: now, CloudWatchMetrics: DEFINITION } }),
   }

@@ -559,6 +559,9 @@ check('functions take an old policy bundle', async () => {
     !told.some(({ sequence }) => sequence === 1000) &&
       `the log says ${JSON.stringify(told[0])?.slice(0, 300)}`,
     /not (loaded|available)/.test(message) && message,
+    ...['policyBundleAge', 'policyBundleFaults'].map(
+      (name) => typeof told[0]?.[name] !== 'number' && `the metric ${name} has no value`,
+    ),
   ]
 })
 check('build of a config with everything', async () => [

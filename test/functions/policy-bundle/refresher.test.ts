@@ -34,6 +34,7 @@ describe('a function that has just started', () => {
       issued: new Date(ISSUED).toISOString(),
       phase: expect.stringContaining('validate'),
       policyBundleAge: 0,
+      policyBundleFaults: 0,
       policyBundleErrors: 0,
     })
   })
@@ -260,6 +261,7 @@ describe('a function that has a bundle', () => {
       outcome: 'failed',
       sequence: 1,
       policyBundleAge: 60,
+      policyBundleFaults: 1,
       policyBundleErrors: 1,
       error: { code: 'POLICY_BUNDLE_UNAVAILABLE' },
       _aws: {
@@ -298,6 +300,7 @@ describe('a function that has a bundle', () => {
     expect(lines.filter(({ event }) => event === 'policy-bundle').at(-1)).toMatchObject({
       outcome: 'current',
       policyBundleAge: 0,
+      policyBundleFaults: 0,
       policyBundleErrors: 0,
     })
   })
