@@ -64,8 +64,8 @@ export interface HashPort {
 export interface MemoryPort {
   /** Counts bytes that have arrived already. */
   add(bytes: number): void
-  /** Waits until there is room for this many bytes. */
-  reserve(bytes: number): Promise<Reservation>
+  /** Waits until there is room for this many bytes. What reviews share under one key counts once. */
+  reserve(bytes: number, key?: string): Promise<Reservation>
 }
 
 export interface Reservation {

@@ -1,5 +1,6 @@
 import type { Config } from '#functions/deployment/config.ts'
 import { hashInPlaceWith } from '#shared/bytes.ts'
+import { Cache } from '#shared/cache.ts'
 import type { Live, OpenPullSecrets } from '#shared/engine/host-calls/types.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import type { CredentialsPort, KmsPort } from '#shared/ports.ts'
@@ -25,6 +26,7 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
     ...(config.clusters.some(({ pullSecrets }) => pullSecrets) && {
       openPullSecrets: createLazyPullSecrets(config, platform, logins.credentials),
     }),
+    ...(platform.sharesQuestions && { payloads: new Cache<WeakRef<object>>() }),
     registry: createRegistryClient({
       fetch,
       now,

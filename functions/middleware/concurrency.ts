@@ -121,7 +121,7 @@ export class InFlightReviews {
       refused: isCounted ? undefined : tooMany(cluster),
       hold: (bytes, drop) => this.#hold(review, bytes, drop),
       add: (bytes) => this.#add(review, bytes),
-      reserve: (bytes) => this.#reserve(review, bytes),
+      reserve: (bytes, key) => this.#reserve(review, bytes, key),
       release: () => this.#release(review),
     }
   }
@@ -146,7 +146,7 @@ export class InFlightReviews {
   }
 
   /** A small response counts with its review, so that it never waits behind large ones. */
-  async #reserve(review: Review, bytes: number): Promise<Reservation> {
+  async #reserve(review: Review, bytes: number, key?: string): Promise<Reservation> {
     if (bytes <= SMALL_REVIEW_BYTES) {
       this.#add(review, bytes)
       return {
@@ -161,7 +161,7 @@ export class InFlightReviews {
     this.#responses ??= new ResponseMemory(this.#now, this.#maxBytes, (each) =>
       this.#reviews.has(each),
     )
-    return this.#responses.reserve(review, bytes)
+    return this.#responses.reserve(review, bytes, key)
   }
 
   /**

@@ -12,8 +12,11 @@ const RESPONSE_MEMORY_SHARE = 1 / 2
  */
 const LOOK_AGAIN_MS = 20
 
-/** A review stops waiting this long before its deadline, so that it can say why, milliseconds. */
-const GIVE_UP_MS = 200
+/**
+ * A review stops waiting this long before its deadline, milliseconds: a large response takes that
+ * long, and the review can still say why it failed.
+ */
+const GIVE_UP_MS = 1000
 
 interface Review {
   /** When the API server stops waiting, epoch milliseconds. */
@@ -23,6 +26,8 @@ interface Review {
 interface Claim<R> {
   review: R
   bytes: number
+  /** Claims with the same key are for the same bytes. */
+  key: string | undefined
 }
 
 /**
@@ -48,8 +53,8 @@ export class ResponseMemory<R extends Review> {
   }
 
   /** Throws `TOO_MANY_REVIEWS` if there is no room before the review's deadline. */
-  async reserve(review: R, bytes: number): Promise<Reservation> {
-    const claim = { review, bytes }
+  async reserve(review: R, bytes: number, key?: string): Promise<Reservation> {
+    const claim = { review, bytes, key }
     this.#waiting.add(claim)
     try {
       while (!this.#grant(claim)) {
@@ -73,8 +78,7 @@ export class ResponseMemory<R extends Review> {
     if (!this.#waiting.has(claim)) return false
     const { review } = claim
     if (review !== this.#exempt && this.#countWith(claim) > this.#maxBytes) {
-      const [longestWaiting] = this.#waiting
-      if (this.#exempt !== undefined || longestWaiting?.review !== review) return false
+      if (this.#exempt !== undefined || this.#findMostUrgent() !== review) return false
       this.#exempt = review
     }
     this.#granted.add(claim)
@@ -82,9 +86,20 @@ export class ResponseMemory<R extends Review> {
   }
 
   #countWith(claim: Claim<R>): number {
-    let total = claim.bytes
-    for (const { review, bytes } of this.#granted) if (review !== this.#exempt) total += bytes
-    return total
+    const counted = new Map<unknown, number>()
+    for (const each of [...this.#granted, claim]) {
+      if (each.review !== this.#exempt) counted.set(each.key ?? each, each.bytes)
+    }
+    return [...counted.values()].reduce((total, bytes) => total + bytes, 0)
+  }
+
+  /** The waiting review with the earliest deadline, which has usually come first and holds most. */
+  #findMostUrgent(): R | undefined {
+    let found: R | undefined
+    for (const { review } of this.#waiting) {
+      if (found === undefined || review.endsAt < found.endsAt) found = review
+    }
+    return found
   }
 
   #forgetEnded(): void {

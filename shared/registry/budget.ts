@@ -1,9 +1,11 @@
 import pLimit, { type LimitFunction } from 'p-limit'
 import type { Bytes } from '../bytes.ts'
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, toAdmissionError } from '../errors.ts'
 import { MAX_CONCURRENT_CALLS, MAX_SESSION_BYTES } from '../limits/registry.ts'
-import { MIB } from '../limits/units.ts'
+import { KIB, MIB } from '../limits/units.ts'
+import type { MemoryPort } from '../ports.ts'
 import type { CircuitBreaker } from './circuit-breaker.ts'
+import type { SharedDownloads } from './downloads.ts'
 import type { CallContext } from './fetch.ts'
 import type { Descriptor } from './types.ts'
 
@@ -12,10 +14,24 @@ interface BudgetOptions {
   breaker: CircuitBreaker | undefined
   tries?: number
   maxAttestationBytes: number
+  memory?: MemoryPort | undefined
+  downloads?: SharedDownloads | undefined
 }
 
 /** The slowest download of an attestation that is waited for, bytes per millisecond: 8 Mbit/s. */
 const ATTESTATION_BYTES_PER_MS = 1000
+
+/** The memory that a manifest or signature takes with its parsed value, as a multiple of its size. */
+const RESPONSE_MEMORY_FACTOR = 3
+
+/** The memory for decoding and verifying an attestation, as a multiple of its size. */
+const VERIFYING_MEMORY_FACTOR = 2
+
+/**
+ * Reviews share the download of an attestation above this size, bytes. A smaller one costs less
+ * than waiting for another review's stalled connection would.
+ */
+const MIN_SHARED_ATTESTATION_BYTES = 256 * KIB
 
 /** The call and byte budget shared by all sessions of one request. */
 export class SessionBudget {
@@ -26,14 +42,15 @@ export class SessionBudget {
   readonly #options: BudgetOptions
 
   constructor(options: BudgetOptions, whole?: SessionBudget) {
-    const { signal, breaker, tries, maxAttestationBytes } = options
+    const { signal, breaker, tries, maxAttestationBytes, memory, downloads } = options
     this.#options = options
-    this.attestations = whole?.attestations ?? new AttestationBudget(maxAttestationBytes)
+    this.attestations = whole?.attestations ?? new AttestationBudget(maxAttestationBytes, downloads)
     // Made on first use: most reviews are answered from memory.
     let limit: LimitFunction | undefined
     this.context = {
       signal,
       tries,
+      memory,
       limit: (run) => {
         limit ??= pLimit(MAX_CONCURRENT_CALLS)
         return limit(run)
@@ -43,7 +60,10 @@ export class SessionBudget {
         this.calls++
         if (whole !== undefined) whole.calls++
       },
-      onBytes: (count) => this.#spend(count),
+      onBytes: (count) => {
+        this.#spend(count)
+        this.#hold(count)
+      },
       ...(breaker && { breaker }),
     }
   }
@@ -67,6 +87,16 @@ export class SessionBudget {
       `registries sent more than ${MAX_SESSION_BYTES} bytes for one review`,
     )
   }
+
+  /** A full instance is a spent budget too, so that `softfail` does not take it for an outage. */
+  #hold(bytes: number): void {
+    try {
+      this.#options.memory?.add(bytes * RESPONSE_MEMORY_FACTOR)
+    } catch (cause) {
+      const { message } = toAdmissionError(cause, 'counting a response')
+      throw new AdmissionError('REGISTRY_BUDGET_SPENT', message, { cause })
+    }
+  }
 }
 
 /**
@@ -77,19 +107,23 @@ class AttestationBudget {
   readonly maxBytes: number
   /** By digest and size: the downloads that have not failed, and what the first one got. */
   readonly #reservations = new Map<string, { downloads: number; bytes?: Bytes }>()
+  readonly #shared: SharedDownloads | undefined
   #bytes = 0
 
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, shared: SharedDownloads | undefined) {
+    this.#shared = shared
     this.maxBytes = maxBytes
   }
 
   /**
    * Downloads an attestation, which counts once however many sources or logins are asked for it,
    * and not at all once each has failed. Throws `REGISTRY_TOO_LARGE` for an attestation that never
-   * fits, and `REGISTRY_BUDGET_SPENT` for one that does not fit beside the others.
+   * fits, and `REGISTRY_BUDGET_SPENT` for one that does not fit beside the others. `scope` names
+   * the blob, and the cluster and login that ask for it.
    */
   async download(
     { digest, size }: Descriptor,
+    scope: string,
     context: CallContext,
     read: (context: CallContext) => Promise<Bytes>,
   ): Promise<Bytes> {
@@ -100,12 +134,33 @@ class AttestationBudget {
     reservation.downloads++
     try {
       const extraMs = Math.floor(size / ATTESTATION_BYTES_PER_MS)
-      const bytes = await read({ ...context, onBytes: () => undefined, extraMs })
+      const bytes = await this.#readWithinMemory(size, scope, context, () =>
+        read({ ...context, onBytes: () => undefined, extraMs }),
+      )
       // Only one copy was counted, so only one is kept.
       reservation.bytes ??= bytes
       return reservation.bytes
     } catch (thrown) {
       if (--reservation.downloads === 0) this.#bytes -= size
+      throw thrown
+    }
+  }
+
+  /** Waits for room for the blob, and once it is there, for room to verify it. */
+  async #readWithinMemory(
+    size: number,
+    scope: string,
+    { memory, signal }: CallContext,
+    read: () => Promise<Bytes>,
+  ): Promise<Bytes> {
+    const shared = size > MIN_SHARED_ATTESTATION_BYTES ? this.#shared : undefined
+    const room = await memory?.reserve(size, shared && scope)
+    try {
+      const bytes = await (shared?.join(scope, signal, read) ?? read())
+      await memory?.reserve(size * VERIFYING_MEMORY_FACTOR)
+      return bytes
+    } catch (thrown) {
+      room?.shrink(0)
       throw thrown
     }
   }

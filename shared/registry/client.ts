@@ -4,6 +4,7 @@ import type { CredentialsPort, FetchPort } from '../ports.ts'
 import { type AddressOptions, createAddressPolicy } from './address.ts'
 import { createAuth } from './auth.ts'
 import { createCircuitBreakers } from './circuit-breaker.ts'
+import { SharedDownloads } from './downloads.ts'
 import { createGuardedFetch } from './fetch.ts'
 import { createCaFinder, type RegistryCa } from './private-cas.ts'
 import { createSession, RecentDescriptors } from './session.ts'
@@ -53,8 +54,9 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
   const getBreaker = createCircuitBreakers(now)
   const recent = options.tagTtlMs ? new RecentDescriptors(now, options.tagTtlMs) : undefined
   const shareFor = options.sharesQuestions ? shareQuestions(now) : undefined
+  const downloads = options.sharesQuestions ? new SharedDownloads() : undefined
   return {
-    session: (signal, requester, { tries = MAX_TRIES, addLogins } = {}) => {
+    session: (signal, requester, { tries = MAX_TRIES, addLogins, memory } = {}) => {
       const session = createSession({
         fetch,
         addresses,
@@ -63,6 +65,9 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
         authWith,
         signal,
         tries,
+        memory,
+        // A shared blob is kept for the reviews that use it, so they must count it.
+        downloads: requester && memory && downloads,
         maxAttestationBytes: options.maxAttestationBytes ?? MAX_ATTESTATION_BYTES,
         breaker: requester && getBreaker(requester),
         cluster: requester?.cluster,

@@ -2,11 +2,12 @@ import { type Bytes, isDigest } from '../bytes.ts'
 import { Cache } from '../cache.ts'
 import { apiHost } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
-import type { CredentialsPort } from '../ports.ts'
+import type { CredentialsPort, MemoryPort } from '../ports.ts'
 import { notFound, RegistryApi, type RegistryApiOptions } from './api.ts'
 import type { SessionAuth } from './auth.ts'
 import { SessionBudget } from './budget.ts'
 import type { CircuitBreaker } from './circuit-breaker.ts'
+import type { SharedDownloads } from './downloads.ts'
 import type { CallContext } from './fetch.ts'
 import type { Share } from './sharing.ts'
 import type {
@@ -32,6 +33,8 @@ export interface SessionOptions extends RegistryApiOptions {
   cluster: string | undefined
   recent: RecentDescriptors | undefined
   share: Share | undefined
+  downloads: SharedDownloads | undefined
+  memory: MemoryPort | undefined
 }
 
 /** A session whose calls abort with the signal. Only its tokens and descriptors outlive it. */
@@ -75,7 +78,7 @@ class Session implements DirectSession {
     const { digest, size } = descriptor
     const key = this.#keyOf('attestation', repository, digest, size)
     return this.#once(key, () =>
-      this.#budget.attestations.download(descriptor, this.#budget.context, (context) =>
+      this.#budget.attestations.download(descriptor, key, this.#budget.context, (context) =>
         this.#api.within(context).blob(repository, descriptor, size),
       ),
     )

@@ -1,7 +1,7 @@
 import type { Bytes } from '../bytes.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
-import type { CredentialsPort } from '../ports.ts'
+import type { CredentialsPort, MemoryPort } from '../ports.ts'
 import type { Requester } from './circuit-breaker.ts'
 import type { CallContext } from './fetch.ts'
 
@@ -132,6 +132,8 @@ export interface DirectSession extends RegistrySession {
 export interface SessionSettings {
   /** Tries of a call, the first included. Default `MAX_TRIES`. */
   tries?: number
+  /** Counts the responses in the memory of the instance. */
+  memory?: MemoryPort | undefined
   /** Makes the session try further logins. */
   addLogins?: ((session: DirectSession) => RegistrySession) | undefined
 }

@@ -29,9 +29,9 @@ export const configWith = (world: World, registries: object) =>
 /** A Node server with one policy, and a signed image that it has not seen. */
 export async function serve(
   world: World,
-  { registries = {}, spec = '', platform = {} as Partial<Platform> } = {},
+  { registries = {}, spec = '', validations = '', platform = {} as Partial<Platform> } = {},
 ) {
-  const policies = await world.load([policyText(world.keys, { spec })])
+  const policies = await world.load([policyText(world.keys, { spec, validations })])
   const app = createApp(
     await createDeployment(configWith(world, registries), policies),
     {

@@ -2,6 +2,7 @@ import type { HostAnswer, HostCall } from '../../cel/types.ts'
 import type { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
+import { KIB } from '../../limits/units.ts'
 import { TAG_CALL } from '../../policy/image-library.ts'
 import { type CompiledPolicy, getDraft } from '../../policy/types.ts'
 import type { FactSet } from '../../seal/facts.ts'
@@ -43,6 +44,9 @@ export interface CallCacheOptions {
    */
   isSealed: (image: string) => boolean
 }
+
+/** A payload up to this size is parsed at once, bytes. A larger one first waits for memory. */
+const SMALL_PAYLOAD_BYTES = 64 * KIB
 
 type Evidence = 'verified' | 'attempted'
 
@@ -214,8 +218,10 @@ export class CallCache {
     }
     const { blob, bytes } = getPayload(good)
     if (blob === undefined) return unverified(attestation)
-    const question = { kind: 'payload', ...query, blob } as const
-    if (bytes !== undefined && !this.#values.has(valueKey(question))) {
+    const question = { kind: 'payload', ...query, blob, bytes } as const
+    const isParsedNow =
+      bytes !== undefined && (bytes.length <= SMALL_PAYLOAD_BYTES || this.#isPeeking)
+    if (isParsedNow && !this.#values.has(valueKey(question))) {
       this.settleValue(question, readPayload(bytes, attestation.name))
     }
     return this.#value(question, '')

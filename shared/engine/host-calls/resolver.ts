@@ -19,11 +19,11 @@ import type {
 } from '../../signature/types.ts'
 import type { CallCache } from './call-cache.ts'
 import { valueKey } from './call-parts.ts'
-import { readPayload } from './payload.ts'
 import type { Settled, VerificationQuery } from './settled.ts'
 import type { Live, PullSecrets, Question, ResolverOptions, ValueQuestion } from './types.ts'
 
 const loadAttestors = lazy(() => import('./resolve-attestor.ts'))
+const loadLargePayloads = lazy(() => import('./large-payloads.ts'))
 
 /**
  * One request's access to registries, key services and the cluster. It answers the call cache's
@@ -105,7 +105,11 @@ export class Resolver {
   ): Promise<string> {
     const { registry } = await this.#live()
     const addLogins = this.#pullSecrets?.addLogins
-    this.#sessionWithoutRetries ??= registry.session(signal, undefined, { tries: 1, addLogins })
+    this.#sessionWithoutRetries ??= registry.session(signal, undefined, {
+      tries: 1,
+      addLogins,
+      memory: this.#options.memory,
+    })
     const session = this.#sessionWithoutRetries
     const own = credentials === undefined ? session : session.withCredentials(credentials)
     return (await own.resolve(parseReference(image))).descriptor.digest
@@ -206,8 +210,8 @@ export class Resolver {
   }
 
   /**
-   * The payload of a blob that the seal names: from a cached verdict on the same blob, or else from
-   * the registry by digest.
+   * The payload of a blob: from this review's verification, from a cached verdict on the same blob,
+   * or else from the registry by digest.
    */
   async #payload(question: Question & { kind: 'payload' }): Promise<JsonValue | AdmissionError> {
     const { policy, image, blob } = question
@@ -215,18 +219,23 @@ export class Resolver {
       const attestor = await this.#loadAttestor(question)
       const attestation = requireAttestation(question)
       if (attestation === undefined) throw new TypeError('no attestation')
-      const { verifier } = await this.#live()
+      const { verifier, payloads } = await this.#live()
       const reference = parseReference(image)
       const scope = this.#getScope(policy)
-      const known = verifier.recallAttestation(reference, attestation, attestor, scope)
-      const kept = known?.status === 'verified' ? known.payload : undefined
-      if (kept?.bytes !== undefined && kept.blob.digest === blob.digest) {
-        this.#cacheHits++
-        return readPayload(kept.bytes, attestation.name)
+      const read = async () => {
+        if (question.bytes !== undefined) return question.bytes
+        const known = verifier.recallAttestation(reference, attestation, attestor, scope)
+        const kept = known?.status === 'verified' ? known.payload : undefined
+        if (kept?.bytes !== undefined && kept.blob.digest === blob.digest) {
+          this.#cacheHits++
+          return kept.bytes
+        }
+        const registry = await this.#open(policy)
+        return verifier.readPayload(reference, attestation, attestor, blob, registry)
       }
-      const registry = await this.#open(policy)
-      const bytes = await verifier.readPayload(reference, attestation, attestor, blob, registry)
-      return readPayload(bytes, attestation.name)
+      const { memory } = this.#options
+      const { parseWithinMemory } = await loadLargePayloads()
+      return await parseWithinMemory({ scope, attestation, blob, read }, memory, payloads)
     } catch (thrown) {
       const { code, message } = toAdmissionError(thrown, 'reading a payload')
       return new AdmissionError(code, `failed to get payload: ${message}`)
@@ -321,10 +330,10 @@ export class Resolver {
 
   async #open({ credentials }: CompiledPolicy): Promise<RegistrySession> {
     const { registry } = await this.#live()
-    const { signal, cluster, timeMs } = this.#options
+    const { signal, cluster, timeMs, memory } = this.#options
     const { scope = cluster, addLogins } = this.#pullSecrets ?? {}
     const requester = { cluster: scope, timeMs, silent: this.#unresponsiveInSeal }
-    this.#session ??= registry.session(signal, requester, { addLogins })
+    this.#session ??= registry.session(signal, requester, { addLogins, memory })
     return credentials === undefined ? this.#session : this.#session.withCredentials(credentials)
   }
 

@@ -16,6 +16,8 @@ export interface Live {
   verifier: Verifier
   /** A policy test's own answers to `image.GetMetadata`, in place of all registries. */
   imageData?: (image: string) => JsonValue
+  /** Parsed payloads that are still in memory. Only on a server, whose reviews overlap. */
+  payloads?: Cache<WeakRef<object>>
   /** Only where a cluster of the config has `pullSecrets`. */
   openPullSecrets?: OpenPullSecrets
 }
@@ -48,14 +50,19 @@ export interface ResolverOptions {
 }
 
 /**
- * Something a host call waits for: a signature or attestation to verify, the payload of a sealed
- * blob, image data, a tag's digest, context (cluster, HTTP, time), or the hash of an attestor's
+ * Something a host call waits for: a signature or attestation to verify, the payload of a large
+ * or sealed blob, image data, a tag's digest, context (cluster, HTTP, time), or the hash of an attestor's
  * inputs.
  */
 export type Question =
   | ({ kind: 'signature' } & VerificationQuery)
   | ({ kind: 'attestation'; attestation: string } & VerificationQuery)
-  | ({ kind: 'payload'; attestation: string; blob: AttestedBlob } & VerificationQuery)
+  | ({
+      kind: 'payload'
+      attestation: string
+      blob: AttestedBlob
+      bytes?: Uint8Array | undefined
+    } & VerificationQuery)
   | { kind: 'data'; policy: CompiledPolicy; image: string }
   | { kind: 'tag'; policy: CompiledPolicy; image: string }
   | { kind: 'context'; policy: CompiledPolicy; call: HostCall }

@@ -8,7 +8,7 @@ import type { Functions } from './functions.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
 
 /** The command line under test; another version's shows what a scenario catches. */
-const CLI = path.resolve(
+export const CLI = path.resolve(
   process.env.COUNTERSIGN_CLI ??
     fileURLToPath(new URL('../../../dist/cli/countersign.mjs', import.meta.url)),
 )

@@ -61,10 +61,21 @@ test('reviews that each hold a part and need more go on one at a time, in order'
   expect(await look()).toEqual(['granted', 'granted'])
 })
 
+test('a blob that reviews share counts once, and until the last of them ends', async () => {
+  const { enter } = await busyInstance()
+  const sharers = [enter(), enter()]
+  await Promise.all(sharers.map((each) => each.reserve(6 * MIB, 'sbom')))
+  const after = watch(enter().reserve(6 * MIB, 'another'))
+  sharers[0]!.release()
+  expect(await after()).toBe('waiting')
+  sharers[1]!.release()
+  expect(await after()).toBe('granted')
+})
+
 test('a review that finds no room is told so before its deadline', async () => {
   const { enter } = await busyInstance()
   const after = watch(enter().reserve(9 * MIB))
-  expect(await after(9000)).toBe('waiting')
+  expect(await after(8500)).toBe('waiting')
   expect(await after(600)).toBe(FULL)
 })
 
