@@ -23,7 +23,7 @@ import type { Settled, VerificationQuery } from './settled.ts'
 import type { Live, PullSecrets, Question, ResolverOptions, ValueQuestion } from './types.ts'
 
 const loadAttestors = lazy(() => import('./resolve-attestor.ts'))
-const loadLargePayloads = lazy(() => import('./large-payloads.ts'))
+const loadPayloads = lazy(() => import('./fetch-payload.ts'))
 
 /**
  * One request's access to registries, key services and the cluster. It answers the call cache's
@@ -209,33 +209,19 @@ export class Resolver {
       : verifier.verifyAttestation(resolved, attestation, attestor, context)
   }
 
-  /**
-   * The payload of a blob: from this review's verification, from a cached verdict on the same blob,
-   * or else from the registry by digest.
-   */
   async #payload(question: Question & { kind: 'payload' }): Promise<JsonValue | AdmissionError> {
-    const { policy, image, blob } = question
+    const { policy } = question
     try {
-      const attestor = await this.#loadAttestor(question)
-      const attestation = requireAttestation(question)
-      if (attestation === undefined) throw new TypeError('no attestation')
-      const { verifier, payloads } = await this.#live()
-      const reference = parseReference(image)
-      const scope = this.#getScope(policy)
-      const read = async () => {
-        if (question.bytes !== undefined) return question.bytes
-        const known = verifier.recallAttestation(reference, attestation, attestor, scope)
-        const kept = known?.status === 'verified' ? known.payload : undefined
-        if (kept?.bytes !== undefined && kept.blob.digest === blob.digest) {
-          this.#cacheHits++
-          return kept.bytes
-        }
-        const registry = await this.#open(policy)
-        return verifier.readPayload(reference, attestation, attestor, blob, registry)
-      }
-      const { memory } = this.#options
-      const { parseWithinMemory } = await loadLargePayloads()
-      return await parseWithinMemory({ scope, attestation, blob, read }, memory, payloads)
+      const { fetchPayload } = await loadPayloads()
+      return await fetchPayload(question, {
+        attestor: await this.#loadAttestor(question),
+        attestation: requireAttestation(question),
+        live: await this.#live(),
+        scope: this.#getScope(policy),
+        memory: this.#options.memory,
+        open: () => this.#open(policy),
+        onCacheHit: () => this.#cacheHits++,
+      })
     } catch (thrown) {
       const { code, message } = toAdmissionError(thrown, 'reading a payload')
       return new AdmissionError(code, `failed to get payload: ${message}`)
