@@ -49,7 +49,8 @@ export function splitByLabels<Rule extends ResourceRule>(
   }
 }
 
-function hasNoLabels({ apiGroups }: ResourceRule, entry: string): boolean {
+/** True if the objects of this entry of a rule lack the labels of what the request is about. */
+export function hasNoLabels({ apiGroups }: ResourceRule, entry: string): boolean {
   return (
     [...CONNECTED, ...OTHER_KINDS].includes(getSubresource(entry)) ||
     [...NOT_STORED].some(

@@ -4,6 +4,8 @@ import pLimit from 'p-limit'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { ordinaryIngress, UNIQUE_HOSTS } from '#test/fakes/listed-objects.ts'
+import { followAdvice } from '#test/shared/policy/compile/load/advice.ts'
+import { load } from '#test/shared/policy/documents.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED, exception, ownWebhooks, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -67,6 +69,71 @@ describeCluster('policies', () => {
         const { text } = await stage.plane.send('POST', `${ns.pathOf('Pod')}/web/${name}`, body)
         expect(text, name).toContain('is closed')
       }
+    })
+  })
+
+  describe('after the advice of lint was followed', () => {
+    const NEW = { operations: ['CREATE'] }
+    const DEPLOYMENTS = { ...NEW, apiGroups: ['apps'], resources: ['deployments'] }
+    const ALL = '(object.spec.containers + object.spec.?ephemeralContainers.orValue([]))'
+    const SMALL = "object.spec.containers.all(c, c.?resources.?requests.?cpu.orValue('') != '2')"
+    const OWNED = "object.metadata.?labels.?owner.orValue('') in ['', request.userInfo.username]"
+    const REAL = "object.?status.?reason.orValue('') != 'Fake'"
+    const written = [
+      validatingPolicy({ name: 'debug' }, [`${ALL}.all(c, c.name != 'shell')`, 'has a shell']),
+      validatingPolicy({ name: 'size' }, [SMALL, 'is large']),
+      validatingPolicy({ name: 'few' }, ['object.spec.replicas < 3', 'are many'], {}, DEPLOYMENTS),
+      validatingPolicy({ name: 'node' }, ['!has(object.spec.nodeName)', 'has a node'], {}, NEW),
+      validatingPolicy({ name: 'status' }, [REAL, 'is fake']),
+      validatingPolicy({ name: 'owner' }, [OWNED, 'is not yours'], {}, NEW),
+    ]
+
+    beforeAll(async () => {
+      const advised = await Promise.all(
+        written.map(async (each) => followAdvice(each, (await load([each])).warnings)),
+      )
+      await stage.install({ policies: advised.flat() })
+      await stage.project.countersign('lint --strict')
+    })
+
+    test('each request that went past a policy is judged', async () => {
+      const sized = (cpu: string) => ({
+        spec: { containers: [{ name: 'app', image: 'app:1', resources: { requests: { cpu } } }] },
+      })
+      const patch = (subresource: string, body: object) =>
+        `patch pod web --subresource=${subresource} -p ${JSON.stringify(body)}`
+      const report = (reason: string) => patch('status', { status: { reason } })
+      const debug = 'debug web --image=a --profile=baseline'
+      await ns.create({ ...pod('app:1'), ...sized('1') })
+      await ns.create(workload('Deployment', 'app:1', {}, { replicas: 1 }))
+
+      const binding = {
+        apiVersion: 'v1',
+        kind: 'Binding',
+        metadata: { name: 'web' },
+        target: { name: 'a' },
+      }
+      const path = `${ns.pathOf('Pod')}/web/binding`
+      expect((await stage.plane.send('POST', path, binding)).text).toContain('has a node')
+      expect(await ns.refusal('create -f -', binding)).toContain('has a node')
+      await ns.kubectl('create --validate=false -f - --as=system:kube-scheduler', binding)
+
+      for (const [denied, message, admitted] of [
+        [`${debug} -c shell`, 'has a shell', debug],
+        [patch('resize', sized('2')), 'is large', patch('resize', sized('3'))],
+        ['scale deployment web --replicas=3', 'are many', 'scale deployment web --replicas=0'],
+        ['patch deployment web -p {"spec":{"replicas":3}}', 'are many', 'label deployment web a=b'],
+        [report('Fake'), 'is fake', report('Real')],
+        ['label pod web owner=jane', 'is not yours', 'label pod web a=b'],
+      ] as const) {
+        expect(await ns.refusal(denied)).toContain(message)
+        await ns.kubectl(admitted)
+      }
+
+      // Autogen is still on.
+      const large = workload('Deployment', 'app:1', { name: 'large' }, { replicas: 1 })
+      Object.assign(large.spec.template!, sized('2'))
+      expect(await ns.refusal('create -f -', large)).toContain('is large')
     })
   })
 

@@ -38,6 +38,7 @@ import {
 } from './exception-targets.ts'
 import { type LoadedException, loadException } from './exceptions.ts'
 import { compilePolicy } from './policy.ts'
+import { addWriteNotes } from './write-notes.ts'
 
 /**
  * Compiles the policies in a set of files, attaches their exceptions, and reports every error and
@@ -67,6 +68,8 @@ class Loader {
   readonly #exceptions: FoundException[] = []
   readonly #errors: PolicyError[] = []
   readonly #warnings: PolicyError[] = []
+  /** The document of each valid policy, by identifier. */
+  readonly #sources = new Map<string, { file: string; object: SourceObject }>()
   /** Where each name was first used. */
   readonly #names = new Map<string, string>()
   /** Every policy of every document, also those with errors. */
@@ -85,6 +88,7 @@ class Loader {
         .sort(comparePolicies)
         .map((policy) => withExceptions(policy, loaded, exceptions)),
     )
+    for (const policy of policies) this.#addWriteNotes(policy, policies)
     return { policies, errors: this.#errors, warnings: this.#warnings }
   }
 
@@ -124,14 +128,14 @@ class Loader {
     const kind = readKind(value, path, this.#options, found)
     const source = `${file}:${document.place(path).line}`
     if (kind === 'PolicyException') await this.#exception(file, object, source, found)
-    else if (kind !== undefined) await this.#policy(kind, object, source, found)
+    else if (kind !== undefined) await this.#policy(kind, { file, object }, source, found)
     this.#report(file, document, found.errors.found)
     this.#report(file, document, found.notes.found, this.#warnings)
   }
 
   async #policy(
     kind: PolicyKind,
-    object: SourceObject,
+    { file, object }: { file: string; object: SourceObject },
     source: string,
     found: { errors: Diagnostics; notes: Diagnostics },
   ): Promise<void> {
@@ -147,7 +151,9 @@ class Loader {
       )
     }
     const policies = await compilePolicy(object, kind, source, this.#options, found)
-    if (found.errors.count === 0) this.#policies.push(...policies)
+    if (found.errors.count > 0) return
+    this.#policies.push(...policies)
+    for (const policy of policies) this.#sources.set(policyId(policy), { file, object })
   }
 
   async #exception(
@@ -200,6 +206,15 @@ class Loader {
     }
     addTargetNotes(exception, this.#named, options, path, notes)
     this.#report(file, document, notes.found, this.#warnings)
+  }
+
+  /** Runs after all files are read, because one policy may match what another leaves out. */
+  #addWriteNotes(policy: CompiledPolicy, all: readonly CompiledPolicy[]): void {
+    const source = this.#sources.get(policyId(policy))
+    if (source === undefined) return
+    const notes = new Diagnostics()
+    addWriteNotes(policy, all, source.object, notes)
+    this.#report(source.file, source.object.document, notes.found, this.#warnings)
   }
 
   #report(

@@ -144,7 +144,7 @@ const known = new WeakMap<CompiledPolicy, Fields | undefined>()
  * the user, the old object, the time or the cluster, or if its validations read no field: then it
  * forbids the request, not a state of the object.
  */
-function findDecidingFields(policy: CompiledPolicy): Fields | undefined {
+export function findDecidingFields(policy: CompiledPolicy): Fields | undefined {
   const judging = [...policy.variables, ...policy.validations]
   const all = [...policy.matchConditions, ...judging]
   const judged = readBy(judging)

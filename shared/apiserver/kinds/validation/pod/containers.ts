@@ -1,3 +1,4 @@
+import { NOT_EPHEMERAL } from '../../../../policy/analysis/write-requests.ts'
 import { CONTAINER_LISTS } from '../../strategy/pod-spec.ts'
 import type { ObjectField } from '../field.ts'
 import { dnsLabelErrors } from '../names.ts'
@@ -26,15 +27,6 @@ const RESTART_RULES_SINCE = 35
 const MAX_RESTART_RULES = 20
 const MAX_EXIT_CODES = 255
 const RESTART_POLICIES = ['Always', 'Never', 'OnFailure']
-const NOT_EPHEMERAL = [
-  'ports',
-  'resources',
-  'resizePolicy',
-  'restartPolicy',
-  'restartPolicyRules',
-  ...PROBES,
-  'lifecycle',
-]
 
 export function getContainers(spec: ObjectField): ObjectField[] {
   return CONTAINER_LISTS.flatMap((list) => spec.at(list).items)
