@@ -272,6 +272,28 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
       expect(await getCodes(level)).toEqual(await getCodes(`enforce-${level}`))
     })
 
+    test.each([
+      ['baseline', 'sysadmin', 'countersign-privileged'],
+      ['restricted', 'general', 'countersign-'],
+      ['good-practices', 'restricted', 'countersign-allowed-registries'],
+    ])('%s denies kubectl debug with the profile %s', async (namespace, profile, policy) => {
+      const debug = `debug -n ${namespace} running --image=evil.test/shell:1 --profile=${profile}`
+      const { code, stderr } = await plane.kubectl(debug)
+      expect([code, stderr]).toEqual([1, expect.stringContaining(`Policy '${policy}`)])
+    })
+
+    test('a resize cannot remove the limits that good-practices requires', async () => {
+      const limits = { cpu: '1', memory: '1Gi' }
+      const container = { ...createContainer('a'), resources: { limits, requests: { cpu: '0.5' } } }
+      const sized = wrapPod('Pod', { spec: { ...HARDENED.spec, containers: [container] } }, 'sized')
+      expect(await create(sized, 'baseline', '')).toMatchObject({ code: 201 })
+      const containers = [{ name: 'a', resources: { limits: { memory: null } } }]
+      const path = `${getPath(sized, 'baseline')}/sized/resize`
+      const type = 'application/strategic-merge-patch+json'
+      const { text } = await plane.send('PATCH', path, { spec: { containers } }, type)
+      expect(text).toContain('cannot be removed')
+    })
+
     test('a break-glass namespace is exempt', async () => {
       expect(await create(BREACH, 'break-glass')).toMatchObject({ code: 201 })
     })

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { readBuiltinLibraries } from '#cli/commands/scan/library/builtin.ts'
+import { load } from '#test/shared/policy/documents.ts'
 import { scratch } from '../simulate/scratch.ts'
 import { pod } from './good-practice-rows.ts'
 
@@ -60,3 +61,30 @@ test.each([
 ])('"library %s" prints nothing and ends with 2', async (line, text) => {
   expect(await print(line)).toMatchObject({ code: 2, out: '', said: expect.stringContaining(text) })
 })
+
+test.each(['restricted', 'good-practices'])(
+  '%s matches every request that changes what it reads',
+  async (name) => {
+    const { out } = await print(name)
+    /** What lint says of the library as ValidatingPolicies, which have no params. */
+    async function lint(text: string) {
+      const policies = parseAllDocuments(text.replaceAll('params.?', 'dyn({}).?'))
+        .map((each) => each.toJS())
+        .filter(({ kind }) => kind === 'ValidatingAdmissionPolicy')
+        .map(({ metadata, spec: { paramKind, ...spec } }) => ({
+          apiVersion: 'policies.kyverno.io/v1',
+          kind: 'ValidatingPolicy',
+          metadata,
+          spec,
+        }))
+      // Each is loaded alone, since --skip can leave any of the others out.
+      const loaded = await Promise.all(policies.map((each) => load([each])))
+      expect(loaded.flatMap(({ errors }) => errors)).toEqual([])
+      return loaded.flatMap(({ warnings }) => warnings.map(({ message }) => message))
+    }
+    expect(await lint(out)).toEqual([])
+    expect(await lint(out.replaceAll('pods/ephemeralcontainers', 'pods/log'))).toContainEqual(
+      expect.stringContaining('kubectl debug goes past it'),
+    )
+  },
+)
