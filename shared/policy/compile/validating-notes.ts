@@ -1,7 +1,8 @@
 import { isRecord } from '../../json.ts'
 import { addNote, type Diagnostics, own, type Path } from '../document/shape.ts'
 import type { CompiledPolicy } from '../types.ts'
-import { pathsIn } from '../update/affected.ts'
+import { splitByLabels } from '../unlabelled.ts'
+import { pathsIn, selectsObjects } from '../update/affected.ts'
 
 /** Warns of what a valid ValidatingPolicy does not do, although its author may expect it to. */
 export function addValidatingNotes(
@@ -24,6 +25,18 @@ export function addValidatingNotes(
     const message =
       'the policy reads finalizers, but an update that only removes a finalizer always passes: to protect a finalizer, use a ValidatingAdmissionPolicy'
     addNote(notes, [...path, 'validations'], message)
+  }
+  if (selectsObjects(policy)) addSelectorNotes(policy, path, notes)
+}
+
+function addSelectorNotes(policy: CompiledPolicy, path: Path, notes: Diagnostics): void {
+  for (const [index, rule] of policy.matchConstraints.resourceRules.entries()) {
+    const requests = splitByLabels(rule).unlabelled.map(
+      ({ operations, resources }) => `${operations.join(' and ')} of ${resources.join(', ')}`,
+    )
+    if (requests.length === 0) continue
+    const message = `objectSelector does not work for ${requests.join(', and ')}, because such a request does not have the labels of the Pod or workload: move these requests to a policy without objectSelector, which can read the labels with resource.Get`
+    addNote(notes, [...path, 'matchConstraints', 'resourceRules', index], message)
   }
 }
 

@@ -4,8 +4,9 @@ import { findGaps } from '#shared/webhook/gaps.ts'
 import { listNeededWebhooks } from '#shared/webhook/generate.ts'
 import { readReach } from '#shared/webhook/reach.ts'
 import type { Webhook } from '#shared/webhook/types.ts'
+import { load } from '../policy/documents.ts'
 import { CONDITION, constraint, generate, generated, OPTIONS } from './generate-setup.ts'
-import { compiled, type PolicyText } from './policies.ts'
+import { compiled, type PolicyText, policyDocument } from './policies.ts'
 
 const OPT_OUT: LabelSelector = { matchExpressions: [{ key: 'skip', operator: 'DoesNotExist' }] }
 const OPT_IN: LabelSelector = { matchExpressions: [{ key: 'check', operator: 'Exists' }] }
@@ -88,6 +89,22 @@ test("a policy's own selector stays on its webhook", async () => {
   const { validating } = await generated([policy], { objectSelector: OPT_OUT })
   expect(validating.map(({ objectSelector }) => objectSelector)).toEqual([OPT_IN])
 })
+
+test.each([
+  ['CONNECT,CREATE', 'pods,pods/exec', OPT_OUT, /for CONNECT and CREATE of pods\/exec, because/],
+  ['*', 'pods/*', OPT_OUT, /for CONNECT of pods\/\*, because/],
+  ['CREATE', 'pods/eviction', OPT_IN, /for CREATE of pods\/eviction, because/],
+  ['*', 'pods,pods/resize', OPT_IN, /^$/],
+  ['CONNECT', 'pods/exec', {}, /^$/],
+])(
+  "what lint says of a policy's own selector on %s of %s",
+  async (verbs, names, selector, said) => {
+    const rule = { operations: verbs.split(','), resources: names.split(',') }
+    const spec = { matchConstraints: constraint({ objectSelector: selector }, rule) }
+    const { warnings } = await load([policyDocument({ isValidating: true, spec })])
+    expect(warnings.map(({ message }) => message).join()).toMatch(said)
+  },
+)
 
 test('an applied webhook that has the selector on exec misses requests', async () => {
   const policy = about(...BOTH)
