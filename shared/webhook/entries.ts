@@ -4,7 +4,7 @@ import { type CompiledPolicy, compareTexts } from '../policy/types.ts'
 import { bootstrapCondition } from './bootstrap.ts'
 import { selectConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
-import { namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
+import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
@@ -66,7 +66,8 @@ export async function preparePolicies(
         ownedCondition([source], 'mutate'),
       ].flatMap((each) => each?.name ?? [])
       const offloaded = selectConditions(source, environment, reserved)
-      for (const message of offloaded.notes) notes.push({ path, message })
+      const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
+      for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
       return {
         source,
         failure: options.forceIgnore || base.failurePolicy === 'Ignore' ? 'ignore' : 'fail',

@@ -51,22 +51,40 @@ export function ownRequestsCondition(
   rules: readonly ResourceRule[],
   namespaceSelector: LabelSelector = {},
 ): WebhookCondition | undefined {
+  if (listOwnWrites(rules, namespaceSelector).length === 0) return undefined
+  const expression = namesIpAddresses(rules) ? IS_SOMEBODY_ELSE_OR_ADDRESS : IS_SOMEBODY_ELSE
+  return { name: NOT_API_SERVER, expression }
+}
+
+/** Says which requests that condition keeps from a policy with these rules. Empty if none. */
+export function describeOwnRequests(
+  rules: readonly ResourceRule[],
+  namespaceSelector: LabelSelector = {},
+): string[] {
+  const skipped = listOwnWrites(rules, namespaceSelector).filter(
+    (entry) => entry !== IP_ADDRESSES.resource || !namesIpAddresses(rules),
+  )
+  if (skipped.length === 0) return []
+  return [
+    `is not sent the API server's own writes of ${skipped.join(', ')}, because the cluster depends on them; those of anybody else are judged`,
+  ]
+}
+
+/** The resources that the API server writes for itself, and that the rules match. */
+function listOwnWrites(rules: readonly ResourceRule[], namespaceSelector: LabelSelector): string[] {
   // The API server converts a request for a rule that names another version.
   const anyVersion = rules.map((rule) => ({ ...rule, apiVersions: ['*'] }))
   const isSelected = (name: string) =>
     name === '*' || matchesLabels(onlyName(namespaceSelector), { [NAMESPACE_NAME_LABEL]: name })
-  const isReached = WRITTEN.some(([group, entries, ...namespaces]) => {
+  return WRITTEN.flatMap(([group, entries, ...namespaces]) => {
     const isNamespaced = namespaces.length > 0
-    if (isNamespaced && !namespaces.some(isSelected)) return false
-    return entries.split(' ').some((entry) => {
+    if (isNamespaced && !namespaces.some(isSelected)) return []
+    return entries.split(' ').filter((entry) => {
       const [resource = '', subresource = ''] = entry.split('/')
       const written = { group, resource, subresource, isNamespaced }
       return matchesResource(anyVersion, written, ['CREATE', 'UPDATE', 'DELETE'])
     })
   })
-  if (!isReached) return undefined
-  const expression = namesIpAddresses(rules) ? IS_SOMEBODY_ELSE_OR_ADDRESS : IS_SOMEBODY_ELSE
-  return { name: NOT_API_SERVER, expression }
 }
 
 /**

@@ -91,3 +91,12 @@ test.each([
   )
   expect(findGaps(needed!, [applied]).unsent).toEqual(unsent)
 })
+
+test.each([
+  [NETWORKING, '*', /own writes of ipaddresses, servicecidrs, because/],
+  [NETWORKING, 'ipaddresses', /^$/],
+  [NETWORKING, 'ingresses', /^$/],
+])('which skipped writes a note names for %s/%s', async (group, resource, said) => {
+  const { notes } = await generate([about(group, resource)])
+  expect(notes.map(({ message }) => message).join()).toMatch(said)
+})
