@@ -1,6 +1,6 @@
 import { isRecord } from '../../json.ts'
 import { addNote, type Diagnostics, own, type Path } from '../document/shape.ts'
-import type { CompiledPolicy } from '../types.ts'
+import type { CompiledPolicy, ResourceRule } from '../types.ts'
 import { splitByLabels } from '../unlabelled.ts'
 import { pathsIn, selectsObjects } from '../update/affected.ts'
 
@@ -31,13 +31,19 @@ export function addValidatingNotes(
 
 function addSelectorNotes(policy: CompiledPolicy, path: Path, notes: Diagnostics): void {
   for (const [index, rule] of policy.matchConstraints.resourceRules.entries()) {
-    const requests = splitByLabels(rule).unlabelled.map(
-      ({ operations, resources }) => `${operations.join(' and ')} of ${resources.join(', ')}`,
-    )
+    const requests = splitByLabels(rule)
+      .unlabelled.filter(maySendAny)
+      .map(({ operations, resources }) => `${operations.join(' and ')} of ${resources.join(', ')}`)
     if (requests.length === 0) continue
     const message = `objectSelector does not work for ${requests.join(', and ')}, because such a request does not have the labels of the Pod or workload: move these requests to a policy without objectSelector, which can read the labels with resource.Get`
     addNote(notes, [...path, 'matchConstraints', 'resourceRules', index], message)
   }
+}
+
+/** False for the CONNECT in a wildcard such as `deployments/*`: only core resources have one. */
+function maySendAny({ apiGroups, resources }: ResourceRule): boolean {
+  const isCore = apiGroups.includes('') || apiGroups.includes('*')
+  return isCore || resources.some((entry) => !entry.endsWith('/*'))
 }
 
 function readsFinalizersOnUpdate(policy: CompiledPolicy): boolean {

@@ -96,10 +96,12 @@ test.each([
   ['CREATE', 'pods/eviction', OPT_IN, /for CREATE of pods\/eviction, because/],
   ['*', 'pods,pods/resize', OPT_IN, /^$/],
   ['CONNECT', 'pods/exec', {}, /^$/],
+  ['*', 'deployments/*', OPT_OUT, /^$/],
 ])(
   "what lint says of a policy's own selector on %s of %s",
   async (verbs, names, selector, said) => {
-    const rule = { operations: verbs.split(','), resources: names.split(',') }
+    const apiGroups = [names.startsWith('pods') ? '' : 'apps']
+    const rule = { apiGroups, operations: verbs.split(','), resources: names.split(',') }
     const spec = { matchConstraints: constraint({ objectSelector: selector }, rule) }
     const { warnings } = await load([policyDocument({ isValidating: true, spec })])
     expect(warnings.map(({ message }) => message).join()).toMatch(said)
