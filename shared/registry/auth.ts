@@ -3,26 +3,39 @@ import { Cache } from '../cache.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '../limits/registry.ts'
 import type { CredentialsPort, RegistryCredential } from '../ports.ts'
-import { type AddressPolicy, isPublicHostName } from './address.ts'
-import { type Challenge, parseChallenges } from './challenge.ts'
+import type { AddressPolicy } from './address.ts'
+import { type Challenge, listScopes, parseChallenges } from './challenge.ts'
 import type { CallContext, GuardedFetch } from './fetch.ts'
+import { mayLogInAt } from './realm.ts'
 import { fetchToken, type TokenRequest } from './token.ts'
 import type { Repository } from './types.ts'
 
-/** How one review logs in. Each method gives the value of an `Authorization` header. */
+/** How one review logs in. A header is the value of `Authorization`. */
 export interface SessionAuth {
+  /** The credential for this repository; undefined if there is none. */
+  credential(where: Repository): Promise<RegistryCredential | undefined>
   /** The cached header for this repository and credential; undefined to try anonymously. */
   authorization(where: Repository): Promise<string | undefined>
   /**
    * A new header after a request sent with `refused` got a 401. Calls refused with the same header
    * share one renewal. Throws `REGISTRY_UNAUTHORIZED` when none can be obtained.
    */
-  renew(where: Repository, refused: string | undefined, challenge: string | null): Promise<string>
+  renew(
+    where: Repository,
+    refused: string | undefined,
+    challenge: string | null,
+    options?: RenewOptions,
+  ): Promise<string>
   /**
    * Looks the credential up again after a refusal, once in a review. True if it has been rotated;
    * later calls then use the new one.
    */
   followRotation(where: Repository): Promise<boolean>
+}
+
+interface RenewOptions {
+  /** Asks for the repository's own scope alone, whatever the challenge names. */
+  ignoresScope?: boolean
 }
 
 export interface AuthOptions {
@@ -37,22 +50,6 @@ export interface AuthOptions {
 
 /** `Authorization` headers by `Login.key`. */
 type HeaderCache = Cache<string>
-
-/** Token services that are known to be elsewhere than the registry they serve. */
-const KNOWN: Readonly<Record<string, readonly string[]>> = {
-  'registry-1.docker.io': ['auth.docker.io'],
-  'registry.hub.docker.com': ['auth.docker.io'],
-}
-
-/**
- * A host that is named for its service, and the domain that runs it. Any other first label may name
- * a tenant, as in `shop.azurecr.io`, whose siblings belong to strangers.
- */
-const SERVICE_HOST =
-  /^(?:(?:gitlab-|docker-|container-)?registry|docker|containers?|cr|images)(\.[^.]+\..+)$/
-
-/** Domains like `co.uk`, below which every name has another owner. */
-const COUNTRY_SUFFIX = /^\.(?:ac|co|com|edu|go|gov|ne|net|or|org)\.[a-z]{2}$/
 
 /**
  * Registry authentication for one instance. Reviews share only tokens already issued, and only when
@@ -72,6 +69,12 @@ export function createAuth(
 interface Login {
   credential: RegistryCredential | undefined
   key: string
+}
+
+/** What a registry asks for: a login by one of these schemes, and a token for these scopes. */
+interface Demand {
+  challenges: readonly Challenge[]
+  scopes: readonly string[]
 }
 
 class ReviewAuth implements SessionAuth {
@@ -97,14 +100,25 @@ class ReviewAuth implements SessionAuth {
     this.#credentials = credentials
   }
 
+  async credential(where: Repository): Promise<RegistryCredential | undefined> {
+    return (await this.#login(where)).credential
+  }
+
   async authorization(where: Repository): Promise<string | undefined> {
     const { key } = await this.#login(where)
     return this.#latest.get(key) ?? this.#cache.get(key, this.#options.now())
   }
 
-  renew(where: Repository, refused: string | undefined, challenge: string | null): Promise<string> {
+  renew(
+    where: Repository,
+    refused: string | undefined,
+    challenge: string | null,
+    { ignoresScope }: RenewOptions = {},
+  ): Promise<string> {
+    const challenges = parseChallenges(challenge ?? '')
+    const scopes = ignoresScope ? [] : listScopes(challenges, this.#options.actions !== undefined)
     const call = JSON.stringify([where.host, where.repository, refused])
-    const renewal = this.#renewals.get(call) ?? this.#obtain(where, refused, challenge)
+    const renewal = this.#renewals.get(call) ?? this.#obtain(where, refused, { challenges, scopes })
     this.#renewals.set(call, renewal)
     return renewal
   }
@@ -128,15 +142,11 @@ class ReviewAuth implements SessionAuth {
     return true
   }
 
-  async #obtain(
-    where: Repository,
-    refused: string | undefined,
-    challenge: string | null,
-  ): Promise<string> {
+  async #obtain(where: Repository, refused: string | undefined, demand: Demand): Promise<string> {
     const { credential, key } = await this.#login(where)
     this.#latest.delete(key)
     this.#cache.delete(key)
-    const { header, expiresAt } = await this.#answer(where, credential, challenge ?? '')
+    const { header, expiresAt } = await this.#answer(where, credential, demand)
     if (header === refused) throw unauthorized(where, 'the credential for it was refused')
     this.#latest.set(key, header)
     this.#cache.set(key, header, expiresAt)
@@ -146,18 +156,15 @@ class ReviewAuth implements SessionAuth {
   async #answer(
     where: Repository,
     credential: RegistryCredential | undefined,
-    header: string,
+    { challenges, scopes }: Demand,
   ): Promise<{ header: string; expiresAt: number }> {
-    const challenges = parseChallenges(header)
-    if (challenges === undefined)
-      throw unauthorized(where, 'its WWW-Authenticate header is invalid')
     const bearer = challenges.find(({ scheme }) => scheme === 'bearer')
     const basic = challenges.some(({ scheme }) => scheme === 'basic')
     const lasting = this.#options.now() + MAX_REGISTRY_TOKEN_TTL_MS
     if (bearer !== undefined && credential?.kind === 'token') {
       return { header: `Bearer ${credential.token}`, expiresAt: lasting }
     }
-    if (bearer !== undefined) return this.#askTokenService(where, credential, bearer)
+    if (bearer !== undefined) return this.#askTokenService(where, credential, bearer, scopes)
     if (basic && credential?.kind === 'basic') {
       return { header: basicHeader(credential), expiresAt: lasting }
     }
@@ -172,6 +179,7 @@ class ReviewAuth implements SessionAuth {
     where: Repository,
     credential: RegistryCredential | undefined,
     challenge: Challenge,
+    scopes: readonly string[],
   ): Promise<{ header: string; expiresAt: number }> {
     const { addresses, tokenHosts, now } = this.#options
     const text = challenge.params.get('realm') ?? ''
@@ -181,10 +189,13 @@ class ReviewAuth implements SessionAuth {
       const elsewhere = `its token service is at ${realm.host}, which is not trusted with its credential; to trust it, set tokenHost in registries.credentials`
       throw unauthorized(where, elsewhere)
     }
+    const name = `repository:${where.repository}`
+    const others = scopes.filter((scope) => scope.replace(/:(?:pull|push|,)+$/, '') !== name)
     const request = {
       realm,
       service: challenge.params.get('service'),
-      scope: `repository:${where.repository}:${this.#options.actions ?? 'pull'}`,
+      // A gateway may know the repository by another name, and some services read one scope only.
+      scopes: [...new Set(others), `${name}:${this.#options.actions ?? 'pull'}`],
       repository: `${where.host}/${where.repository}`,
       basic: credential?.kind === 'basic' ? basicHeader(credential) : undefined,
       refreshToken: credential?.kind === 'identity' ? credential.token : undefined,
@@ -195,7 +206,9 @@ class ReviewAuth implements SessionAuth {
         // A config may hold what a credential helper printed, where this user marks a refresh token.
         const isMarked = credential?.kind === 'basic' && credential.username === '<token>'
         if (!isMarked || !isRefusal(thrown)) throw thrown
-        return ask({ ...request, refreshToken: credential.password })
+        return ask({ ...request, refreshToken: credential.password }).catch(() => {
+          throw thrown
+        })
       })
       .catch((thrown: unknown) => {
         throw asLoginError(thrown, 'logging in')
@@ -250,35 +263,4 @@ function asLoginError(thrown: unknown, doing: string): AdmissionError {
   return isAboutContent
     ? new AdmissionError('REGISTRY_UNAUTHORIZED', error.message, { cause: error })
     : error
-}
-
-/**
- * True when the credential of a registry may be sent to this realm. The realm comes from a header,
- * so it has to be on the registry's own origin or be named for this registry. At the HTTPS port it
- * may also be on the registry's host, a parent domain (`gitlab.com` for `registry.gitlab.com`) or a
- * sibling (`gitlab.example.com` for `registry.example.com`). Credentials are looked up by the
- * registry and never by the realm, so a challenge cannot call up those of another host.
- */
-function mayLogInAt(
-  realm: URL,
-  host: string,
-  addresses: AddressPolicy,
-  tokenHosts: Readonly<Record<string, readonly string[]>>,
-): boolean {
-  const registry = addresses.baseUrl(host)
-  if (realm.origin === registry.origin) return true
-  const named = [KNOWN, tokenHosts].some((hosts) => {
-    return Object.hasOwn(hosts, host) && hosts[host]?.includes(realm.host)
-  })
-  if (named) return true
-  if (realm.protocol !== 'https:' || realm.port !== '') return false
-  const [own, other] = [registry.hostname, realm.hostname]
-  const isParent = isPublicHostName(other) && own.endsWith(`.${other}`)
-  return own === other || isParent || isSibling(own, other)
-}
-
-function isSibling(own: string, other: string): boolean {
-  const domain = SERVICE_HOST.exec(own)?.[1]
-  if (domain === undefined || COUNTRY_SUFFIX.test(domain)) return false
-  return other.slice(other.indexOf('.')) === domain
 }

@@ -1,5 +1,5 @@
 import { AdmissionError } from '../errors.ts'
-import { getOwn, type JsonObject } from '../json.ts'
+import type { JsonObject } from '../json.ts'
 import {
   MAX_REGISTRY_TOKEN_TTL_MS,
   MAX_TOKEN_BYTES,
@@ -13,6 +13,7 @@ import {
   type GuardedRequest,
 } from './fetch.ts'
 import { brokenResponse, tryParseObject } from './intact.ts'
+import { getMember } from './json-object.ts'
 
 /** Name of a token service in the circuit breaker and the seal, characters: any registry can choose it. */
 const MAX_SERVICE_NAME_CHARS = 300
@@ -20,11 +21,11 @@ const MAX_SERVICE_NAME_CHARS = 300
 /** A registry token is given up this long before it ends, milliseconds: it has to last for the requests it was fetched for. */
 const REGISTRY_TOKEN_SLACK_MS = 10_000
 
-/** A request to a token service. The scope is ours, never the challenge's. */
+/** A request to a token service. */
 export interface TokenRequest {
   realm: URL
   service: string | undefined
-  scope: string
+  scopes: readonly string[]
   /** `host/repository` that the token is for. */
   repository: string
   /** Authorization header for the GET form. */
@@ -55,7 +56,7 @@ export async function fetchToken(
   }
   const body = tryParseObject(response)
   if (body === undefined) throw brokenResponse(response, what, 'token')
-  const token = getOwn(body, 'token') ?? getOwn(body, 'access_token')
+  const token = getMember(body, 'access_token') || getMember(body, 'token')
   if (typeof token !== 'string' || !/^[\x21-\x7e]+$/.test(token)) {
     throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: answered without a token`)
   }
@@ -74,21 +75,28 @@ function targetOf({ realm, repository }: TokenRequest): BreakerTarget {
 }
 
 function toHttp(request: TokenRequest): GuardedRequest {
-  const { service, scope, refreshToken, basic } = request
-  const params = { ...(service === undefined ? {} : { service }), scope }
+  const { service, scopes, refreshToken, basic } = request
+  const params = service === undefined ? {} : { service }
   const url = new URL(request.realm)
   if (refreshToken !== undefined) {
     const grant = { grant_type: 'refresh_token', client_id: 'countersign' }
-    const form = new URLSearchParams({ ...grant, ...params, refresh_token: refreshToken })
+    const form = new URLSearchParams({
+      ...grant,
+      ...params,
+      scope: scopes.join(' '),
+      refresh_token: refreshToken,
+    })
     return { url, post: form, maxBytes: MAX_TOKEN_BYTES }
   }
   for (const [name, value] of Object.entries(params)) url.searchParams.set(name, value)
+  url.searchParams.delete('scope')
+  for (const scope of scopes) url.searchParams.append('scope', scope)
   return { url, authorization: basic, maxBytes: MAX_TOKEN_BYTES }
 }
 
 /** The token's lifetime in milliseconds, counted from the request. */
 function lifetimeOf(body: JsonObject): number {
-  const seconds = getOwn(body, 'expires_in')
+  const seconds = getMember(body, 'expires_in')
   if (typeof seconds !== 'number' || seconds < 0) return REGISTRY_TOKEN_TTL_MS
   return Math.min(seconds * 1000, MAX_REGISTRY_TOKEN_TTL_MS)
 }

@@ -1,10 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type Challenge, parseChallenges } from '#shared/registry/challenge.ts'
+import { type Challenge, listScopes, parseChallenges } from '#shared/registry/challenge.ts'
 
-function challenge(scheme: string, params: Record<string, string>, token68?: string): Challenge {
-  const parsed = { scheme, params: new Map(Object.entries(params)) }
-  return token68 === undefined ? parsed : { ...parsed, token68 }
+function challenge(scheme: string, params: Record<string, string>): Challenge {
+  return { scheme, params: new Map(Object.entries(params)) }
 }
 
 describe('parseChallenges', () => {
@@ -46,7 +45,10 @@ describe('parseChallenges', () => {
     {
       name: 'a token68',
       header: 'Negotiate YWJj==, Basic realm=x',
-      expected: [challenge('negotiate', {}, 'YWJj=='), challenge('basic', { realm: 'x' })],
+      expected: [
+        expect.objectContaining({ scheme: 'negotiate' }),
+        challenge('basic', { realm: 'x' }),
+      ],
     },
     {
       name: 'space around the equals sign and empty list members',
@@ -77,18 +79,39 @@ describe('parseChallenges', () => {
       ],
     },
     { name: 'an empty header', header: '', expected: [] },
-    { name: 'a quote that never ends', header: 'Bearer realm="x', expected: undefined },
-    { name: 'a backslash at the end', header: 'Bearer realm="x\\', expected: undefined },
-    { name: 'a parameter twice', header: 'Bearer realm="x",REALM="y"', expected: undefined },
-    { name: 'parameters without a scheme', header: 'realm="x"', expected: undefined },
+    {
+      name: 'a bare value with a space',
+      header: 'Basic realm=Our Registry, Bearer realm=x',
+      expected: [challenge('basic', { realm: 'Our' }), challenge('bearer', { realm: 'x' })],
+    },
+    {
+      name: 'bare values with colons, slashes and actions',
+      header: 'Bearer realm=http://a:1/t?a=b,scope=repository:a:pull,push,service=a:1',
+      expected: [
+        challenge('bearer', {
+          realm: 'http://a:1/t?a=b',
+          scope: 'repository:a:pull,push',
+          service: 'a:1',
+        }),
+      ],
+    },
+    {
+      name: 'parameters twice',
+      header: 'Bearer realm="x",scope="a",REALM="y",scope="b"',
+      expected: [challenge('bearer', { realm: 'y', scope: 'a b' })],
+    },
     {
       name: 'parameters without a comma',
       header: 'Bearer realm="x" service="y"',
-      expected: undefined,
+      expected: [challenge('bearer', { realm: 'x', service: 'y' })],
     },
-    { name: 'a control character', header: 'Bearer realm="x\u0001"', expected: undefined },
-    { name: 'a line break', header: 'Bearer realm="x",\r\nservice="y"', expected: undefined },
-    { name: 'more than 8 KiB', header: `Bearer realm="${'x'.repeat(8192)}"`, expected: undefined },
+    {
+      name: 'a quote that never ends',
+      header: 'Bearer realm="x",service="y',
+      expected: [challenge('bearer', { realm: 'x', service: '' })],
+    },
+    { name: 'parameters without a scheme', header: 'realm="x"', expected: [] },
+    { name: 'more than 8 KiB', header: `Bearer realm="${'x'.repeat(8192)}"`, expected: [] },
   ])('$name', ({ header, expected }) => {
     expect(parseChallenges(header)).toEqual(expected)
   })
@@ -107,23 +130,16 @@ describe('parseChallenges', () => {
           )
           .map((record) => new Map(Object.entries(record))),
       }),
-      fc.record({
-        scheme: word.map((text) => text.toLowerCase()),
-        params: fc.constant(new Map<string, string>()),
-        token68: fc.stringMatching(/^[A-Za-z0-9._~+/-]{1,20}={0,2}$/),
-      }),
     ),
     { maxLength: 4 },
   )
 
   function format(challenges: readonly Challenge[]): string {
-    const one = ({ scheme, params, token68 }: Challenge): string => {
+    const one = ({ scheme, params }: Challenge): string => {
       const written = [...params].map(
         ([name, text]) => `${name}="${text.replace(/["\\]/g, '\\$&')}"`,
       )
-      return token68 === undefined
-        ? [scheme, written.join(', ')].join(' ').trim()
-        : `${scheme} ${token68}`
+      return [scheme, written.join(', ')].join(' ').trim()
     }
     return challenges.map(one).join(', ')
   }
@@ -143,8 +159,7 @@ describe('parseChallenges', () => {
     )
     fc.assert(
       fc.property(fc.array(piece, { maxLength: 60 }), (pieces) => {
-        const challenges = parseChallenges(pieces.join(''))
-        expect(challenges === undefined || Array.isArray(challenges)).toBe(true)
+        expect(() => parseChallenges(pieces.join(''))).not.toThrow()
       }),
     )
     for (const slow of ['a=', ' ', 'a ', '"\\', 'a==', 'a,', '=']) {
@@ -152,4 +167,14 @@ describe('parseChallenges', () => {
       parseChallenges(`Bearer realm="${slow.repeat(8000 / slow.length)}`)
     }
   })
+})
+
+test.each([
+  ['repository:a:pull repository:b:pull', false, ['repository:a:pull', 'repository:b:pull']],
+  ['repository:a:pull,push,delete', false, ['repository:a:pull']],
+  ['repository:a:pull,push,delete', true, ['repository:a:pull,push']],
+  ['registry:catalog:* repository:a:push', false, []],
+  ['aws', false, ['aws']],
+])('of the scope %s, with pushing %s, %j is asked for', (scope, mayPush, expected) => {
+  expect(listScopes(parseChallenges(`Bearer scope="${scope}"`), mayPush)).toEqual(expected)
 })
