@@ -24,6 +24,7 @@ import { toTagFacts, withSealedDigests } from './kept-tags.ts'
 import { withDecidingReasons } from './messages/deciding-reasons.ts'
 import { withFirstOutageMessage, withPinningFailures } from './messages/explain.ts'
 import { toRecord, toResults, toWarnings, unpinnedWarnings } from './messages/reporting.ts'
+import { checkMirroredTags } from './mirrored-tags.ts'
 import {
   type Pin,
   type Pinning,
@@ -84,8 +85,9 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const matched = await matchPolicies(view, run)
   if (matched === undefined) return admitted()
   const incoming = await openEarlierSeal(view.request, run)
-  const pinned = await pinTags(matched, view, incoming, run)
-  const evaluation = await evaluatePolicies(matched, pinned, incoming, run)
+  const callCache = new CallCache(incoming.facts, { isSealed: () => false })
+  const pinned = await pinTags(matched, view, incoming, { ...run, callCache })
+  const evaluation = await evaluatePolicies(matched, pinned, incoming, { ...run, callCache })
   const sealed = await sealFacts(evaluation, pinned, incoming, run)
   return respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
 }
@@ -118,10 +120,12 @@ async function pinTags(
   matched: Applied,
   view: RequestView,
   { facts }: IncomingSeal,
-  run: EngineRun,
+  run: EngineRun & { callCache: CallCache },
 ): Promise<Pinned> {
   const pins = planPins(matched, view, await selectKeepingTags(matched.policies, view, run))
-  const pinning = await resolvePins(pins, run.resolver)
+  const resolved = await resolvePins(pins, run.resolver)
+  const mirrored = { ...run, applied: matched, view, pins }
+  const pinning = { ...resolved, digests: await checkMirroredTags(resolved.digests, mirrored) }
   const patches = pinPatches(pins, withSealedDigests(pins, pinning, facts))
   return { pins, view: patchView(view, patches), ...pinning }
 }
@@ -135,9 +139,8 @@ async function evaluatePolicies(
   { policies, exemptions, findings: settled }: Applied,
   { view, failures }: Pinned,
   incoming: IncomingSeal,
-  { instance, resolver }: EngineRun,
+  { instance, resolver, callCache }: EngineRun & { callCache: CallCache },
 ): Promise<Evaluation> {
-  const callCache = new CallCache(incoming.facts, { isSealed: () => false })
   const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
   const found = requireEvidence([...settled, ...evaluated], view, callCache)
   const explained = withPinningFailures(

@@ -9,6 +9,7 @@ import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { findTags, isNewAt } from '../policy/tags.ts'
 import type { CompiledPolicy } from '../policy/types.ts'
+import type { ResolvePurpose } from '../registry/types.ts'
 import type { Applied } from './evaluation.ts'
 import { selectJudgingPodImages, withoutJudgedPods } from './existing/controlled.ts'
 import type { Resolver } from './host-calls/resolver.ts'
@@ -113,7 +114,7 @@ export async function resolvePins(pins: readonly Pin[], resolver: Resolver): Pro
   await Promise.all(
     [...requested].map(async ([image, by]) => {
       try {
-        digests.set(image, await findDigest(image, by, pins, resolver))
+        digests.set(image, await findDigest(image, by, getPurpose(image, pins), resolver))
       } catch (thrown) {
         failures.set(image, { image, error: toAdmissionError(thrown, 'resolving') })
       }
@@ -143,21 +144,25 @@ function byPolicy(
 }
 
 /**
- * Resolves with each policy's logins until one succeeds; every policy then verifies that digest
- * with its own. Throws the first error.
- *
  * A mirror may answer only if every pin of the tag is written. A tag that stays in the object is
  * resolved again by the node, which may not see what the mirror has. An exempt tag is
  * compared with the origin's later.
  */
+export function getPurpose(image: string, pins: readonly Pin[]): ResolvePurpose {
+  const needsOrigin = (pin: Pin) => pin.image === image && (!pin.isWritten || pin.isExemptByTag)
+  return pins.some(needsOrigin) ? 'pin' : 'write'
+}
+
+/**
+ * Resolves with each policy's logins until one succeeds; every policy then verifies that digest
+ * with its own. Throws the first error.
+ */
 export async function findDigest(
   image: string,
   policies: readonly CompiledPolicy[],
-  pins: readonly Pin[],
+  purpose: ResolvePurpose,
   resolver: Resolver,
 ): Promise<string> {
-  const needsOrigin = (pin: Pin) => pin.image === image && (!pin.isWritten || pin.isExemptByTag)
-  const purpose = pins.some(needsOrigin) ? 'pin' : 'write'
   const logins = new Map(policies.map((policy) => [JSON.stringify(policy.credentials), policy]))
   const errors: unknown[] = []
   for (const policy of logins.values()) {

@@ -79,6 +79,11 @@ export class Resolver {
     }
   }
 
+  /** Known once a registry has been asked. */
+  get hasMirrors(): boolean {
+    return this.#verifier?.hasMirrors === true
+  }
+
   /** True for a verdict that came from the cache. */
   isCached(settled: unknown): boolean {
     return this.#cached.has(settled)

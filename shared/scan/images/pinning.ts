@@ -1,12 +1,14 @@
 import { isPatchable } from '../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { applyPolicies } from '../../engine/apply-policies.ts'
+import type { Applied } from '../../engine/evaluation.ts'
 import { keepDigests, ofAllWebhooks, restoreDigests } from '../../engine/existing/unchanged.ts'
 import { describeUnpinned } from '../../engine/messages/outage.ts'
+import { checkMirroredTags } from '../../engine/mirrored-tags.ts'
 import {
   findDigest,
+  getPurpose,
   groupByTag,
-  type Pin,
   patchView,
   planPins,
   policiesToPin,
@@ -22,7 +24,7 @@ import { createView, type RequestView } from '../../policy/request-view.ts'
 import { findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
-import { NO_REGISTRY } from './unknown.ts'
+import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
 
 /**
  * The placeholder digest for a tag that cannot be resolved, because validate only sees pinned
@@ -48,8 +50,9 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
   const asSent = createView(sent)
   const view = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
   const { request } = view
-  const pins = await getPins(view, run)
-  const digests = new Map<string, string>()
+  const applied = await applyPinningPolicies(view, run)
+  const pins = planPins(applied, view, await selectKeepingTags(applied.policies, view, run))
+  const resolved = new Map<string, string>()
   const unresolved = new Map<string, string>()
   const missing = new Map<string, string>()
   const standIns = new Map<string, string>()
@@ -61,7 +64,7 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
     if (hasDigest(view, image) !== false) return
     if (run.settings.services === undefined) return standIn(image, NO_REGISTRY)
     try {
-      digests.set(image, await findDigest(image, by, pins, run.resolver))
+      resolved.set(image, await findDigest(image, by, getPurpose(image, pins), run.resolver))
     } catch (thrown) {
       const error = toAdmissionError(thrown, 'resolving')
       if (error.code === 'REGISTRY_NOT_FOUND')
@@ -70,6 +73,9 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
     }
   }
   await Promise.all([...groupByTag(pins)].map(resolve))
+  const callCache = new ScanCallCache(run, unresolved)
+  const mirrored = { applied, view, pins, resolver: run.resolver, callCache }
+  const digests = await checkMirroredTags(resolved, mirrored)
   const known = withPatches(request, writePins(pins, digests))
   const all = new Map([...digests, ...standIns])
   const judged = withPatches(request, pinPatches(pins, all))
@@ -81,14 +87,13 @@ export function notPinned(request: AdmissionRequest): PinnedRequest {
   return { known: request, judged: request, unresolved: new Map(), missing: new Map() }
 }
 
-async function getPins(view: RequestView, run: ScanRun): Promise<Pin[]> {
+async function applyPinningPolicies(view: RequestView, run: ScanRun): Promise<Applied> {
   const selected = await ofAllWebhooks(view.request, run)
   const pinning = selected.filter(
     (each) => each.policy.mutateDigest && findTags(each, view).length > 0,
   )
   const left = await policiesToPin(pinning, view, run)
-  const applied = await applyPolicies(left, view, run)
-  return planPins(applied, view, await selectKeepingTags(applied.policies, view, run))
+  return applyPolicies(left, view, run)
 }
 
 export function withoutStandIns(text: string): string {

@@ -278,6 +278,52 @@ describe('a signature that only the mirror has', () => {
   })
 })
 
+describe('a tag that the mirror has at an unsigned digest, and the origin at a signed one', () => {
+  async function prepare() {
+    const one = await sign(await image())
+    await copy(one, first, 'only the cached platforms')
+    return one
+  }
+
+  test("is pinned to the origin's digest", async () => {
+    const one = await prepare()
+    const engine = await createEngine([policy(SIGNED)])
+    const { final, validated } = await admit(engine, podWith([one.tagged]))
+    expect(said(validated)).toBe('admitted')
+    expect(final.spec).toMatchObject(podWith([one.pinned]).spec as object)
+  })
+
+  test('does not get past a block list', async () => {
+    const one = await prepare()
+    await pushImage(one.target, { text: 'only the cached platforms' })
+    const spec = { validationConfigurations: { required: false } }
+    const options = { validations: [{ expression: `${COUNT} == 0`, message: 'blocked' }], spec }
+    expect(await decide(one.tagged, options)).toContain('failed: blocked')
+  })
+
+  test("is pinned to the origin's digest if the origin still has the mirror's", async () => {
+    const one = await prepare()
+    await pushImage(one.target, { text: 'only the cached platforms' })
+    expect(await decide(one.tagged)).toBe('admitted')
+  })
+
+  test('is an error while the origin is down', async () => {
+    const one = await prepare()
+    world.registry.failures.add(DOWN)
+    expect(await decide(one.tagged)).toContain(`registry ${world.registry.host} is unavailable`)
+  })
+
+  test("sends a policy's request once", async () => {
+    const [one, live] = [await prepare(), createLive()]
+    let sent = 0
+    const http = { inNamespaces: false, send: async () => ({ count: ++sent }) }
+    const text = policy(only(`http.Post("https://a.example", {}).count > 0 && ${COUNT} > 0`))
+    const options = { live: async () => live, context: async () => ({ http }) }
+    await (await world.engine([text], options)).mutate(requestFor(podWith([one.tagged])), callFor())
+    expect(sent).toBe(1)
+  })
+})
+
 describe('a tag that the mirror has at a signed digest, and the origin at an unsigned one', () => {
   const prepare = async () => sign(await copy(await image(), first, 'older'))
 
