@@ -30,6 +30,7 @@ export type ErrorCode =
   | 'REGISTRY_THROTTLED'
   | 'REGISTRY_RESPONSE_INVALID'
   | 'REGISTRY_DIGEST_MISMATCH'
+  | 'REGISTRY_INCOMPLETE'
   | 'REGISTRY_TOO_LARGE'
   | 'REGISTRY_BUDGET_SPENT'
   // clusters, and requests that policies make

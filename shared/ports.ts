@@ -19,6 +19,8 @@ export interface FetchInit {
   signal?: AbortSignal
   /** PEM certificates to trust for this call, besides the usual CAs. Workers cannot. */
   extraCa?: string
+  /** The repository for whose sake `/v2/` is asked, so that a recording of it can answer. */
+  about?: string
 }
 
 /** A response whose body has yet to be read or discarded: see `registry/body.ts`. */
@@ -82,7 +84,10 @@ export type RegistryCredential = (
   | { kind: 'token'; token: string }
   | { kind: 'identity'; token: string }
 ) & {
-  /** Equal credentials of different owners share no registry token. */
+  /**
+   * Set for a Pod's pull secret, which the operator did not choose. Equal credentials of different
+   * owners share no registry token.
+   */
   owner?: string
 }
 

@@ -1,6 +1,7 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { canonicalJson, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { MAX_SETTLE_ROUNDS, MIN_SETTLE_MS } from '#shared/limits/signing.ts'
+import { checkNotFound } from '#shared/registry/absence.ts'
 import { ACCEPT_MANIFESTS, readManifest } from '#shared/registry/manifest.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { wait } from '#shared/timeout.ts'
@@ -79,9 +80,13 @@ export class SharedTag {
       path: `manifests/${this.#tag}`,
       headers: { accept: ACCEPT_MANIFESTS, 'cache-control': 'no-cache' },
     })
-    if (response.status === 404) return { entries: [] }
+    if (response.status === 404) {
+      const error = checkNotFound(response, what)
+      if (error !== undefined) throw error
+      return { entries: [] }
+    }
     expectSuccess(response, `read ${what}`)
-    const { json } = await readManifest(response.body, response.headers.get('content-type'), what)
+    const { json } = await readManifest(response.body, what)
     const { list } = this.#shape
     const entries = json[list]
     if (Array.isArray(entries)) return { before: json, entries }

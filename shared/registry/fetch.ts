@@ -37,7 +37,7 @@ export interface GuardedRequest {
   url: URL
   /** Makes the request a POST, of a form or of a body with headers. It is never redirected. */
   post?: URLSearchParams | { headers: Readonly<Record<string, string>>; body: string }
-  /** Makes the request a HEAD. */
+  /** Makes the request a HEAD. Some front ends fail on those alone, so its retry is a GET. */
   head?: boolean
   accept?: string
   /** Goes to the origin of `url` only. */
@@ -49,6 +49,10 @@ export interface GuardedRequest {
   headers?: Readonly<Record<string, string>>
   /** Limit for a 2xx body. Other bodies are truncated at `MAX_ERROR_BYTES`. */
   maxBytes: number
+  /** A longer 2xx body is cut off at `maxBytes`, instead of refused. */
+  isCut?: boolean
+  /** See `FetchInit`. */
+  about?: string
   /** A redirect to another origin is returned, with `leavesTo`, instead of followed. */
   staysOnOrigin?: boolean
   /** For a call that the review can do without: one try, and at most this many milliseconds. */
@@ -115,7 +119,7 @@ export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
           context.signal,
           options.callTimeoutMs + (context.extraMs ?? 0),
           what,
-          (signal) => attemptAll(request, { ...context, signal }, options, what),
+          (signal) => attemptAll(request, { ...context, signal }, options),
         )
       const { target, onceWithinMs } = request
       const { breaker, signal } = context
@@ -160,18 +164,19 @@ function optionsFor(request: GuardedRequest, usual: GuardedFetchOptions): Guarde
 }
 
 async function attemptAll(
-  request: GuardedRequest,
+  first: GuardedRequest,
   context: CallContext,
   options: GuardedFetchOptions,
-  what: string,
 ): Promise<GuardedResponse> {
+  let request = first
   const endsAt = options.now() + options.callTimeoutMs
   for (let attempt = 1; ; attempt++) {
-    const result = await tryOnce(request, context, options, what)
+    const result = await tryOnce(request, context, options, nameOf(request))
     if ('response' in result) return result.response
     const waitMs = (result.waitMs ?? 0) + options.random() * REGISTRY_RETRY_DELAY_MS
     const isLast = attempt === (options.tries ?? context.tries ?? MAX_TRIES)
     if (isLast || options.now() + waitMs >= endsAt) throw result.error
+    if (result.error.code !== 'REGISTRY_THROTTLED') request = { ...request, head: false }
     await wait(waitMs, context.signal)
   }
 }
@@ -217,10 +222,11 @@ async function followRedirects(
     const location = getRedirect(response)
     const { status, headers } = response
     if (location === undefined) {
+      const isContent = status >= 200 && status < 300 && !request.head
       const body =
-        status >= 200 && status < 300 && !request.head
+        isContent && !request.isCut
           ? await readResponseBody(response, request.maxBytes, context, what)
-          : await readStart(response, MAX_ERROR_BYTES, context)
+          : await readStart(response, isContent ? request.maxBytes : MAX_ERROR_BYTES, context)
       return { url, status, headers, body }
     }
     discard(response)
@@ -263,8 +269,8 @@ function initOf(
   // Otherwise `Content-Length` may be that of a compressed body.
   if (request.head) headers['accept-encoding'] = 'identity'
   const init: FetchInit = { method: methodOf(request), headers, redirect: 'manual', signal }
-  const { post } = request
-  if (post === undefined) return init
+  const { post, about } = request
+  if (post === undefined) return about === undefined ? init : { ...init, about }
   const isForm = post instanceof URLSearchParams
   const own = isForm ? { 'content-type': 'application/x-www-form-urlencoded' } : post.headers
   const body = isForm ? post.toString() : post.body

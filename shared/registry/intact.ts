@@ -1,27 +1,45 @@
 import { assertDigest, isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
-import { getOwn, type JsonObject } from '../json.ts'
+import type { JsonObject } from '../json.ts'
 import type { GuardedResponse } from './fetch.ts'
 import { parseJsonObject } from './json-object.ts'
-import { getMediaType, isManifestType } from './manifest.ts'
+import { getMediaType, readManifest } from './manifest.ts'
+import type { Manifest } from './types.ts'
+
+/**
+ * A manifest under a tag that does not hash to the digest in the response's header. Either may be
+ * the wrong one. A valid signature in it is valid all the same, but what it lacks proves nothing.
+ */
+export class UnconfirmedManifest extends AdmissionError {
+  readonly manifest: Manifest
+
+  constructor(mismatch: AdmissionError, manifest: Manifest) {
+    super(mismatch.code, mismatch.message)
+    this.manifest = manifest
+  }
+}
 
 /**
  * Throws unless the answer holds what is stored under a tag, whole. Only then may an error in it be
- * attributed to its publisher. Without a digest to compare, it has to be a JSON object that is sent
- * as a manifest or names its schema: registries store nothing else under a tag.
+ * attributed to its publisher. Without a digest to compare, it has to be a manifest.
  */
 export async function assertIntact(response: GuardedResponse, what: string): Promise<void> {
   const { body, headers } = response
   if (body.length === 0) throw brokenResponse(response, what, 'manifest')
   const digest = headers.get('docker-content-digest') ?? ''
-  if (isDigest(digest)) return assertDigest(body, digest, what)
-  const json = tryParseObject(response)
-  const isManifest =
-    json !== undefined &&
-    (isManifestType(getMediaType(headers.get('content-type'))) ||
-      getOwn(json, 'schemaVersion') !== undefined ||
-      getOwn(json, 'mediaType') !== undefined)
-  if (!isManifest) throw brokenResponse(response, what, 'manifest')
+  const tryRead = () => readManifest(body, what).catch(() => undefined)
+  if (!isDigest(digest)) {
+    if (await tryRead()) return
+    throw brokenResponse(response, what, 'manifest')
+  }
+  await assertDigest(body, digest, what).catch(async (mismatch: AdmissionError) => {
+    const manifest = await tryRead()
+    throw manifest === undefined ? mismatch : new UnconfirmedManifest(mismatch, manifest)
+  })
+}
+
+export function isWebPage({ headers }: GuardedResponse): boolean {
+  return getMediaType(headers.get('content-type')) === 'text/html'
 }
 
 /** The JSON object of an answer, or undefined if it holds none. */
@@ -36,12 +54,15 @@ export function tryParseObject({ body }: GuardedResponse): JsonObject | undefine
 
 /** The error for a 200 with the wrong content. The body is untrusted, so it is not quoted. */
 export function brokenResponse(
-  { body, headers }: GuardedResponse,
+  response: GuardedResponse,
   what: string,
   expected: string,
 ): AdmissionError {
-  const isPage = getMediaType(headers.get('content-type')) === 'text/html'
-  const found = isPage ? 'an HTML page' : `${body.length} bytes`
+  const found = describeBody(response)
   const message = `${what}: expected a ${expected}, got ${found}; the response is truncated or comes from a proxy`
   return new AdmissionError('REGISTRY_UNREACHABLE', message)
+}
+
+export function describeBody(response: GuardedResponse): string {
+  return isWebPage(response) ? 'an HTML page' : `${response.body.length} bytes`
 }

@@ -9,28 +9,27 @@ import type { Descriptor, Manifest } from './types.ts'
 /** The image index of OCI, which referrers and fallback tags use. */
 export const OCI_INDEX = 'application/vnd.oci.image.index.v1+json'
 const INDEXES = [OCI_INDEX, 'application/vnd.docker.distribution.manifest.list.v2+json']
-const MANIFESTS = [
-  'application/vnd.oci.image.manifest.v1+json',
-  'application/vnd.docker.distribution.manifest.v2+json',
-]
+const OCI_MANIFEST = 'application/vnd.oci.image.manifest.v1+json'
+const MANIFESTS = [OCI_MANIFEST, 'application/vnd.docker.distribution.manifest.v2+json']
 
 /** `Accept` header for every manifest we can read. */
 export const ACCEPT_MANIFESTS = [...INDEXES, ...MANIFESTS].join(', ')
 
 /**
- * A manifest or index from its bytes: hashed first, then read. Its media type is the one it states,
- * or where it states none the content type. Throws `REGISTRY_RESPONSE_INVALID` when that is not one
- * of the four known, when the two contradict each other, and when one document can be read both as
- * an index and as a manifest (CVE-2021-41190).
+ * A manifest or index from its bytes: hashed first, then read. Its media type is the one it states.
+ * `Content-Type` is not asked, since no digest covers it and caches get it wrong. Throws
+ * `REGISTRY_RESPONSE_INVALID` when the type is not one of the four known, and when one document can
+ * be read both as an index and as a manifest (CVE-2021-41190).
  */
-export async function readManifest(
-  bytes: Bytes,
-  contentType: string | null,
-  what: string,
-): Promise<Manifest> {
+export async function readManifest(bytes: Bytes, what: string): Promise<Manifest> {
   const digest = await sha256Digest(bytes)
   const json = parseJsonObject(bytes, what)
-  const mediaType = mediaTypeOf(json, contentType, what)
+  // Only OCI's types may go unstated.
+  const unstated = getOwn(json, 'manifests') === undefined ? OCI_MANIFEST : OCI_INDEX
+  const mediaType = getOwn(json, 'mediaType') || unstated
+  if (typeof mediaType !== 'string' || !isManifestType(mediaType)) {
+    throw invalid(`${what}: not a manifest or index of OCI or Docker v2`)
+  }
   const isIndex = INDEXES.includes(mediaType)
   const [requested, foreign] = isIndex ? ['manifests', 'layers'] : ['layers', 'manifests']
   if (!Array.isArray(getOwn(json, requested)) || getOwn(json, foreign) !== undefined) {
@@ -85,19 +84,8 @@ export function getMediaType(contentType: string | null): string {
   return (contentType ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? ''
 }
 
-function mediaTypeOf(json: JsonObject, contentType: string | null, what: string): string {
-  const sent = getMediaType(contentType)
-  const stated = getOwn(json, 'mediaType') ?? sent
-  if (typeof stated !== 'string' || !isManifestType(stated)) {
-    throw invalid(`${what}: not a manifest or index of OCI or Docker v2`)
-  }
-  if (isManifestType(sent) && sent !== stated)
-    throw invalid(`${what}: has mediaType ${stated}, but Content-Type ${sent}`)
-  return stated
-}
-
 /** True for the media type of an index or manifest of OCI or Docker v2. */
-export function isManifestType(mediaType: string): boolean {
+function isManifestType(mediaType: string): boolean {
   return INDEXES.includes(mediaType) || MANIFESTS.includes(mediaType)
 }
 

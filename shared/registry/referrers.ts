@@ -1,11 +1,13 @@
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, type ErrorCode } from '../errors.ts'
 import { getOwn } from '../json.ts'
+import { MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
-import { describeErrorCode, type GuardedResponse } from './fetch.ts'
-import { brokenResponse, tryParseObject } from './intact.ts'
-import { parseJsonObject } from './json-object.ts'
+import { checkNoApi } from './absence.ts'
+import type { Connection } from './connection.ts'
+import { describeErrorCode, type GuardedRequest, type GuardedResponse } from './fetch.ts'
+import { assertIntact, brokenResponse, tryParseObject, UnconfirmedManifest } from './intact.ts'
 import { getMediaType, OCI_INDEX, readDescriptors } from './manifest.ts'
-import type { Descriptor, Referrers } from './types.ts'
+import type { Descriptor, Referrers, Repository } from './types.ts'
 
 /**
  * Statuses that mean the referrers API is not supported. The OCI distribution specification says
@@ -13,56 +15,125 @@ import type { Descriptor, Referrers } from './types.ts'
  */
 const UNSUPPORTED_STATUSES: readonly number[] = [400, 404, 405, 406, 501]
 
+/**
+ * Wait for GHCR's web page, milliseconds: a firewall that lets only the registry through must leave
+ * time for the fallback tag.
+ */
+const REDIRECT_TIMEOUT_MS = 1000
+
+/** Errors of the host that a registry redirects to. The request's own deadline and bounds are not. */
+const NO_ANSWER: readonly ErrorCode[] = [
+  'REGISTRY_UNREACHABLE',
+  'REGISTRY_THROTTLED',
+  'REGISTRY_FORBIDDEN_ADDRESS',
+]
+
 const LINK = /<([^<>]*)>([^<]*)/g
 /** Consumes one whole parameter per match, which keeps parsing linear in the header's length. */
 const PARAMETER = /;[ \t]*([^\s;="]*)[ \t]*(?:=[ \t]*(?:"([^"]*)"?|([^;,"]*)))?/g
 
+/** What the referrers API gave. */
+interface Listing {
+  referrers: Referrers
+  /** True if signers may have written the fallback tag instead. */
+  needsTag: boolean
+  /** Why the answer may hide a list, unless there is a fallback tag. */
+  error?: AdmissionError | undefined
+  /** See `checkNoApi`. */
+  isUnconfirmed?: boolean
+}
+
+const NO_API: Listing = { referrers: { descriptors: [], omitted: 0 }, needsTag: true }
+
+type Get = (request: GuardedRequest) => Promise<GuardedResponse>
+
 /**
- * The referrers listed at this URL, or undefined when the registry has no referrers API and the
- * fallback tag must be read. The list is only a hint: each manifest states its own type and
- * subject. Pagination stays on one origin, because the credential is sent along.
- *
- * The registry generates the list, so an unreadable one is `REGISTRY_UNREACHABLE` and not a content
- * error. An overlong one is truncated, with `omitted` set.
+ * Lists the referrers of a digest. The list is only a hint: each manifest states its own type and
+ * subject. The registry generates it, so an unreadable one is `REGISTRY_UNREACHABLE` and not a
+ * content error. An overlong one is truncated, with `omitted` set.
  */
-export async function listReferrers(
-  first: URL,
-  get: (page: URL) => Promise<GuardedResponse>,
-): Promise<Referrers | undefined> {
+export async function askReferrersApi(
+  connection: Connection,
+  repository: Repository,
+  digest: string,
+): Promise<Listing & { isAnonymous: boolean }> {
+  const url = connection.urlOf(repository, `referrers/${digest}`)
+  const get = (request: GuardedRequest) => connection.get(repository, request)
+  const first = await unlessTooLarge(get({ ...toRequest(url), staysOnOrigin: true }))
+  const fetch: Get = (request) => connection.fetch(repository, request)
+  const listing = await (first?.leavesTo === undefined
+    ? readPages(first, url, get)
+    : followRedirect(first.leavesTo, fetch, (page) => readPages(page, url, get)))
+  const isElsewhere = first?.leavesTo !== undefined && !listing.needsTag
+  return { ...listing, isAnonymous: isElsewhere || first?.isAnonymous === true }
+}
+
+/** Pagination stays on the registry's origin, because the credential is sent along. */
+async function readPages(first: GuardedResponse | undefined, url: URL, get: Get): Promise<Listing> {
+  const what = `GET ${url.host}${url.pathname}`
+  // Signers take a list with another content type for the lack of an API.
+  const needsTag =
+    first !== undefined && getMediaType(first.headers.get('content-type')) !== OCI_INDEX
+  const isOther = needsTag && first.status === 200 && parseList(first) === undefined
+  if (first !== undefined && (isOther || UNSUPPORTED_STATUSES.includes(first.status)))
+    return { ...NO_API, ...checkNoApi(first, what) }
   const found = new Map<string, Descriptor>()
-  const what = `GET ${first.host}${first.pathname}`
-  let page: URL | undefined = first
-  for (let pages = 0; page !== undefined; pages++) {
-    if (pages === MAX_REFERRER_PAGES || found.size >= MAX_REFERRERS) return atMost(found, true)
-    const response = await unlessTooLarge(get(page))
-    if (response === undefined) return atMost(found, true)
-    if (pages === 0 && hasNoApi(response)) return undefined
+  let [response, page] = [first, url]
+  for (let pages = 1; response !== undefined; pages++) {
     for (const each of readPage(response, what)) found.set(each.digest, each)
-    page = nextPage(response.headers.get('link'), page)
-    if (page !== undefined && page.origin !== first.origin) {
-      throw unreadable(`${what}: the next page is on another origin`)
-    }
+    const next = nextPage(response.headers.get('link'), page)
+    if (next === undefined) return { referrers: atMost(found, false), needsTag }
+    if (next.origin !== url.origin) throw unreadable(`${what}: the next page is on another origin`)
+    if (pages === MAX_REFERRER_PAGES || found.size >= MAX_REFERRERS) break
+    page = next
+    response = await unlessTooLarge(get(toRequest(page)))
   }
-  return atMost(found, false)
+  return { referrers: atMost(found, true), needsTag }
 }
 
 /**
- * The entries of what a fallback tag holds. If that is no index there are none, as the distribution
- * specification says under "Listing Referrers": anyone who can push it could also push an empty
- * index.
+ * Follows a redirect to another host, without the login. GHCR has no referrers API and redirects to
+ * a package's page on github.com, whose answer says nothing about the image. Any other host may be
+ * the registry's API, or a page about its outage, and must not pass for "no referrers".
  */
-export function entriesUnderTag(bytes: Uint8Array): readonly Descriptor[] {
+async function followRedirect(
+  url: URL,
+  fetch: Get,
+  read: (first: GuardedResponse | undefined) => Promise<Listing>,
+): Promise<Listing> {
+  const isPackagePage = url.pathname.includes('/packages/container/')
+  const request = { ...toRequest(url), ...(isPackagePage && { onceWithinMs: REDIRECT_TIMEOUT_MS }) }
+  let listing: Listing
   try {
-    return readDescriptors(parseJsonObject(bytes, 'fallback tag'))
-  } catch (thrown) {
-    if (thrown instanceof AdmissionError) return []
-    throw thrown
+    listing = await read(await unlessTooLarge(fetch(request)))
+  } catch (error) {
+    if (!(error instanceof AdmissionError) || !NO_ANSWER.includes(error.code)) throw error
+    listing = { ...NO_API, error }
   }
+  return isPackagePage ? { ...listing, error: undefined, isUnconfirmed: false } : listing
 }
 
-/** The first `MAX_REFERRERS` of the descriptors, each digest once. */
-export function distinct(descriptors: readonly Descriptor[]): Referrers {
-  return atMost(new Map(descriptors.map((descriptor) => [descriptor.digest, descriptor])), false)
+/**
+ * Adds the entries of what a fallback tag holds. If that is no index there are none, as the
+ * distribution specification says under "Listing Referrers": anyone who can push it could also push
+ * an empty index.
+ */
+export async function addTagged(
+  listed: Referrers,
+  tagged: GuardedResponse,
+  what: string,
+): Promise<Referrers> {
+  const error = await assertIntact(tagged, what).catch((thrown: unknown) => {
+    if (thrown instanceof UnconfirmedManifest) return thrown
+    throw thrown
+  })
+  const all = [...listed.descriptors, ...readDescriptors(tryParseObject(tagged) ?? {})]
+  const found = new Map(all.map((descriptor) => [descriptor.digest, descriptor]))
+  return { ...atMost(found, listed.omitted > 0), isFromTag: true, ...(error && { error }) }
+}
+
+function toRequest(url: URL): GuardedRequest {
+  return { url, accept: OCI_INDEX, maxBytes: MAX_MANIFEST_BYTES }
 }
 
 function atMost(found: ReadonlyMap<string, Descriptor>, hasMore: boolean): Referrers {
@@ -74,7 +145,7 @@ function atMost(found: ReadonlyMap<string, Descriptor>, hasMore: boolean): Refer
  * Undefined for an oversized page. Anyone with push access can inflate one, and that must not hide
  * the entries of other pages.
  */
-async function unlessTooLarge(answer: Promise<GuardedResponse>) {
+async function unlessTooLarge<T>(answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer
   } catch (thrown) {
@@ -87,34 +158,18 @@ function readPage(response: GuardedResponse, what: string): readonly Descriptor[
   if (response.status !== 200) {
     throw unreadable(`${what}: answered ${response.status}${describeErrorCode(response)}`)
   }
-  const index = tryParseObject(response)
-  // Some registries write an empty list as null.
-  if (index !== undefined && Array.isArray(getOwn(index, 'manifests') ?? []))
-    return readDescriptors(index)
+  const listed = parseList(response)
+  if (listed !== undefined) return listed
   throw brokenResponse(response, what, 'list')
 }
 
-/**
- * The error for a 200 that holds no list. A web UI that answers every unknown path looks like a
- * proxy's error page, so only a fallback tag shows that the registry has no referrers API.
- */
-export function toListingError(response: GuardedResponse): AdmissionError | undefined {
-  if (response.status !== 200 || !hasNoApi(response)) return undefined
-  if (getOwn(tryParseObject(response) ?? {}, 'manifests') !== undefined) return undefined
-  return brokenResponse(
-    response,
-    `GET ${response.url.host}${response.url.pathname}`.slice(0, 500),
-    'list',
-  )
-}
-
-/**
- * Also true for a 200 that is not an index, as catch-all web UIs send, and for a redirect that
- * brought no list.
- */
-export function hasNoApi(response: GuardedResponse): boolean {
-  if (UNSUPPORTED_STATUSES.includes(response.status) || response.leavesTo) return true
-  return response.status === 200 && getMediaType(response.headers.get('content-type')) !== OCI_INDEX
+/** Some registries write an empty list as null, or leave it out of the index. */
+function parseList(response: GuardedResponse): readonly Descriptor[] | undefined {
+  const index = tryParseObject(response) ?? {}
+  const entries = getOwn(index, 'manifests')
+  const isEmpty =
+    entries === undefined ? getOwn(index, 'schemaVersion') !== undefined : entries === null
+  return isEmpty || Array.isArray(entries) ? readDescriptors(index) : undefined
 }
 
 function unreadable(message: string): AdmissionError {

@@ -3,10 +3,12 @@ import { Cache } from '../cache.ts'
 import { apiHost } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { CredentialsPort, MemoryPort } from '../ports.ts'
-import { notFound, RegistryApi, type RegistryApiOptions } from './api.ts'
+import { AbsenceCheck } from './absence.ts'
+import { notFound, RegistryApi } from './api.ts'
 import type { SessionAuth } from './auth.ts'
 import { SessionBudget } from './budget.ts'
 import type { CircuitBreaker } from './circuit-breaker.ts'
+import { Connection, type ConnectionOptions } from './connection.ts'
 import type { SharedDownloads } from './downloads.ts'
 import type { CallContext } from './fetch.ts'
 import type { Share } from './sharing.ts'
@@ -22,7 +24,7 @@ import type {
   ResolvePurpose,
 } from './types.ts'
 
-export interface SessionOptions extends RegistryApiOptions {
+export interface SessionOptions extends ConnectionOptions {
   /** `names` is undefined for the default credentials. */
   authFor: (context: CallContext, names: CredentialNames | undefined) => SessionAuth
   authWith: (context: CallContext, credentials: CredentialsPort) => SessionAuth
@@ -35,6 +37,7 @@ export interface SessionOptions extends RegistryApiOptions {
   share: Share | undefined
   downloads: SharedDownloads | undefined
   memory: MemoryPort | undefined
+  isMirror?: true
 }
 
 /** A session whose calls abort with the signal. Only its tokens and descriptors outlive it. */
@@ -54,6 +57,7 @@ class Session implements DirectSession {
   /** The request's other sessions, by the names of their credentials or their mirror's host. */
   readonly #named: Map<string, RegistrySession>
   readonly #api: RegistryApi
+  readonly #absence: AbsenceCheck
   readonly #scope: string
   readonly #answers = new Map<string, Promise<unknown>>()
 
@@ -67,7 +71,13 @@ class Session implements DirectSession {
     this.#budget = budget
     this.#named = named
     this.#scope = JSON.stringify([options.cluster, names?.secrets, names?.providers])
-    this.#api = new RegistryApi(options, options.authFor(budget.context, names), budget.context)
+    const connection = new Connection(
+      options,
+      options.authFor(budget.context, names),
+      budget.context,
+    )
+    this.#absence = new AbsenceCheck(connection, options.isMirror === true)
+    this.#api = new RegistryApi(connection, this.#absence)
   }
 
   get maxAttestationBytes(): number {
@@ -112,7 +122,8 @@ class Session implements DirectSession {
   forMirror(host: string): RegistrySession {
     const key = `mirror ${host}`
     const session =
-      this.#named.get(key) ?? new Session(this.#options, this.#budget.split(), this.#named)
+      this.#named.get(key) ??
+      new Session({ ...this.#options, isMirror: true }, this.#budget.split(), this.#named)
     this.#named.set(key, session)
     return session
   }
@@ -130,6 +141,7 @@ class Session implements DirectSession {
     const descriptor = await (purpose !== undefined || isDigest(requested)
       ? this.#once(`recent ${key}`, () => this.#known(key) ?? current())
       : current())
+    this.#absence.noteShown(repository)
     // The next question is about the pinned image.
     void this.#once(keyOf(descriptor.digest), async () => descriptor)
     return { reference, repository, descriptor }

@@ -1,4 +1,5 @@
 import type { Bytes } from '../bytes.ts'
+import type { AdmissionError } from '../errors.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
 import type { CredentialsPort, MemoryPort } from '../ports.ts'
@@ -20,12 +21,20 @@ export interface Referrers {
   descriptors: readonly Descriptor[]
   /** A lower bound on the number left out because of a limit. */
   omitted: number
+  /** Set if the list may lack entries, because a part of it was served wrongly. */
+  error?: AdmissionError
+  /** Set if it is from the fallback tag, which keeps the entries of deleted manifests. */
+  isFromTag?: true
 }
 
 /** A repository and its API `host[:port]` (registry-1.docker.io for docker.io). */
 export interface Repository {
   host: string
   repository: string
+}
+
+export function formatRepository({ host, repository }: Repository): string {
+  return `${host}/${repository}`
 }
 
 /** A manifest whose bytes were hashed: `descriptor.digest` is computed here, never taken from a header. */
@@ -79,7 +88,7 @@ export interface RegistrySession {
    * that is to be pinned may get the digest that it had some seconds ago.
    */
   resolve(reference: ImageReference, purpose?: ResolvePurpose): Promise<ResolvedImage>
-  /** A manifest by digest or tag, hashed. Undefined when the registry answers 404. */
+  /** A manifest by digest or tag, hashed. Undefined only on the evidence that `absence.ts` demands. */
   manifest(repository: Repository, reference: string): Promise<Manifest | undefined>
   /** A blob by descriptor: size and digest checked, at most `maxBytes`. */
   blob(repository: Repository, descriptor: Descriptor, maxBytes: number): Promise<Bytes>

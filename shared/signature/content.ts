@@ -1,4 +1,5 @@
 import type { Bytes } from '../bytes.ts'
+import type { AdmissionError } from '../errors.ts'
 import type { Descriptor, LocatedImage, Repository } from '../registry/types.ts'
 import type { Artifact, OpenedBundle } from './sigstore/types.ts'
 import type { Candidate } from './types.ts'
@@ -90,6 +91,8 @@ export interface FoundSignature<Content = SignedContent> {
 export interface FoundSignatures<Content = SignedContent> {
   signatures: readonly FoundSignature<Content>[]
   omitted: readonly Omission[]
+  /** Set if there may be more, because their list was served wrongly. */
+  error?: AdmissionError | undefined
   /** The quoted types of those that were left out unread, being listed as something else. */
   others?: readonly string[]
 }

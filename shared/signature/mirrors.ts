@@ -1,8 +1,13 @@
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import type { ImageReference } from '../image/types.ts'
-import { type FindRoute, formatRepository } from '../registry/mirrors/rules.ts'
+import type { FindRoute } from '../registry/mirrors/rules.ts'
 import { toRepository } from '../registry/session.ts'
-import type { LocatedImage, RegistrySession, Repository } from '../registry/types.ts'
+import {
+  formatRepository,
+  type LocatedImage,
+  type RegistrySession,
+  type Repository,
+} from '../registry/types.ts'
 import { getStore } from './content.ts'
 import { withSource } from './layouts/source.ts'
 import type {
@@ -99,7 +104,7 @@ async function search<V extends Verdict>(
   let candidates: readonly Candidate[] = []
   let rejection: V | undefined
   const searchOne = async (registry: RegistrySession, mirror?: Repository) => {
-    // A registry that hides the image from this login would show no signatures either.
+    // As without mirrors, an image that its registry lacks is an error, and not unsigned.
     if (mirror === undefined && isOwn) await registry.resolve({ ...image.reference, digest })
     const cluster = mirror ? toScope(context.cluster, mirror) : context.cluster
     const verdict = await verify(located, { ...context, cluster, registry })

@@ -7,15 +7,13 @@ import type { Descriptor } from '../registry/types.ts'
 
 /**
  * Codes that mean the published content is not a valid signature, now or later. Anyone with push
- * access can cause them, so they must never be treated as an outage. A digest mismatch is not one
- * of them: it comes from a broken or dishonest registry, and the content remains unknown.
+ * access can cause them, so they must never be treated as an outage. A digest mismatch, a missing
+ * blob and an oversized response are not among them: the content remains unknown.
  */
 const CONTENT_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'SIGNATURE_MALFORMED',
   'JSON_INVALID',
-  'REGISTRY_NOT_FOUND',
   'REGISTRY_RESPONSE_INVALID',
-  'REGISTRY_TOO_LARGE',
 ])
 
 /** True when the error lies in the published content, false when the content could not be read. */

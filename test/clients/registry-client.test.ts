@@ -9,6 +9,7 @@ import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { createRegistryClient, type RegistryClientOptions } from '#shared/registry/client.ts'
+import { signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
@@ -89,6 +90,23 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
     const resolved = sessionAt([host]).resolve(parseReference(`${host}/image:2`))
     await expect(resolved).rejects.toMatchObject({ code: 'REGISTRY_NOT_FOUND' })
   })
+
+  test('a repository that is not yet created holds no signature', async () => {
+    const { digest } = await pushed('image')
+    const [session, where] = [sessionAt([host]), { host, repository: 'security/new' }]
+    expect(await session.manifest(where, signatureTag(digest))).toBeUndefined()
+    expect(await session.referrers(where, digest)).toEqual({ descriptors: [], omitted: 0 })
+  })
+
+  if (program === 'docker-registry')
+    test('a manifest is not absent because a proxy drops Accept', async () => {
+      await pushed('image')
+      const session = sessionAt([host], {
+        fetch: (url, init) => nodeFetch(url, { ...init, headers: {} }),
+      })
+      const read = session.manifest({ host, repository: 'image' }, '1')
+      await expect(read).rejects.toThrow('did not get the Accept header')
+    })
 
   test('verify never pulls the manifest of an image that cosign signed', async () => {
     const { digest } = await pushed('signed')
@@ -195,12 +213,16 @@ describe.skipIf(isSkipped).each(Object.entries(LOCKED_REGISTRIES))('logins at %s
     note = await attach(image, 'example/note', ...login)
   })
 
-  async function referrersWith(login: typeof LOGIN | undefined): Promise<string[]> {
+  function sessionWith(login: (typeof LOGIN & { owner?: string }) | undefined) {
     const { host, tokenHost = host } = registry
-    const session = sessionAt([host, tokenHost], {
+    return sessionAt([host, tokenHost], {
       credentials: async () => login && { kind: 'basic', ...login },
       tokenHosts: { [host]: [tokenHost] },
     })
+  }
+
+  async function referrersWith(login: typeof LOGIN | undefined): Promise<string[]> {
+    const [{ host }, session] = [registry, sessionWith(login)]
     const { repository, descriptor } = await session.resolve(parseReference(`${host}/private:1`))
     const { descriptors } = await session.referrers(repository, descriptor.digest)
     return descriptors.map(({ digest }) => digest)
@@ -208,6 +230,18 @@ describe.skipIf(isSkipped).each(Object.entries(LOCKED_REGISTRIES))('logins at %s
 
   test('the right one resolves a tag and lists its referrers', async () => {
     expect(await referrersWith(LOGIN)).toEqual([note])
+  })
+
+  test.each([
+    ["the config's is told so of a repository that is not yet created", {}, 'new'],
+    ['a pull secret is told so of a repository that it can list', { owner: 'shop' }, 'private'],
+  ])('nothing is there: %s', async (_, more, repository) => {
+    const [session, where] = [
+      sessionWith({ ...LOGIN, ...more }),
+      { host: registry.host, repository },
+    ]
+    expect(await session.manifest(where, signatureTag(note))).toBeUndefined()
+    expect(await session.referrers(where, note)).toEqual({ descriptors: [], omitted: 0 })
   })
 
   test.each([

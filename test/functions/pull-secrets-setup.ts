@@ -48,6 +48,8 @@ export interface TenantOptions {
   env?: Record<string, string>
   /** What the registry tells a stranger. */
   refusal?: 401 | 404
+  /** Takes the place of the registry and its token service. */
+  fetch?: FetchPort
   /** Runs before the registry or its token service answers a user. */
   onCall?: (user: string, init: FetchInit) => Promise<Response | undefined>
 }
@@ -74,7 +76,9 @@ export async function serveTenants(world: World, options: TenantOptions = {}) {
       return Response.json({ token: btoa(`${user}:${password}:${calls.length}`), expires_in: 300 })
     if (!url.includes('/v2/private/') || password === PASSWORD) return fetch(url, init)
     const headers = { 'www-authenticate': `Bearer realm="${origin}/token"` }
-    return new Response(null, { status: proof === '' ? 401 : refusal, headers })
+    const status = proof === '' ? 401 : refusal
+    const code = status === 401 ? 'UNAUTHORIZED' : 'NAME_UNKNOWN'
+    return Response.json({ errors: [{ code }] }, { status, headers })
   }
   const cluster = (name: string) => ({
     name,
@@ -115,7 +119,7 @@ export async function serveTenants(world: World, options: TenantOptions = {}) {
       hash: nodeHash,
       now: () => world.clock.now,
       maxBodyBytes: MAX_BODY_BYTES,
-      fetch: fetchLocked,
+      fetch: options.fetch ?? fetchLocked,
       sharesQuestions: true,
     },
     ALL_PHASES,

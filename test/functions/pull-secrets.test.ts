@@ -281,7 +281,9 @@ describe('a denial names a Secret that', () => {
     const { validate, api } = await serve({ policy, refusal: 404 })
     const pod = podIn('a', ['regcred'], open.pinned)
     api.errors.set('/api', { status: 500 })
-    expect(await validate(pod)).toMatch(/error: .*may hide it.*a\/regcred could not be read/)
+    expect(await validate(pod)).toMatch(
+      /error: .*is hidden from this login.*a\/regcred could not be read/,
+    )
     api.errors.clear()
     expect(await validate(pod)).toContain('every image must be signed')
   })

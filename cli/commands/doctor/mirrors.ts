@@ -6,8 +6,9 @@ import { withSecrets } from '#functions/adapters/variables.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
-import { createRouteFinder, formatRepository } from '#shared/registry/mirrors/rules.ts'
+import { createRouteFinder } from '#shared/registry/mirrors/rules.ts'
 import { toRepository } from '#shared/registry/session.ts'
+import { formatRepository } from '#shared/registry/types.ts'
 import { type Diagnosis, ok, skip, warn } from './types.ts'
 
 const FROM_HERE =

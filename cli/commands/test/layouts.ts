@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import type { FetchPort } from '#shared/ports.ts'
+import type { FetchInit, FetchPort } from '#shared/ports.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
 
 /** Docker Hub's API host, and its name in image references. */
@@ -12,7 +12,7 @@ const HUB_API = 'registry-1.docker.io'
 const HUB = 'docker.io'
 
 export const REF_NAME = 'org.opencontainers.image.ref.name'
-const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers)\/([^/]+)$/
+const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers|tags)\/([^/]+)$/
 
 /** Maps the `kind` annotations that `cosign save` writes to cosign's tag suffixes. */
 const COSIGN_KINDS: Readonly<Record<string, string>> = {
@@ -41,8 +41,10 @@ export function createLayoutFetch(folder: string, otherwise: FetchPort): FetchPo
   }
   return async (address, init) => {
     const url = new URL(address)
-    const root = findLayout(folder, url)
+    const root = findLayout(folder, url, init)
     if (root === undefined) return otherwise(address, init)
+    // A layout needs no login, which it says in the registry's place.
+    if (init.about !== undefined) return Response.json({})
     const [, , kind = '', reference = ''] = ROUTE.exec(url.pathname) ?? []
     const answer = await layoutAt(root).then((layout) =>
       layout.answer(kind, decodeURIComponent(reference)),
@@ -52,8 +54,8 @@ export function createLayoutFetch(folder: string, otherwise: FetchPort): FetchPo
 }
 
 /** The path of the layout that answers a request, if there is one. */
-export function findLayout(folder: string, url: URL): string | undefined {
-  const repository = ROUTE.exec(url.pathname)?.[1]
+export function findLayout(folder: string, url: URL, { about }: FetchInit): string | undefined {
+  const repository = about ?? ROUTE.exec(url.pathname)?.[1]
   if (repository === undefined) return undefined
   const root = layoutRoot(folder, url.host, repository)
   return existsSync(path.join(root, 'index.json')) ? root : undefined
@@ -80,6 +82,7 @@ class Layout {
   }
 
   async answer(kind: string, reference: string): Promise<Response> {
+    if (kind === 'tags') return Response.json({ tags: [...this.#tags.keys()] })
     if (kind === 'referrers') return this.#referrers(reference)
     const digest = this.#tags.get(reference)?.digest ?? reference
     const bytes = await this.#blob(digest)

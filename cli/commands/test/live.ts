@@ -223,7 +223,7 @@ function restrictToLayouts(
   const recorded = new Set(hosts.map((host) => new URL(`https://${host}`).host))
   return async (address, init) => {
     const url = new URL(address)
-    if (recorded.has(url.host) && findLayout(folder, url) === undefined) addresses.check(url)
+    if (recorded.has(url.host) && findLayout(folder, url, init) === undefined) addresses.check(url)
     return fetch(address, init)
   }
 }

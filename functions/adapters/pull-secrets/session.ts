@@ -1,5 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
+import { UnprovenAbsence } from '#shared/registry/absence.ts'
 import { toRepository } from '#shared/registry/session.ts'
 import type { DirectSession, RegistrySession, Repository } from '#shared/registry/types.ts'
 import { matchLogins, type PullLogin } from './keyring.ts'
@@ -64,8 +65,6 @@ class RepositoryLogins {
   readonly #options: PullOptions
   readonly #logins: readonly PullLogin[]
   #sessions: Promise<RegistrySession[]> | undefined
-  /** The session without a login, if there are others. Every private repository refuses it. */
-  #anonymous: RegistrySession | undefined
 
   constructor(base: DirectSession, where: Repository, options: PullOptions) {
     this.#base = base
@@ -75,9 +74,8 @@ class RepositoryLogins {
   }
 
   /**
-   * Asks with one login after another. Some registries answer a stranger with 404, so "not there"
-   * is final only from a login that has been shown something else. From others it counts only if no
-   * login was refused, since that one might have seen more.
+   * Asks with one login after another, until one has been shown something. Each session answers "not
+   * there" only on evidence, and throws where the repository may be hidden from it.
    */
   async ask<T>(
     call: (session: RegistrySession) => Promise<T>,
@@ -86,28 +84,24 @@ class RepositoryLogins {
     this.#sessions ??= this.#createSessions()
     const sessions = await this.#sessions
     const errors: AdmissionError[] = []
-    const absent = new Map<RegistrySession, T>()
-    let refusal: AdmissionError | undefined
+    let absent: { answer: T } | undefined
     for (const session of new Set([this.accepted ?? [], sessions].flat())) {
       try {
         const answer = await call(session)
         if (!isAbsent(answer)) this.accepted ??= session
         if (!isAbsent(answer) || session === this.accepted) return answer
-        absent.set(session, answer)
+        absent ??= { answer }
       } catch (thrown) {
         if (!(thrown instanceof AdmissionError)) throw thrown
-        const isHidden = thrown.code === 'REGISTRY_NOT_FOUND' && session !== this.accepted
+        const isHidden =
+          (thrown.code === 'REGISTRY_NOT_FOUND' || thrown instanceof UnprovenAbsence) &&
+          session !== this.accepted
         if (thrown.code !== 'REGISTRY_UNAUTHORIZED' && !isHidden) throw thrown
-        if (!isHidden && session !== this.#anonymous) refusal ??= thrown
         errors.push(thrown)
       }
     }
-    const hasAskedAll = refusal === undefined && this.#options.failure === undefined
-    // Another question may have shown in the meantime that a login sees the repository.
-    for (const [session, answer] of absent) {
-      if (hasAskedAll || session === this.accepted) return answer
-    }
-    throw this.#explain(errors, refusal)
+    if (absent !== undefined) return absent.answer
+    throw this.#explain(errors)
   }
 
   /**
@@ -129,28 +123,25 @@ class RepositoryLogins {
       (found) => found !== undefined,
       () => true,
     )
-    if (!hasLogin) this.#anonymous = base
     return hasLogin ? [base, ...own] : [...own, base]
   }
 
   /** Adds to the registry's answer which Secrets were tried, and which were skipped. */
-  #explain(errors: readonly AdmissionError[], refusal: AdmissionError | undefined): AdmissionError {
+  #explain(errors: readonly AdmissionError[]): AdmissionError {
     const { namespace, skipped, failure } = this.#options
-    const { host, repository } = this.#where
     const error = errors.find(({ code }) => code === 'REGISTRY_NOT_FOUND') ?? errors[0]
     const tried = this.#logins.slice(0, MAX_TRIED_LOGINS).map(({ secret }) => secret)
     const names = [...new Set(tried)].map((name) => `${namespace}/${name}`)
     const parts = [
-      error?.message ?? `${host}/${repository} shows no signature, but may hide it`,
-      ...(refusal !== undefined && refusal !== error ? [refusal.message] : []),
+      error?.message,
       ...(names.length > 0 ? [`pull secrets tried: ${names.join(', ')}`] : []),
       ...(names.length + skipped.length === 0 ? ['no pull secret is for this repository'] : []),
       ...(this.#logins.length > tried.length ? [`only ${MAX_TRIED_LOGINS} logins are tried`] : []),
       ...skipped.slice(0, MAX_DESCRIBED),
       ...(skipped.length > MAX_DESCRIBED ? [`${skipped.length - MAX_DESCRIBED} more skipped`] : []),
     ]
-    // "Not found" is no answer while a Secret is unread or a login is refused.
-    const code = (failure ?? refusal ?? error)?.code ?? 'REGISTRY_UNAUTHORIZED'
+    // "Not found" is no answer while a Secret is unread.
+    const code = (failure ?? error)?.code ?? 'REGISTRY_UNAUTHORIZED'
     return new AdmissionError(code, parts.join('; '), { cause: error })
   }
 }

@@ -1,6 +1,6 @@
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
-import type { Repository } from '../types.ts'
-import { formatRepository, type Route } from './rules.ts'
+import { formatRepository, type Repository } from '../types.ts'
+import type { Route } from './rules.ts'
 
 /**
  * How long a mirror is waited for before the next source is asked as well, milliseconds. A call's

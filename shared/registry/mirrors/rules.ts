@@ -60,10 +60,6 @@ export function normalizePrefix(name: string): string {
   return [withoutDefaultPort(host), ...path].join('/')
 }
 
-export function formatRepository({ host, repository }: Repository): string {
-  return `${host}/${repository}`
-}
-
 function withoutDefaultPort(host: string): string {
   return host.replace(/:443$/, '')
 }

@@ -3,20 +3,21 @@ import type { ImageReference } from '../../image/types.ts'
 import { notFound } from '../api.ts'
 import type { CallContext } from '../fetch.ts'
 import { toRepository } from '../session.ts'
-import type {
-  CredentialNames,
-  Descriptor,
-  DirectSession,
-  Manifest,
-  Referrers,
-  RegistryClient,
-  RegistrySession,
-  Repository,
-  ResolvedImage,
-  ResolvePurpose,
+import {
+  type CredentialNames,
+  type Descriptor,
+  type DirectSession,
+  formatRepository,
+  type Manifest,
+  type Referrers,
+  type RegistryClient,
+  type RegistrySession,
+  type Repository,
+  type ResolvedImage,
+  type ResolvePurpose,
 } from '../types.ts'
 import { Fallback, type FallbackOptions } from './fallback.ts'
-import { type FindRoute, formatRepository } from './rules.ts'
+import type { FindRoute } from './rules.ts'
 
 export interface MirrorOptions extends FallbackOptions {
   findRoute: FindRoute

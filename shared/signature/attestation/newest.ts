@@ -143,7 +143,6 @@ class Search<Content> {
   layout(): Layout<Listing & { content: Content }> {
     return {
       ...this.#place,
-      isTooLargeUnread: true,
       find: () => this.#find(),
       check: (listed) => this.#check(listed),
       batchAt: (at) => this.#batchAt(at),
@@ -164,7 +163,7 @@ class Search<Content> {
       .sort((a, b) => latestFirst(a.createdAt ?? latest, b.createdAt ?? latest))
     const count = all.length - listed.length
     const unread = count > 0 ? [{ what: 'referrers', count, bound: `${MAX_SIGNATURE_READS}` }] : []
-    return { signatures: this.#queue, omitted: [...found.omitted, ...unread], others }
+    return { ...found, signatures: this.#queue, omitted: [...found.omitted, ...unread], others }
   }
 
   async #list(

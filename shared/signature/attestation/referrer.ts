@@ -1,11 +1,12 @@
 import { AdmissionError } from '../../errors.ts'
-import type { Descriptor, RegistrySession } from '../../registry/types.ts'
+import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import { examineLayout, type LayoutResult, type SignatureVerdict } from '../layouts/examine.ts'
 import {
   assertSubject,
   CREATED_ANNOTATION,
   listedType,
+  listReferrers,
   statedType,
   unlisted,
 } from '../layouts/referrer.ts'
@@ -82,30 +83,26 @@ async function findReferrers(
   artifactType: string,
   registry: RegistrySession,
 ): Promise<FoundSignatures<Referrer>> {
-  const listing = await registry.referrers(subject.repository, subject.digest)
+  const listing = await listReferrers(registry, subject.repository, subject.digest)
   const isOther = (each: Descriptor) => (listedType(each) ?? artifactType) !== artifactType
   const signatures = listing.descriptors
     .filter((each) => !isOther(each))
     .map(({ digest, size, annotations }) => {
-      const read = () => readReferrer(digest, subject, artifactType, registry)
+      const read = async () => readReferrer(await listing.read(digest), subject, artifactType)
       const created = async () =>
         parseInstant(annotations?.[CREATED_ANNOTATION]) ?? (await read()).createdAt
       return { location: digest, read, created, screen: async () => size }
     })
   const others = listing.descriptors.filter(isOther).map((each) => quote(each.artifactType))
   // Among undated ones the search prefers the last, and Kyverno the first that is listed.
-  return { signatures: signatures.toReversed(), omitted: unlisted(listing), others }
+  return { signatures: signatures.toReversed(), ...unlisted(listing), others }
 }
 
-async function readReferrer(
-  digest: string,
+function readReferrer(
+  { json, descriptor }: Manifest,
   subject: Subject,
   artifactType: string,
-  registry: RegistrySession,
-): Promise<Referrer> {
-  const manifest = await registry.manifest(subject.repository, digest)
-  if (manifest === undefined) throw malformed('the referrer is listed but does not exist')
-  const { json, descriptor } = manifest
+): Referrer {
   const stated = statedType(json)
   if (stated !== artifactType)
     throw new UnwantedPredicate(quote(stated), 'of another artifact type')

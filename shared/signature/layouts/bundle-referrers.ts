@@ -3,7 +3,7 @@ import { AdmissionError } from '../../errors.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { BUNDLE_START_BYTES } from '../../limits/signature.ts'
-import type { Descriptor, RegistrySession } from '../../registry/types.ts'
+import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import {
   type FoundSignature,
   type FoundSignatures,
@@ -21,6 +21,7 @@ import {
   CREATED_ANNOTATION,
   EMPTY_TYPE,
   listedType,
+  listReferrers,
   statedType,
   unlisted,
 } from './referrer.ts'
@@ -39,7 +40,7 @@ export async function findBundles(
   registry: RegistrySession,
   expected: readonly string[] = [SIGN_PREDICATE],
 ): Promise<FoundSignatures> {
-  const listing = await registry.referrers(getStore(subject), subject.digest)
+  const listing = await listReferrers(registry, getStore(subject), subject.digest)
   const isForSignatures = expected.includes(SIGN_PREDICATE)
   const signatures: FoundSignature[] = []
   const others: string[] = []
@@ -52,7 +53,7 @@ export async function findBundles(
       others.push(quote(predicateType))
       continue
     }
-    const manifest = () => bundleManifest(digest, subject, registry, expected)
+    const manifest = async () => bundleManifest(await listing.read(digest), expected)
     const layer = once(async () => screenedLayer(await manifest(), subject, registry, expected))
     signatures.push({
       location: digest,
@@ -71,12 +72,12 @@ export async function findBundles(
       ...(isForSignatures && { nested: () => readPayloads(descriptor, subject, registry) }),
     })
   }
-  return { signatures, omitted: unlisted(listing), others }
+  return { signatures, ...unlisted(listing), others }
 }
 
 /**
  * The signatures in an OCI 1.1 signature referrer; undefined for other referrers. The session
- * memoises the manifest, so `bundleManifest` does not fetch it again.
+ * memoises the manifest, so it is not fetched again as a bundle's.
  */
 async function readPayloads(
   descriptor: Descriptor,
@@ -91,14 +92,7 @@ async function readPayloads(
 }
 
 /** The manifest of a referrer; undefined if it holds no bundle. Throws for an unwanted type. */
-async function bundleManifest(
-  digest: string,
-  subject: Subject,
-  registry: RegistrySession,
-  expected: readonly string[],
-): Promise<JsonValue | undefined> {
-  const manifest = await registry.manifest(getStore(subject), digest)
-  if (manifest === undefined) throw malformed('the referrer is listed but does not exist')
+function bundleManifest(manifest: Manifest, expected: readonly string[]): JsonValue | undefined {
   if (!isBundleManifest(manifest.json)) return undefined
   const stated = dig(manifest.json, 'annotations', PREDICATE_ANNOTATION)
   if (isUnwanted(stated, expected)) throw unwantedPredicate(stated, expected)
@@ -136,9 +130,11 @@ function download(
   registry: RegistrySession,
   expected: readonly string[],
 ): Promise<Bytes> {
-  return isSignatureOnly(expected)
-    ? registry.blob(getStore(subject), layer, MAX_BLOB_BYTES)
-    : registry.attestation(getStore(subject), layer)
+  if (!isSignatureOnly(expected)) return registry.attestation(getStore(subject), layer)
+  // The size is the publisher's word, and no signature is that large.
+  if (layer.size > MAX_BLOB_BYTES)
+    throw malformed(`bundle of ${layer.size} bytes exceeds the limit of ${MAX_BLOB_BYTES}`)
+  return registry.blob(getStore(subject), layer, MAX_BLOB_BYTES)
 }
 
 async function readReferrer(
@@ -185,13 +181,12 @@ function isBundleType(mediaType: JsonValue | undefined): boolean {
 
 async function imageManifestBytes(subject: Subject, registry: RegistrySession): Promise<Bytes> {
   const manifest = await registry.manifest(subject.repository, subject.digest)
-  if (manifest === undefined && subject.store !== undefined) {
-    // The image was not looked up before, and its registry may hide it from this login.
+  if (manifest === undefined) {
     const message = `${subject.repository.host}/${subject.repository.repository}: manifest ${subject.digest} was not found, and a message signature cannot be checked without it`
-    throw new AdmissionError('REGISTRY_UNAUTHORIZED', message)
+    throw new AdmissionError('REGISTRY_INCOMPLETE', message)
   }
   // A message signature is only meaningful over the image's own bytes, so check the digest again.
-  if (manifest === undefined || !equalsDigest(manifest.descriptor.digest, subject.digest)) {
+  if (!equalsDigest(manifest.descriptor.digest, subject.digest)) {
     throw malformed(`manifest ${subject.digest} no longer exists`)
   }
   return manifest.bytes

@@ -1,6 +1,7 @@
 import type { Bytes } from '../../bytes.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_LAYER_ANNOTATION_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
+import { UnconfirmedManifest } from '../../registry/intact.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import {
   type FoundSignatures,
@@ -66,8 +67,10 @@ export async function findTagSignatures(
   registry: RegistrySession,
 ): Promise<FoundSignatures> {
   const tag = signatureTag(subject.digest, subject.tagPrefix)
-  const manifest = await registry.manifest(getStore(subject), tag)
-  return manifest === undefined ? NONE : payloadsIn(manifest, subject, registry, 'tag')
+  const { manifest, error } = await readTag(tag, subject, registry)
+  return manifest === undefined
+    ? NONE
+    : { ...payloadsIn(manifest, subject, registry, 'tag'), error }
 }
 
 /**
@@ -81,7 +84,7 @@ export async function findTagAttestations(
   expected: readonly string[],
 ): Promise<FoundSignatures> {
   const tag = attestationTag(subject.digest, subject.tagPrefix)
-  const manifest = await registry.manifest(getStore(subject), tag)
+  const { manifest, error } = await readTag(tag, subject, registry)
   if (manifest === undefined) return NONE
   const others: string[] = []
   const all = layersOf(manifest).flatMap(({ layer, location }) => {
@@ -99,6 +102,22 @@ export async function findTagAttestations(
     signatures: all.slice(-MAX_SIGNATURE_LAYERS),
     omitted: surplus(all, 'attestations'),
     others,
+    error,
+  }
+}
+
+/** The manifest under a tag, with an error if it may not be the one that is stored. */
+async function readTag(
+  tag: string,
+  subject: Subject,
+  registry: RegistrySession,
+): Promise<Pick<FoundSignatures, 'error'> & { manifest: Manifest | undefined }> {
+  try {
+    return { manifest: await registry.manifest(getStore(subject), tag) }
+  } catch (error) {
+    const isUsable = error instanceof UnconfirmedManifest && dig(error.manifest.json, 'layers')
+    if (!isUsable) throw error
+    return { manifest: error.manifest, error }
   }
 }
 

@@ -63,8 +63,6 @@ export interface Layout<Content> {
   maxAttempts?: number
   /** How many to examine next from this index on; 0 ends the search. By default a success does. */
   batchAt?(at: number): number
-  /** Oversized content may be the one searched for, so it is not just a bad signature. */
-  isTooLargeUnread?: true
 }
 
 /**
@@ -77,9 +75,10 @@ export async function examineLayout<Content>(
 ): Promise<LayoutResult> {
   const { source, where } = layout
   const result: LayoutResult = { source, candidates: [], omitted: [], others: [] }
-  const recording = { result, thorough, isTooLargeUnread: layout.isTooLargeUnread === true }
+  const recording: Recording = { result, thorough }
   try {
-    const { signatures, omitted, others = [] } = await layout.find()
+    const { signatures, omitted, others = [], error } = await layout.find()
+    if (error !== undefined) result.error = error
     result.omitted.push(...omitted)
     result.others = [...others]
     await examineAll(signatures, layout, recording)
@@ -87,6 +86,7 @@ export async function examineLayout<Content>(
     const error = toAdmissionError(thrown, `looking for signatures at ${where}`)
     recordError({ source, location: where }, error, recording)
   }
+  if (result.signer === undefined && recording.lost) result.error ??= recording.lost
   return result
 }
 
@@ -94,7 +94,8 @@ export async function examineLayout<Content>(
 interface Recording {
   result: LayoutResult
   thorough: boolean
-  isTooLargeUnread: boolean
+  /** A signature is listed, but the registry lacks it. That matters unless another one verifies. */
+  lost?: AdmissionError
 }
 
 async function examineAll<Content>(
@@ -200,14 +201,17 @@ function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly Ch
 function recordError(
   where: Pick<Candidate, 'source' | 'location'>,
   error: AdmissionError,
-  { result, thorough, isTooLargeUnread }: Recording,
+  recording: Recording,
 ): void {
-  const isContent =
-    isContentError(error) && !(isTooLargeUnread && error.code === 'REGISTRY_TOO_LARGE')
+  const { result, thorough } = recording
+  const isContent = isContentError(error)
   const detail = truncate(isContent ? error.message : describeError(error))
   const checks = thorough ? { checks: [{ check: 'content', passed: false, detail }] } : {}
   result.candidates.push({ ...where, verified: false, detail, ...checks })
-  if (!isContent) result.error ??= error
+  if (error.code === 'REGISTRY_NOT_FOUND') {
+    const message = `${error.message}, although the registry lists it as part of a signature or attestation; push that again, or delete it`
+    recording.lost ??= new AdmissionError('REGISTRY_INCOMPLETE', message, { cause: error })
+  } else if (!isContent) result.error ??= error
 }
 
 /** Details are cached with the verdict, and may quote certificate names of any length. */

@@ -2,8 +2,15 @@ import type { JsonValue } from '../../json.ts'
 import { MAX_MANIFEST_BYTES } from '../../limits/registry.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../../limits/signature.ts'
 import { MIB } from '../../limits/units.ts'
-import type { Descriptor, Referrers } from '../../registry/types.ts'
-import type { Omission } from '../content.ts'
+import { notFound } from '../../registry/api.ts'
+import type {
+  Descriptor,
+  Manifest,
+  Referrers,
+  RegistrySession,
+  Repository,
+} from '../../registry/types.ts'
+import type { FoundSignatures } from '../content.ts'
 import { dig, equalsDigest, malformed, quote } from '../untrusted.ts'
 
 /** The config type of OCI 1.1 artifacts, which some writers also give as their `artifactType`. */
@@ -49,11 +56,34 @@ export function assertSubject(manifest: JsonValue, digest: string): void {
   }
 }
 
-/** The referrers that were skipped, and the limit that was hit. */
-export function unlisted({ descriptors, omitted }: Referrers): Omission[] {
+/** What a listing lacks: the referrers past a limit, and those that may be hidden by an error. */
+export function unlisted({
+  descriptors,
+  omitted,
+  error,
+}: Referrers): Pick<FoundSignatures, 'omitted' | 'error'> {
   const bound =
     descriptors.length < MAX_REFERRERS
       ? `${MAX_REFERRER_PAGES} pages of ${MAX_MANIFEST_BYTES / MIB} MiB`
       : `${MAX_REFERRERS}`
-  return omitted === 0 ? [] : [{ what: 'referrers', count: omitted, bound }]
+  return { omitted: omitted === 0 ? [] : [{ what: 'referrers', count: omitted, bound }], error }
+}
+
+/**
+ * Lists the referrers of an image. An entry of the fallback tag outlives a deleted signature. But a
+ * registry that lacks what its own API lists is inconsistent, and the signature may exist.
+ */
+export async function listReferrers(
+  registry: RegistrySession,
+  repository: Repository,
+  subject: string,
+): Promise<Referrers & { read(digest: string): Promise<Manifest> }> {
+  const listing = await registry.referrers(repository, subject)
+  const read = async (digest: string) => {
+    const manifest = await registry.manifest(repository, digest)
+    if (manifest !== undefined) return manifest
+    if (listing.isFromTag) throw malformed('the referrer is listed but does not exist')
+    throw notFound(repository, `manifest ${digest} does not exist`)
+  }
+  return { ...listing, read }
 }

@@ -1,9 +1,15 @@
 import { AdmissionError, unreachable } from '../../errors.ts'
 import { MAX_NOTARY_ENVELOPE_BYTES } from '../../limits/signature.ts'
-import type { Descriptor, RegistrySession } from '../../registry/types.ts'
+import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import { examineLayout, type Layout, type SignatureVerdict } from '../layouts/examine.ts'
-import { assertSubject, listedType, statedType, unlisted } from '../layouts/referrer.ts'
+import {
+  assertSubject,
+  listedType,
+  listReferrers,
+  statedType,
+  unlisted,
+} from '../layouts/referrer.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { NotaryAttestor, Verification } from '../types.ts'
 import { dig, malformed, readDescriptor } from '../untrusted.ts'
@@ -160,12 +166,13 @@ async function findSignatures(
   subject: Subject,
   registry: RegistrySession,
 ): Promise<FoundSignatures<NotarySignature>> {
-  const listing = await registry.referrers(subject.repository, subject.digest)
+  const listing = await listReferrers(registry, subject.repository, subject.digest)
   const signatures = listing.descriptors.filter(isMaybeSignature).map((descriptor) => ({
     location: descriptor.digest,
-    read: () => readReferrer(descriptor, artifact, subject, registry),
+    read: async () =>
+      readReferrer(await listing.read(descriptor.digest), artifact, subject, registry),
   }))
-  return { signatures, omitted: unlisted(listing) }
+  return { signatures, ...unlisted(listing) }
 }
 
 /** A descriptor's `artifactType` is a hint that registries fill in wrongly; the manifest decides. */
@@ -174,14 +181,11 @@ function isMaybeSignature(descriptor: Descriptor): boolean {
 }
 
 async function readReferrer(
-  { digest }: Descriptor,
+  { json }: Manifest,
   artifact: Descriptor,
   subject: Subject,
   registry: RegistrySession,
 ): Promise<NotarySignature | undefined> {
-  const manifest = await registry.manifest(subject.repository, digest)
-  if (manifest === undefined) throw malformed('the referrer is listed but does not exist')
-  const { json } = manifest
   const stated = statedType(json)
   if (stated !== NOTARY_TYPE) return undefined
   assertSubject(json, subject.digest)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { UnresponsiveTarget } from '#shared/registry/circuit-breaker.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
-import { never } from './setup.ts'
+import { manifestUnknown, never } from './setup.ts'
 
 const HOST = 'registry.example.com'
 
@@ -17,12 +17,12 @@ function registryThatStalls(stalls: RegExp) {
         throw new TypeError('timed out')
       }
       if (url.includes('/token')) return Response.json({ token: 'abc' })
-      if (headers?.authorization !== undefined) return new Response(null, { status: 404 })
+      if (headers?.authorization !== undefined) return manifestUnknown()
       const challenge = { 'www-authenticate': `Bearer realm="https://${HOST}/token"` }
       return new Response(null, { status: 401, headers: challenge })
     },
     now: () => now,
-    credentials: async () => undefined,
+    credentials: async () => ({ kind: 'basic', username: 'u', password: 'p' }),
   })
   const ask = (repository: string, silent: UnresponsiveTarget[] = []) =>
     client

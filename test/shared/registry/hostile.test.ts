@@ -103,10 +103,10 @@ describe('a hostile registry', () => {
       requests: 2,
     },
     {
-      name: 'that refuses is tried once',
+      name: 'that refuses is only asked how to log in',
       error: { kind: 'status', status: 403 },
       code: 'REGISTRY_UNAUTHORIZED',
-      requests: 1,
+      requests: 2,
     },
     {
       name: 'that is a teapot is tried once',
@@ -233,9 +233,9 @@ describe('memory', () => {
     },
     {
       name: 'an error is read to its bound',
-      status: 403,
+      status: 400,
       atMost: MAX_ERROR_BYTES,
-      code: 'REGISTRY_UNAUTHORIZED',
+      code: 'REGISTRY_UNREACHABLE',
     },
   ])('$name and the rest let go', async ({ status, atMost, code }) => {
     const { body, seen } = endlessBody()
@@ -361,7 +361,7 @@ describe('time', () => {
     vi.useFakeTimers()
     const fetch: FetchPort = () =>
       new Promise((resolve) => {
-        setTimeout(() => resolve(new Response('', { status: 404 })), 900)
+        setTimeout(() => resolve(Response.json({ layers: [] })), 900)
       })
     const session = answeredBy(fetch, 1000).session(never())
     const tags = Array.from({ length: 18 }, (_, n) => `v${n}`)
@@ -397,8 +397,8 @@ describe('time', () => {
 
   test('no timer is left behind by a call that is answered', async () => {
     vi.useFakeTimers()
-    const session = answeredBy(async () => new Response('', { status: 404 })).session(never())
-    expect(await session.manifest(place, 'v1')).toBeUndefined()
+    const session = answeredBy(async () => Response.json({ layers: [] })).session(never())
+    expect(await codeOf(session.manifest(place, 'v1'))).toBe('no error')
     expect(vi.getTimerCount()).toBe(0)
   })
 })

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { parseReference } from '#shared/image/reference.ts'
-import { createRouteFinder, formatRepository } from '#shared/registry/mirrors/rules.ts'
+import { createRouteFinder } from '#shared/registry/mirrors/rules.ts'
 import { toRepository } from '#shared/registry/session.ts'
+import { formatRepository } from '#shared/registry/types.ts'
 
 const findRoute = createRouteFinder([
   { origin: 'docker.io', endpoints: ['harbor.example.com/hub', 'cache:5000'] },

@@ -39,7 +39,8 @@ const NO_INDEX: { name: string; error: InjectedFailure; code?: string }[] = [
   { name: 'refuses', error: status(403), code: 'REGISTRY_UNREACHABLE' },
   { name: 'cuts the connection', error: { kind: 'down' }, code: 'REGISTRY_UNREACHABLE' },
   { name: 'redirects for ever', error: { kind: 'redirect-loop' }, code: 'REGISTRY_UNREACHABLE' },
-  { name: 'has no such page', error: status(404) },
+  { name: 'has no such page', error: status(404), code: 'REGISTRY_UNREACHABLE' },
+  { name: 'has no such API', error: { kind: 'status', status: 404 } },
   { name: 'shows a page', error: status(200), code: 'REGISTRY_UNREACHABLE' },
 ]
 
@@ -167,6 +168,6 @@ describe('a fallback tag', () => {
       descriptors: [listed],
     },
   ])('that holds $name', async ({ type, content, descriptors }) => {
-    expect(await holding(content, type)).toEqual({ descriptors, omitted: 0 })
+    expect(await holding(content, type)).toEqual({ descriptors, omitted: 0, isFromTag: true })
   })
 })

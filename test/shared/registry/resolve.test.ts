@@ -72,11 +72,18 @@ describe('resolving by HEAD', () => {
   })
 
   test.each([
-    { status: 429, code: 'REGISTRY_THROTTLED' },
-    { status: 503, code: 'REGISTRY_UNREACHABLE' },
-  ])('cannot tell after $status, and spends no pull on it', async ({ status, code }) => {
-    const { registry, resolve } = await holding({ kind: 'status', status })
-    expect(await codeOf(resolve())).toBe(code)
+    { kind: 'status', status: 500 },
+    { kind: 'status', status: 502 },
+    { kind: 'down' },
+  ] as const)('is tried again as a GET after %j', async (error) => {
+    const { registry, image, resolve } = await holding(error)
+    expect(await resolve()).toEqual(image)
+    expect(paths(registry)).toEqual([HEAD, GET])
+  })
+
+  test('cannot tell after 429, and spends no pull on it', async () => {
+    const { registry, resolve } = await holding({ kind: 'status', status: 429 })
+    expect(await codeOf(resolve())).toBe('REGISTRY_THROTTLED')
     expect(paths(registry)).toEqual([HEAD, HEAD])
   })
 

@@ -77,3 +77,8 @@ export async function codeOf(promise: Promise<unknown>): Promise<string> {
   )
   return outcome
 }
+
+/** A registry's own answer that a manifest is not there. */
+export function manifestUnknown(): Response {
+  return Response.json({ errors: [{ code: 'MANIFEST_UNKNOWN' }] }, { status: 404 })
+}

@@ -235,13 +235,17 @@ describe('a tag that has changed', () => {
 
   test('a tag that is gone stops a restart, and one that cannot be read is unknown', async () => {
     const on = /signed\/manifests\/1\.0/
-    const remove = world.registry.failures.add({ kind: 'status', status: 404 }, { on })
+    const body = '{"errors":[{"code":"MANIFEST_UNKNOWN"}]}'
+    const remove = world.registry.failures.add({ kind: 'status', status: 404, body }, { on })
     expect((await audit([signedPod('web')])).findings).toMatchObject([
       { type: 'cannot-restart', message: `tag ${signed.tagged} is gone from the registry` },
     ])
     remove()
-    world.registry.failures.add({ kind: 'status', status: 403 }, { on })
-    expect((await audit([signedPod('web')])).found).toEqual(['web unknown'])
+    for (const status of [403, 404]) {
+      const mend = world.registry.failures.add({ kind: 'status', status }, { on })
+      expect((await audit([signedPod('web')])).found).toEqual(['web unknown'])
+      mend()
+    }
   })
 
   test('a pinned Pod depends on its tag only where templates keep their tags', async () => {

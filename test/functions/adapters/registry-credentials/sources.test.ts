@@ -369,7 +369,8 @@ describe('a secret', () => {
       registry.failures.add({ kind: 'status', status: 401, headers }, { on: /\/v2\// })
       const told = await pull(internet.client({ credentials: ALL }), 'shop.azurecr.io')
       expect(told).toMatch(/^REGISTRY_UNAUTHORIZED: /)
-      expect(registry.requests.map(({ headers: sent }) => sent.authorization)).toEqual([undefined])
+      const logins = registry.requests.map(({ headers: sent }) => sent.authorization)
+      expect(new Set(logins)).toEqual(new Set([undefined]))
     }
   })
 

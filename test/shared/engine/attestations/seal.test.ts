@@ -158,7 +158,10 @@ describe('what the seal carries', () => {
       expect(said(await validate(fresh, final))).toMatch(
         /^Policy built error: failed to evaluate policy: failed to get payload: .*does not exist$/,
       )
-      expect(urls()).toHaveLength(1)
+      expect(urls()).toEqual([
+        expect.stringContaining('/blobs/'),
+        expect.stringContaining('/tags/list'),
+      ])
     },
   )
 

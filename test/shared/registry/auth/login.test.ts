@@ -211,7 +211,9 @@ describe('logging in by token', () => {
       }
       const isIn = new Headers(headers).has('authorization')
       const challenge = { 'www-authenticate': 'Bearer realm="https://registry.example/token"' }
-      return new Response(null, isIn ? { status: 404 } : { status: 401, headers: challenge })
+      return isIn
+        ? Response.json({ layers: [] })
+        : new Response(null, { status: 401, headers: challenge })
     }
     const pulling = client([], { fetch })
     const pullFrom = (n: number) =>
@@ -290,11 +292,9 @@ describe('challenges', () => {
   })
 
   test.each([
-    { name: 'there is none', challenge: undefined },
-    { name: 'it is empty', challenge: '' },
     { name: 'it cannot be read', challenge: 'Bearer realm="https://registry.example' },
     {
-      name: 'it names two realms',
+      name: 'it names two foreign realms',
       challenge: 'Bearer realm="https://a.example/",realm="https://b.example/"',
     },
     { name: 'it has no realm', challenge: 'Bearer service="x"' },
@@ -305,5 +305,12 @@ describe('challenges', () => {
     const pulling = client([registry], { credentials: only(registry, basic) })
     expect(await pull(pulling, registry)).toBe('REGISTRY_UNAUTHORIZED')
     expect(authorizations(registry)).toEqual([undefined])
+  })
+
+  test.each([undefined, ''])('the login is offered once if the challenge is %j', async (text) => {
+    const registry = await challenging(text)
+    const pulling = client([registry], { credentials: only(registry, basic) })
+    expect(await pull(pulling, registry)).toBe('REGISTRY_UNAUTHORIZED')
+    expect(authorizations(registry)).toEqual([undefined, undefined, basicHeader])
   })
 })

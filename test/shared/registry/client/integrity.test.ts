@@ -85,7 +85,7 @@ describe('content that is not what was asked for', () => {
   test.each([
     { name: 'an OCI manifest is read', body: manifest, code: 'no error' },
     {
-      name: 'one without a media type takes the content type',
+      name: 'one without a media type is read',
       body: { layers: [] },
       sent: OCI_MANIFEST,
       code: 'no error',
@@ -108,8 +108,7 @@ describe('content that is not what was asked for', () => {
       sent: 'application/vnd.docker.distribution.manifest.list.v2+json',
       code: 'no error',
     },
-    { name: 'a contradicting content type is refused', body: manifest, sent: OCI_INDEX },
-    { name: 'no media type anywhere is refused', body: { layers: [] }, sent: 'application/json' },
+    { name: 'a wrong content type is ignored', body: manifest, sent: OCI_INDEX, code: 'no error' },
     {
       name: 'an unknown media type is refused',
       body: { ...manifest, mediaType: 'application/vnd.docker.distribution.manifest.v1+json' },

@@ -24,6 +24,7 @@ describe('referrers', () => {
     expect(await session.referrers(app(registry), image.digest)).toEqual({
       descriptors: [{ ...pushed, artifactType: sbom.artifactType }],
       omitted: 0,
+      ...(!referrersApi && { isFromTag: true }),
     })
     const hex = image.digest.replace(':', '-')
     const fallback = referrersApi ? [] : [`GET /v2/app/manifests/${hex}`]
@@ -182,6 +183,7 @@ describe('referrers', () => {
     expect(await session.referrers(app(registry), subject)).toEqual({
       descriptors: numbered(MAX_REFERRERS),
       omitted,
+      isFromTag: true,
     })
   })
 

@@ -30,13 +30,13 @@ describe('sessions', () => {
 
   test('a failure is shared in a session and forgotten with it', async () => {
     const registry = await start()
-    registry.failures.add({ kind: 'status', status: 403 }, { times: 1 })
+    registry.failures.add({ kind: 'status', status: 400 }, { times: 1 })
     const registries = client([registry])
     const session = registries.session(never())
     const twice = [session.manifest(app(registry), 'v1'), session.manifest(app(registry), 'v1')]
     expect(await Promise.all(twice.map(codeOf))).toEqual([
-      'REGISTRY_UNAUTHORIZED',
-      'REGISTRY_UNAUTHORIZED',
+      'REGISTRY_UNREACHABLE',
+      'REGISTRY_UNREACHABLE',
     ])
     expect(registry.requests).toHaveLength(1)
     expect(await registries.session(never()).manifest(app(registry), 'v1')).toBeUndefined()
@@ -79,6 +79,7 @@ describe('sessions', () => {
     const tags = Array.from({ length: 40 }, (_, n) => `v${n}`)
     await Promise.all(tags.map((tag) => session.manifest(app(registry), tag)))
     expect(most).toBe(6)
-    expect(session.calls).toBe(40)
+    // One more request shows that the repository is not hidden.
+    expect(session.calls).toBe(41)
   })
 })

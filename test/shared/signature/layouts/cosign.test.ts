@@ -240,11 +240,6 @@ describe('a signature under the .sig tag does not count when', () => {
       change: (layer) => ({ ...layer, digest: `sha512:${'a'.repeat(128)}` }),
       detail: /^layer digest is "sha512:a+…", expected sha256:<64 hex>$/,
     },
-    {
-      name: 'names a blob that does not exist',
-      change: (layer) => ({ ...layer, digest: OTHER }),
-      detail: /does not exist$/,
-    },
     { name: 'is not an object', change: () => [], detail: /^layer media type is nothing$/ },
     {
       name: 'has a number for its signature',

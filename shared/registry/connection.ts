@@ -1,0 +1,167 @@
+import { AdmissionError } from '../errors.ts'
+import { MAX_ERROR_BYTES } from '../limits/registry.ts'
+import type { AddressPolicy } from './address.ts'
+import { isRefusal, type SessionAuth } from './auth.ts'
+import { listScopes, parseChallenges } from './challenge.ts'
+import type { BreakerTarget } from './circuit-breaker.ts'
+import {
+  type CallContext,
+  describeErrorCode,
+  type GuardedFetch,
+  type GuardedRequest,
+  type GuardedResponse,
+} from './fetch.ts'
+import { isWebPage } from './intact.ts'
+import { formatRepository, type Repository } from './types.ts'
+
+export interface ConnectionOptions {
+  fetch: GuardedFetch
+  addresses: AddressPolicy
+}
+
+/** A response, and whether it came without an `Authorization` header, which a redirect drops. */
+export interface RegistryResponse extends GuardedResponse {
+  isAnonymous: boolean
+}
+
+/** What `/v2/` says: the challenge to answer, that no login is needed, or neither. */
+type Ping = { challenge: string } | 'open' | 'unknown'
+
+/** Sends the requests of one login to registries, and logs in where they ask for it. */
+export class Connection {
+  readonly auth: SessionAuth
+  readonly context: CallContext
+  readonly #options: ConnectionOptions
+  readonly #pings = new Map<string, Promise<Ping>>()
+
+  constructor(options: ConnectionOptions, auth: SessionAuth, context: CallContext) {
+    this.#options = options
+    this.auth = auth
+    this.context = context
+  }
+
+  /** The same login, counted and timed by another context. */
+  within(context: CallContext): Connection {
+    return new Connection(this.#options, this.auth, context)
+  }
+
+  /** The names are checked again here, where they become a path: `..` would leave the repository a token is for. */
+  urlOf({ host, repository: name }: Repository, path: string): URL {
+    if (name.length > 255 || !/^[a-z0-9][a-z0-9._-]*(?:\/[a-z0-9][a-z0-9._-]*)*$/.test(name)) {
+      const message = `${host.slice(0, 300)}: not a repository name`
+      throw new AdmissionError('REGISTRY_RESPONSE_INVALID', message)
+    }
+    return new URL(`/v2/${name}/${path}`, this.#options.addresses.baseUrl(host))
+  }
+
+  /** Sends a request as it is, without logging in. */
+  fetch(repository: Repository, request: GuardedRequest): Promise<GuardedResponse> {
+    const target = targetOf(repository, request.url)
+    return this.#options.fetch({ ...request, target, registry: repository.host }, this.context)
+  }
+
+  /** Throws `REGISTRY_UNAUTHORIZED` for a final 401 or 403. */
+  async get(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {
+    const response = await this.send(repository, request)
+    if (!isRefused(response)) return response
+    const message = `${formatRepository(repository)}: answered ${response.status}${describeErrorCode(response)}`
+    throw new AdmissionError('REGISTRY_UNAUTHORIZED', message)
+  }
+
+  /** Sends a request, and logs in if it is refused. */
+  send(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {
+    return this.#followRotation(repository, () => this.#send(repository, request), isRefused)
+  }
+
+  /** Logs in as `/v2/` says, for a registry that has not asked for a login elsewhere. */
+  async logIn(repository: Repository): Promise<void> {
+    const logIn = () => this.#logInByPing(repository, undefined)
+    await this.#followRotation(repository, logIn, () => false)
+  }
+
+  /** True if the registry says that it needs no login. */
+  async isOpen(repository: Repository): Promise<boolean> {
+    return (await this.#ping(repository)) === 'open'
+  }
+
+  /** Runs a refused call once more if the credential has been rotated meanwhile. */
+  async #followRotation<T>(
+    repository: Repository,
+    call: () => Promise<T>,
+    wasRefused: (result: T) => boolean,
+  ): Promise<T> {
+    try {
+      const result = await call()
+      if (!wasRefused(result) || !(await this.auth.followRotation(repository))) return result
+    } catch (thrown) {
+      if (!isRefusal(thrown) || !(await this.auth.followRotation(repository))) throw thrown
+    }
+    return call()
+  }
+
+  async #send(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {
+    let authorization = await this.auth.authorization(repository)
+    const attempt = async () => {
+      const answer = await this.fetch(repository, { ...request, authorization })
+      const isElsewhere = answer.url.origin !== request.url.origin
+      return { ...answer, isAnonymous: authorization === undefined || isElsewhere }
+    }
+    let response = await attempt()
+    let answered: string | undefined
+    // A second login is for a registry that names the scope it needs only once it sees a token.
+    for (let logins = 0; logins < 2; logins++) {
+      // A refusal from another origin, after a redirect, is not the registry's.
+      if (!isRefused(response) || response.url.origin !== request.url.origin) break
+      const challenge = response.status === 401 ? response.headers.get('www-authenticate') : null
+      const scopes = listScopes(parseChallenges(challenge ?? '')).join(' ')
+      if (logins > 0 && (scopes === '' || scopes === answered)) break
+      answered = scopes
+      if (challenge) authorization = await this.auth.renew(repository, authorization, challenge)
+      // A HEAD is followed by a GET, which may bring a challenge.
+      else if (request.head || (response.status === 403 && !response.isAnonymous)) break
+      else authorization = await this.#logInByPing(repository, authorization)
+      if (authorization === undefined) break
+      response = await attempt()
+    }
+    return response
+  }
+
+  /** As cosign does, it offers its credential unasked if `/v2/` names no scheme. */
+  async #logInByPing(repository: Repository, refused: string | undefined) {
+    const ping = await this.#ping(repository)
+    if (ping === 'unknown') return undefined
+    // A scope at `/v2/` is about no repository. GHCR names an example, and refuses a token for it.
+    if (ping !== 'open' && ping.challenge !== '')
+      return this.auth.renew(repository, refused, ping.challenge, { ignoresScope: true })
+    const { kind = 'identity' } = (await this.auth.credential(repository)) ?? {}
+    if (kind === 'identity') return undefined
+    return this.auth.renew(repository, refused, kind === 'basic' ? 'Basic' : 'Bearer')
+  }
+
+  #ping(repository: Repository): Promise<Ping> {
+    const url = new URL('/v2/', this.#options.addresses.baseUrl(repository.host))
+    const request = { url, maxBytes: MAX_ERROR_BYTES, isCut: true, about: repository.repository }
+    const key = formatRepository(repository)
+    const ping =
+      this.#pings.get(key) ??
+      this.fetch(repository, request).then((response): Ping => {
+        if (response.status === 200) return isWebPage(response) ? 'unknown' : 'open'
+        const isChallenge = response.status === 401 && response.url.origin === url.origin
+        return isChallenge
+          ? { challenge: response.headers.get('www-authenticate') ?? '' }
+          : 'unknown'
+      })
+    this.#pings.set(key, ping)
+    return ping
+  }
+}
+
+function isRefused({ status }: GuardedResponse): boolean {
+  return status === 401 || status === 403
+}
+
+/** A registry may forward to another host, which is tracked separately for each registry. */
+function targetOf(repository: Repository, url: URL): BreakerTarget {
+  const name = url.host === repository.host ? repository.repository : formatRepository(repository)
+  return { service: url.host, repository: name, pingUrl: new URL('/v2/', url) }
+}
