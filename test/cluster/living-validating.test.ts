@@ -126,7 +126,10 @@ describeCluster('objects under ValidatingPolicies', () => {
 
   describe('with exceptions, subresources and Secrets', () => {
     const decode = (secret: string) => `string(base64.decode(${secret}.data.key))`
-    const quoting = (secret: string): [string, string] => [`{'a': true}[${decode(secret)}]`, 'not a']
+    const quoting = (secret: string): [string, string] => [
+      `{'a': true}[${decode(secret)}]`,
+      'not a',
+    ]
     const policies = [
       noIpc(NO_IPC),
       {
