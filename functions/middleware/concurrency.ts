@@ -137,7 +137,9 @@ export class InFlightReviews {
     return undefined
   }
 
+  /** A review that has ended holds nothing. Its deadline, not this bound, stops what it still reads. */
   #add(review: Review, bytes: number): void {
+    if (!this.#reviews.has(review)) return
     const held = review.bytes
     const error = this.#hold(review, held + bytes, undefined)
     if (error === undefined) return

@@ -96,3 +96,12 @@ test('small responses never wait, and count with the reviews themselves', async 
   held.shrink(0)
   expect(() => slot.add(MIB)).not.toThrow()
 })
+
+test('a response that arrives after its review has ended is not refused, and takes no room', async () => {
+  const { enter } = await busyInstance()
+  const ended = enter()
+  ended.release()
+  ended.add(11 * MIB)
+  await ended.reserve(MIB)
+  expect(() => enter().add(11 * MIB)).not.toThrow()
+})
