@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 const HEADER = `# Countersign in a management cluster, for other clusters to call. Set the image to the one that you
 # built from the Containerfile, and create two Secrets: countersign-tls with the certificate, and
 # countersign with the variables that the config names. The steps are in docs/guides/server.md#without-helm.
-# \`npm run manifests\` renders this file from the chart.
+# \`npm run generate:manifests\` renders this file from the chart.
 `
 const VALUES = 'image.repository=registry.example.com/countersign,configInImage=true'
 

@@ -1,7 +1,7 @@
 # Countersign in a management cluster, for other clusters to call. Set the image to the one that you
 # built from the Containerfile, and create two Secrets: countersign-tls with the certificate, and
 # countersign with the variables that the config names. The steps are in docs/guides/server.md#without-helm.
-# `npm run manifests` renders this file from the chart.
+# `npm run generate:manifests` renders this file from the chart.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,5 +1,5 @@
 // Writes docs/images/: screenshots of the pages that the built command writes for examples/key, a
-// sample fleet and a sample log. Run it with `npm run pictures`.
+// sample fleet and a sample log. Run it with `npm run generate:pictures`.
 import { execFile } from 'node:child_process'
 import {
   cpSync,

@@ -34,7 +34,7 @@ describe.skipIf(isMissing('helm'))('the chart', () => {
     expect(linted).toMatchObject({ code: 0, stderr: '' })
   })
 
-  test('is what the plain manifests are rendered from: run npm run manifests', async () => {
+  test('is what the plain manifests are rendered from: run npm run generate:manifests', async () => {
     const script = path.join(ROOT, 'infra/scripts/manifests.mjs')
     const { stdout } = succeeded(await workspace.run(process.execPath, [script]))
     expect(serverFile('kubernetes.yaml')).toBe(stdout)

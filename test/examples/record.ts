@@ -1,5 +1,5 @@
 // Signs the images of examples/ with new keys, and writes the OCI layouts and the public keys.
-// The private keys are discarded. Run it with `npm run examples`.
+// The private keys are discarded. Run it with `npm run generate:examples`.
 import { generateKeyPairSync } from 'node:crypto'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

@@ -122,5 +122,5 @@ export const CONFIG = z
 /** The config file with defaults applied. */
 export type ConfigDocument = z.output<typeof CONFIG>
 
-/** What `npm run schema` publishes for editors. The annotation keeps it out of the command. */
+/** What `npm run generate:schema` publishes for editors. The annotation keeps it out of the command. */
 export const CONFIG_SCHEMA = /* @__PURE__ */ z.toJSONSchema(CONFIG, { io: 'input' })
