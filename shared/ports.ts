@@ -23,7 +23,7 @@ export interface FetchInit {
   about?: string
 }
 
-/** A response whose body has yet to be read or discarded: see `registry/body.ts`. */
+/** A response whose body has yet to be read or discarded: see `http/body.ts`. */
 export interface FetchResponse {
   readonly status: number
   readonly headers: FetchHeaders

@@ -183,7 +183,7 @@ describe('the checks of the architecture', () => {
     ['shared/cel/compile/type.ts', 'shared/cel/run/call.ts', false],
     ['shared/policy/match.ts', 'shared/policy/document/shape.ts', true],
     ['shared/json.ts', 'shared/cel/ast.ts', true],
-    ['shared/cluster/http.ts', 'shared/registry/fetch.ts', false],
+    ['shared/cluster/http.ts', 'shared/registry/client.ts', false],
     ['functions/app.ts', 'cli/config/parse.ts', true],
   ])('an import from %s of %s goes upward: %s', (from, to, expected) => {
     expect(isUpward({ from, to })).toBe(expected)

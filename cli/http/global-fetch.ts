@@ -1,9 +1,9 @@
 import { createNodeFetch, type NodeResponse } from '#functions/adapters/http/fetch.ts'
 import type { EnvVars } from '#functions/adapters/variables.ts'
+import { discard } from '#shared/http/body.ts'
+import { getRedirect } from '#shared/http/fetch.ts'
 import { MAX_REDIRECTS } from '#shared/limits/registry.ts'
 import type { FetchInit } from '#shared/ports.ts'
-import { discard } from '#shared/registry/body.ts'
-import { getRedirect } from '#shared/registry/fetch.ts'
 
 /**
  * The web's `fetch` on the functions' HTTP client, for commands and their libraries. Node's own

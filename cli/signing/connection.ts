@@ -1,17 +1,17 @@
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { createAddressPolicy } from '#shared/http/address.ts'
+import type { CallContext } from '#shared/http/context.ts'
+import {
+  createGuardedFetch,
+  type GuardedFetchOptions,
+  type GuardedResponse,
+} from '#shared/http/fetch.ts'
 import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import { SIGNING_TRIES } from '#shared/limits/signing.ts'
 import type { CredentialsPort, FetchPort } from '#shared/ports.ts'
-import { createAddressPolicy } from '#shared/registry/address.ts'
 import { createAuth } from '#shared/registry/auth.ts'
-import {
-  type CallContext,
-  createGuardedFetch,
-  describeErrorCode,
-  type GuardedFetchOptions,
-  type GuardedResponse,
-} from '#shared/registry/fetch.ts'
+import { describeErrorCode } from '#shared/registry/error-code.ts'
 
 /** One registry request of a signer, milliseconds: enough to upload a large SBOM over a slow line. */
 const PUSH_TIMEOUT_MS = 120_000

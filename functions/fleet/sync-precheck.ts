@@ -8,10 +8,10 @@ import type { Phase } from '#shared/admission/response.ts'
 import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createDryRunReview } from '#shared/fleet/dry-run.ts'
+import { readResponseBody } from '#shared/http/body.ts'
 import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import type { FetchPort, HashPort } from '#shared/ports.ts'
-import { readResponseBody } from '#shared/registry/body.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import {
   describeMissingRoute,

@@ -1,6 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
 
 /** The error for a policy bundle that was fetched but is not acceptable. */
 export function refused(reason: string): AdmissionError {

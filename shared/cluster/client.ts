@@ -1,5 +1,7 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
+import { createGuardedFetch } from '../http/fetch.ts'
+import { withoutRedirects } from '../http/redirects.ts'
 import { getOwn, isJsonObject } from '../json.ts'
 import {
   MAX_CACHED_NAMESPACE_BYTES,
@@ -8,13 +10,11 @@ import {
   NAMESPACE_TTL_MS,
 } from '../limits/cluster.ts'
 import type { FetchPort } from '../ports.ts'
-import { createGuardedFetch } from '../registry/fetch.ts'
 import { listServedResources } from './discovery.ts'
 import { unknownResource, unusable } from './errors.ts'
 import { listPages } from './list.ts'
 import { groupPath, objectPath } from './path.ts'
 import { ApiReader } from './reader.ts'
-import { withoutRedirects } from './redirects.ts'
 import type { ClusterClient, ClusterSession, Collection, JsonRecord } from './types.ts'
 
 /**

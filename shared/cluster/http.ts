@@ -1,6 +1,9 @@
 import { fromUtf8 } from '../bytes.ts'
 import { withDoubles } from '../cel/doubles.ts'
 import { AdmissionError } from '../errors.ts'
+import type { CallContext } from '../http/context.ts'
+import { createGuardedFetch, type GuardedRequest } from '../http/fetch.ts'
+import { withoutRedirects } from '../http/redirects.ts'
 import { measureMemory } from '../json/measure.ts'
 import {
   decodeJson,
@@ -17,9 +20,7 @@ import {
 } from '../limits/cluster.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchPort, TrustingFetch } from '../ports.ts'
-import { type CallContext, createGuardedFetch, type GuardedRequest } from '../registry/fetch.ts'
 import { asHttpError } from './errors.ts'
-import { withoutRedirects } from './redirects.ts'
 import type { HttpCall, HttpClient, JsonRecord } from './types.ts'
 
 /** One request of a policy without an answer, milliseconds. */

@@ -1,7 +1,7 @@
 import { AdmissionError } from '../errors.ts'
+import type { CallContext } from '../http/context.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_CLUSTER_ANSWER_BYTES } from '../limits/cluster.ts'
-import type { CallContext } from '../registry/fetch.ts'
 import { isTooLarge, unknownResource, unusable } from './errors.ts'
 import { collectionPath, toLabelSelector } from './path.ts'
 import type { ApiReader } from './reader.ts'

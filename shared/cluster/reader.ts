@@ -1,10 +1,11 @@
 import { fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
+import type { CallContext } from '../http/context.ts'
+import type { GuardedFetch, GuardedResponse } from '../http/fetch.ts'
 import { measureMemory } from '../json/measure.ts'
 import { estimateMemory, getOwn, isJsonObject, parseJson } from '../json.ts'
 import { MAX_CLUSTER_ANSWER_BYTES } from '../limits/cluster.ts'
 import { MIB } from '../limits/units.ts'
-import type { CallContext, GuardedFetch, GuardedResponse } from '../registry/fetch.ts'
 import { asClusterError, refusal, unusable } from './errors.ts'
 import type { JsonRecord } from './types.ts'
 

@@ -1,9 +1,9 @@
 import pLimit from 'p-limit'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
+import type { CallContext } from '../http/context.ts'
 import type { JsonValue } from '../json.ts'
 import { MAX_CLUSTER_REVIEW_BYTES, MAX_HTTP_REVIEW_BYTES } from '../limits/cluster.ts'
 import type { MemoryPort } from '../ports.ts'
-import type { CallContext } from '../registry/fetch.ts'
 import { compress, decompress } from './gzip.ts'
 import type {
   ClusterSession,

@@ -1,5 +1,5 @@
+import type { CallContext } from '../http/context.ts'
 import type { JsonValue } from '../json.ts'
-import type { CallContext } from '../registry/fetch.ts'
 
 export interface JsonRecord {
   [key: string]: JsonValue

@@ -1,14 +1,11 @@
 import { assertDigest, type Bytes, isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
+import type { CallContext } from '../http/context.ts'
+import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { MAX_BLOB_EXCESS_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import { type AbsenceCheck, checkNotFound, type Look } from './absence.ts'
 import type { Connection } from './connection.ts'
-import {
-  type CallContext,
-  describeErrorCode,
-  type GuardedRequest,
-  type GuardedResponse,
-} from './fetch.ts'
+import { describeErrorCode } from './error-code.ts'
 import { assertIntact } from './intact.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, readManifest } from './manifest.ts'
 import { addTagged, askReferrersApi } from './referrers.ts'

@@ -1,12 +1,11 @@
 import pLimit, { type LimitFunction } from 'p-limit'
 import type { Bytes } from '../bytes.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
+import type { CallContext, CircuitBreaker } from '../http/context.ts'
 import { MAX_CONCURRENT_CALLS, MAX_SESSION_BYTES } from '../limits/registry.ts'
 import { KIB, MIB } from '../limits/units.ts'
 import type { MemoryPort } from '../ports.ts'
-import type { CircuitBreaker } from './circuit-breaker.ts'
 import type { SharedDownloads } from './downloads.ts'
-import type { CallContext } from './fetch.ts'
 import type { Descriptor } from './types.ts'
 
 interface BudgetOptions {

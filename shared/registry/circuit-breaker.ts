@@ -1,5 +1,6 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
+import type { BreakerCall, BreakerTarget, CircuitBreaker } from '../http/context.ts'
 import {
   BREAKER_OPEN_MS,
   REGISTRY_CALL_TIMEOUT_MS,
@@ -16,40 +17,6 @@ export interface Requester {
   silent: readonly UnresponsiveTarget[]
   /** The request's time budget. */
   timeMs: number | undefined
-}
-
-/** Whom a call asks, and about what. */
-export interface BreakerTarget {
-  /** The host of a registry, or the host and path of a token service. It has no space. */
-  service: string
-  repository: string
-  /** An address of the service that it answers without looking at any repository. */
-  pingUrl: URL
-}
-
-/** A call under the circuit breaker. */
-export interface BreakerCall<T> {
-  target: BreakerTarget
-  /** Names the call in messages. */
-  what: string
-  run(): Promise<T>
-  /** Asks `pingUrl`, and throws if there is no answer. */
-  ping(): Promise<void>
-  signal?: AbortSignal
-}
-
-/** One request's view of the circuit breaker. */
-export interface CircuitBreaker {
-  /** Milliseconds waited, by name: what timed out here or is known to be unresponsive. */
-  readonly targets: ReadonlyMap<string, number>
-  /** Records that a call was answered, with any status. */
-  heard(target: BreakerTarget): void
-  /**
-   * Runs a call and records a timeout. Throws `REGISTRY_UNREACHABLE` at once if its repository or
-   * service is known to be unresponsive. A call that ends because its review is answered records
-   * nothing.
-   */
-  guard<T>(call: BreakerCall<T>): Promise<T>
 }
 
 /** State shared by an instance's requests. Keys start with the cluster, except in `answers`. */

@@ -1,16 +1,11 @@
 import { AdmissionError } from '../errors.ts'
+import type { AddressPolicy } from '../http/address.ts'
+import type { BreakerTarget, CallContext } from '../http/context.ts'
+import type { GuardedFetch, GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
-import type { AddressPolicy } from './address.ts'
 import { isRefusal, type SessionAuth } from './auth.ts'
 import { listScopes, parseChallenges } from './challenge.ts'
-import type { BreakerTarget } from './circuit-breaker.ts'
-import {
-  type CallContext,
-  describeErrorCode,
-  type GuardedFetch,
-  type GuardedRequest,
-  type GuardedResponse,
-} from './fetch.ts'
+import { describeErrorCode } from './error-code.ts'
 import { isWebPage } from './intact.ts'
 import { formatRepository, type Repository } from './types.ts'
 

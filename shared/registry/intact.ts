@@ -1,7 +1,7 @@
 import { assertDigest, isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
+import type { GuardedResponse } from '../http/fetch.ts'
 import type { JsonObject } from '../json.ts'
-import type { GuardedResponse } from './fetch.ts'
 import { parseJsonObject } from './json-object.ts'
 import { getMediaType, readManifest } from './manifest.ts'
 import type { Manifest } from './types.ts'

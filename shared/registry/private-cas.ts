@@ -1,11 +1,10 @@
+import type { CaFinder } from '../http/fetch.ts'
+
 /** A registry's private CA, as PEM. */
 export interface RegistryCa {
   host: string
   ca?: string
 }
-
-/** The PEM certificates to trust at a URL, in a call that is made for a registry or for none. */
-export type CaFinder = (url: URL, registry: string | undefined) => string | undefined
 
 /**
  * A CA holds for its own host, and for the hosts to which that registry sends its clients: its token

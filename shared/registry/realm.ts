@@ -1,4 +1,4 @@
-import { type AddressPolicy, isPublicHostName } from './address.ts'
+import { type AddressPolicy, isPublicHostName } from '../http/address.ts'
 
 /** Token services that are known to be elsewhere than the registry they serve. */
 const KNOWN: Readonly<Record<string, readonly string[]>> = {

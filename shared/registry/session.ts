@@ -1,5 +1,6 @@
 import { type Bytes, isDigest } from '../bytes.ts'
 import { Cache } from '../cache.ts'
+import type { CallContext, CircuitBreaker } from '../http/context.ts'
 import { apiHost } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { CredentialsPort, MemoryPort } from '../ports.ts'
@@ -7,10 +8,8 @@ import { AbsenceCheck } from './absence.ts'
 import { notFound, RegistryApi } from './api.ts'
 import type { SessionAuth } from './auth.ts'
 import { SessionBudget } from './budget.ts'
-import type { CircuitBreaker } from './circuit-breaker.ts'
 import { Connection, type ConnectionOptions } from './connection.ts'
 import type { SharedDownloads } from './downloads.ts'
-import type { CallContext } from './fetch.ts'
 import type { Share } from './sharing.ts'
 import type {
   CredentialNames,

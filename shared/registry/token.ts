@@ -1,17 +1,13 @@
 import { AdmissionError } from '../errors.ts'
+import type { BreakerTarget, CallContext } from '../http/context.ts'
+import type { GuardedFetch, GuardedRequest } from '../http/fetch.ts'
 import type { JsonObject } from '../json.ts'
 import {
   MAX_REGISTRY_TOKEN_TTL_MS,
   MAX_TOKEN_BYTES,
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
-import type { BreakerTarget } from './circuit-breaker.ts'
-import {
-  type CallContext,
-  describeErrorCode,
-  type GuardedFetch,
-  type GuardedRequest,
-} from './fetch.ts'
+import { describeErrorCode } from './error-code.ts'
 import { brokenResponse, tryParseObject } from './intact.ts'
 import { getMember } from './json-object.ts'
 

@@ -1,10 +1,10 @@
 import type { Bytes } from '../bytes.ts'
 import type { AdmissionError } from '../errors.ts'
+import type { CallContext } from '../http/context.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { JsonValue } from '../json.ts'
 import type { CredentialsPort, MemoryPort } from '../ports.ts'
 import type { Requester } from './circuit-breaker.ts'
-import type { CallContext } from './fetch.ts'
 
 /** OCI content descriptor. */
 export interface Descriptor {

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { readStart } from '#shared/http/body.ts'
+import { getRedirect } from '#shared/http/fetch.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { readStart } from '#shared/registry/body.ts'
-import { getRedirect } from '#shared/registry/fetch.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
 import { type LayoutEntry, layoutRoot, parseManifest, REF_NAME } from './layouts.ts'
 

@@ -1,6 +1,6 @@
 import * as z from 'zod'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
-import { createAddressPolicy } from '#shared/registry/address.ts'
+import { createAddressPolicy } from '#shared/http/address.ts'
 import { normalizePrefix, parsePrefix } from '#shared/registry/mirrors/rules.ts'
 import { HOST, type Issue, listBy, set, text } from './values.ts'
 

@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { UpdaterOptions } from 'tuf-js'
 import { concat } from '#shared/bytes.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
 
 /**
  * Download of one file of a TUF repository, milliseconds: the largest takes seconds on a slow line.

@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 
 /** Why a call of the SDK failed. */
 export interface AwsFailure {

@@ -1,9 +1,9 @@
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { readResponseBody, readStart } from '#shared/http/body.ts'
 import { MAX_AWS_CREDENTIALS_BYTES } from '#shared/limits/aws.ts'
 import { MAX_ERROR_BYTES } from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { readResponseBody, readStart } from '#shared/registry/body.ts'
 import { withTimeout } from '#shared/timeout.ts'
 
 /**

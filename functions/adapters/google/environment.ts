@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 import type { EnvVars } from '../variables.ts'
 import { type GoogleCredentials, invalid, parseCredentials } from './credentials.ts'
 

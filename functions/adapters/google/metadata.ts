@@ -1,9 +1,9 @@
 import { AdmissionError } from '#shared/errors.ts'
+import { createAddressPolicy } from '#shared/http/address.ts'
+import { createGuardedFetch } from '#shared/http/fetch.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { createAddressPolicy } from '#shared/registry/address.ts'
-import { createGuardedFetch } from '#shared/registry/fetch.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
 
 export const METADATA_HOST = 'metadata.google.internal'

@@ -1,7 +1,7 @@
 import type { Agent, ClientRequest, RequestOptions } from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 import type { EnvVars } from '../variables.ts'
 import {
   createProxyFinder,

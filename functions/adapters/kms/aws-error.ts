@@ -1,5 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 import { getErrorName, getStatus, NO_ENDPOINT } from '../aws/errors.ts'
 import { type KmsFailure, unavailable } from './call.ts'
 

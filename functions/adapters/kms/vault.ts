@@ -1,5 +1,7 @@
 import { toBase64 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { discard, readResponseBody } from '#shared/http/body.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 import { decodeJson, getOwn, isJsonObject, type JsonValue } from '#shared/json.ts'
 import { KMS_CALL_TIMEOUT_MS, MAX_VAULT_RESPONSE_BYTES } from '#shared/limits/kms.ts'
 import { MAX_DOCUMENT_VALUES } from '#shared/limits/registry.ts'
@@ -12,8 +14,6 @@ import type {
   VaultPublicKey,
   VaultVerification,
 } from '#shared/ports.ts'
-import { discard, readResponseBody } from '#shared/registry/body.ts'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
 import { callKms, type KmsFailure, unavailable } from './call.ts'
 
 /** The nesting limit for a Vault response. Valid ones have four levels. */

@@ -1,4 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
+import { createAddressPolicy } from '#shared/http/address.ts'
+import { createGuardedFetch, type GuardedRequest } from '#shared/http/fetch.ts'
 import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
 import {
   MAX_TOKEN_BYTES,
@@ -6,8 +8,6 @@ import {
   REGISTRY_TOKEN_TTL_MS,
 } from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { createAddressPolicy } from '#shared/registry/address.ts'
-import { createGuardedFetch, type GuardedRequest } from '#shared/registry/fetch.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
 
 /** POSTs to a cloud provider's endpoint and returns the JSON object of a 200 response. */

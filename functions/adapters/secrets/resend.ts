@@ -1,5 +1,5 @@
+import { discard } from '#shared/http/body.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { discard } from '#shared/registry/body.ts'
 import type { VariablePlatform } from '../variables.ts'
 
 /** A request header whose value is a variable's, after the prefix. */

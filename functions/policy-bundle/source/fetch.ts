@@ -1,7 +1,7 @@
 import { getFetch } from '#functions/adapters/ports.ts'
 import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
+import { discard, readResponseBody } from '#shared/http/body.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
-import { discard, readResponseBody } from '#shared/registry/body.ts'
 import { asBundleError, refused, unavailable } from '../errors.ts'
 import type { FetchContext, Fetched } from './response.ts'
 import { sanitizeEtag, unexpectedStatus } from './response.ts'

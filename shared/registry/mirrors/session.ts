@@ -1,7 +1,7 @@
 import { type Bytes, isDigest } from '../../bytes.ts'
+import type { CallContext } from '../../http/context.ts'
 import type { ImageReference } from '../../image/types.ts'
 import { notFound } from '../api.ts'
-import type { CallContext } from '../fetch.ts'
 import { toRepository } from '../session.ts'
 import {
   type CredentialNames,

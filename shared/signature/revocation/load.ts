@@ -1,5 +1,5 @@
+import type { CallContext } from '../../http/context.ts'
 import type { AwsSignerPort } from '../../ports.ts'
-import type { CallContext } from '../../registry/fetch.ts'
 import type { RevocationOptions } from './lookup.ts'
 import type { RevocationSource } from './types.ts'
 

@@ -1,6 +1,9 @@
 import { type Bytes, concat, sha256, toBase64, toHex } from '../../bytes.ts'
 import { Cache } from '../../cache.ts'
 import { AdmissionError } from '../../errors.ts'
+import { type AddressPolicy, createAddressPolicy } from '../../http/address.ts'
+import type { CallContext } from '../../http/context.ts'
+import { createGuardedFetch, type GuardedFetch } from '../../http/fetch.ts'
 import { REJECTION_TTL_MS } from '../../limits/cache.ts'
 import { UNRESPONSIVE_AFTER_MS } from '../../limits/registry.ts'
 import {
@@ -10,8 +13,6 @@ import {
   OCSP_TIMEOUT_MS,
 } from '../../limits/signature.ts'
 import type { FetchPort } from '../../ports.ts'
-import { type AddressPolicy, createAddressPolicy } from '../../registry/address.ts'
-import { type CallContext, createGuardedFetch, type GuardedFetch } from '../../registry/fetch.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { printName } from '../x509/name.ts'
 import { readCrl } from './crl.ts'

@@ -9,10 +9,10 @@ import { closeServer, listenLocally, readRequestBody, streamForever } from '#cli
 import { createNodeFetch, IDLE_CONNECTION_FOR_WRITES_MS } from '#functions/adapters/http/fetch.ts'
 import { nodeFetch, overrideFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
+import { discard, readResponseBody } from '#shared/http/body.ts'
+import { describeNetworkCode } from '#shared/http/errors.ts'
 import { IDLE_CONNECTION_MS } from '#shared/limits/registry.ts'
 import type { FetchInit, FetchPort, FetchResponse } from '#shared/ports.ts'
-import { discard, readResponseBody } from '#shared/registry/body.ts'
-import { describeNetworkCode } from '#shared/registry/fetch.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
 
 const MAX_BYTES = 1_000_000

@@ -1,10 +1,10 @@
 import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { createAddressPolicy } from '#shared/http/address.ts'
+import { createGuardedFetch } from '#shared/http/fetch.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { MAX_SERVICE_BYTES, SIGNING_CALL_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
-import { createAddressPolicy } from '#shared/registry/address.ts'
-import { createGuardedFetch } from '#shared/registry/fetch.ts'
 import { dig } from '#shared/signature/untrusted.ts'
 
 /** The longest part of a service's own message that is passed on, characters. */

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
+import type { CallContext } from '#shared/http/context.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import type { CallContext } from '#shared/registry/fetch.ts'
 import { createRevocation } from '#shared/signature/revocation/lookup.ts'
 import type { RevocationStatus } from '#shared/signature/revocation/types.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'

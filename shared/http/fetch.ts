@@ -1,4 +1,4 @@
-import { type Bytes, fromUtf8 } from '../bytes.ts'
+import type { Bytes } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import {
   MAX_ERROR_BYTES,
@@ -7,31 +7,12 @@ import {
   PING_TIMEOUT_MS,
   REGISTRY_RETRY_DELAY_MS,
 } from '../limits/registry.ts'
-import type { FetchHeaders, FetchInit, FetchPort, FetchResponse, MemoryPort } from '../ports.ts'
+import type { FetchHeaders, FetchInit, FetchPort, FetchResponse } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readResponseBody, readStart } from './body.ts'
-import type { BreakerTarget, CircuitBreaker } from './circuit-breaker.ts'
-import type { CaFinder } from './private-cas.ts'
-
-/** Per-review state shared by outbound calls: cancellation, concurrency limit and accounting. */
-export interface CallContext {
-  signal: AbortSignal
-  /** Runs the call when a connection is free. */
-  limit<T>(run: () => Promise<T>): Promise<T>
-  /** Called before each HTTP request. */
-  onRequest(): void
-  /** Called for every body chunk; throws when the review's budget is spent. */
-  onBytes(count: number): void
-  /** Absent where reviews share no memory limit, as on the command line. */
-  memory?: MemoryPort | undefined
-  /** Fails calls to unresponsive repositories at once. Without it every call waits for its timeout. */
-  breaker?: CircuitBreaker
-  /** Tries of a call, the first included, unless the fetch has a number of its own. */
-  tries?: number | undefined
-  /** Added to the timeout of a call whose body is known to be large, milliseconds. */
-  extraMs?: number
-}
+import type { BreakerTarget, CallContext } from './context.ts'
+import { describeNetworkCode } from './errors.ts'
 
 export interface GuardedRequest {
   url: URL
@@ -86,6 +67,9 @@ export type GuardedFetch = (
   request: GuardedRequest,
   context: CallContext,
 ) => Promise<GuardedResponse>
+
+/** The PEM certificates to trust at a URL, in a call that is made for a registry or for none. */
+export type CaFinder = (url: URL, registry: string | undefined) => string | undefined
 
 export interface GuardedFetchOptions {
   fetch: FetchPort
@@ -142,19 +126,6 @@ function pingOnce(
     options.addresses.check(url)
     discard(await send(url, registry, initOf(request, undefined, signal), options))
   })
-}
-
-/** The code in an error body, such as ` MANIFEST_UNKNOWN`. Its untrusted text is left out. */
-export function describeErrorCode(response: GuardedResponse): string {
-  try {
-    const parsed: unknown = JSON.parse(fromUtf8(response.body))
-    // The cast is safe: any other shape gives undefined or throws.
-    const code = (parsed as { errors: { code: unknown }[] }).errors[0]?.code
-    return typeof code === 'string' && /^[A-Z_]{1,40}$/.test(code) ? ` ${code}` : ''
-  } catch {
-    // Most proxies answer with HTML. The status says enough.
-    return ''
-  }
 }
 
 function optionsFor(request: GuardedRequest, usual: GuardedFetchOptions): GuardedFetchOptions {
@@ -303,18 +274,4 @@ function nameOf(request: GuardedRequest): string {
 
 function badRedirect(message: string): AdmissionError {
   return new AdmissionError('REGISTRY_UNREACHABLE', message)
-}
-
-/**
- * The platform's error code as a message suffix, such as ` (ECONNREFUSED)`, or empty. It
- * distinguishes DNS, TLS and connection failures. A proxy's failure is given in words.
- */
-export function describeNetworkCode(thrown: unknown): string {
-  // Platforms wrap the error that has the code, so follow `cause` a few levels.
-  for (let at = thrown, depth = 0; at instanceof Error && depth < 4; at = at.cause, depth++) {
-    if (at.name === 'ProxyError') return ` (${at.message})`
-    const code = 'code' in at ? at.code : undefined
-    if (typeof code === 'string' && /^[A-Z][A-Z0-9_]{2,60}$/.test(code)) return ` (${code})`
-  }
-  return ''
 }

@@ -1,6 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import type { FetchPort } from '../ports.ts'
-import { discard } from '../registry/body.ts'
+import { discard } from './body.ts'
 
 /** A fetch that fails on redirects, which could carry a token or a request to another host. */
 export function withoutRedirects(fetch: FetchPort): FetchPort {

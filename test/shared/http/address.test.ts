@@ -1,11 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
-import {
-  type AddressOptions,
-  createAddressPolicy,
-  isPublicHostName,
-} from '#shared/registry/address.ts'
+import { type AddressOptions, createAddressPolicy, isPublicHostName } from '#shared/http/address.ts'
 
 /** The base URL of a host, or the code it is refused with. */
 function baseOf(host: string, options: AddressOptions = {}): string {
