@@ -1,6 +1,6 @@
 import type { GoogleLogin } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import type { CredentialCache } from '../registry-credentials/cache.ts'
+import type { CredentialCache } from '../login/cache.ts'
 import { type GoogleCredentials, parseCredentials } from './credentials.ts'
 import { findDefaultCredentials, getVariable } from './environment.ts'
 import { METADATA_HOST } from './metadata.ts'

@@ -1,6 +1,6 @@
 import { getOwn, type JsonObject } from '#shared/json.ts'
+import { createCloudCall, getLifetime, readToken } from '../login/call.ts'
 import { getFetch, type Platform } from '../ports.ts'
-import { createCloudCall, getLifetime, readToken } from '../registry-credentials/cloud.ts'
 import { signAssertion } from './assertion.ts'
 import {
   type ExternalAccount,

@@ -5,7 +5,7 @@ import { MAX_TOKEN_BYTES, MAX_TRIES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/li
 import { withTimeout } from '#shared/timeout.ts'
 import { type AwsPlatform, type AwsService, getAwsClient } from '../aws/client.ts'
 import { describeAwsError, loadCredentials } from '../aws/errors.ts'
-import type { ExpiringCredential } from './cache.ts'
+import type { ExpiringCredential } from '../login/cache.ts'
 import type { EcrApi } from './hosts.ts'
 
 /** What both services return. */

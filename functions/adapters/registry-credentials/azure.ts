@@ -1,8 +1,8 @@
 import type { AzureLogin } from '#functions/deployment/config.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
-import type { ExpiringCredential } from './cache.ts'
-import { readToken } from './cloud.ts'
-import { type EntraOptions, getEntraToken, readEntraClient } from './entra.ts'
+import { type EntraOptions, getEntraToken, readEntraClient } from '../azure/login.ts'
+import type { ExpiringCredential } from '../login/cache.ts'
+import { readToken } from '../login/call.ts'
 import type { Read } from './keychain.ts'
 
 /**

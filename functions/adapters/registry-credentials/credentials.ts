@@ -2,10 +2,10 @@ import type { Config, CredentialSource } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort, RegistryCredential } from '#shared/ports.ts'
 import type { CredentialNames, CredentialProvider } from '#shared/registry/types.ts'
+import { CredentialCache, type ExpiringCredential } from '../login/cache.ts'
+import { createCloudCall } from '../login/call.ts'
 import { getFetch, type Platform } from '../ports.ts'
 import { readVariable } from '../variables.ts'
-import { CredentialCache, type ExpiringCredential } from './cache.ts'
-import { createCloudCall } from './cloud.ts'
 import { findEcrApi, isHostOf } from './hosts.ts'
 import {
   basic,

@@ -1,4 +1,4 @@
-import { getAzureCloud } from '#functions/adapters/registry-credentials/azure-clouds.ts'
+import { getAzureCloud } from '#functions/adapters/azure/clouds.ts'
 import type { AzureLogin, Config } from '#functions/deployment/config.ts'
 import { sortDistinct } from './arns.ts'
 import { findBundleLogins } from './keys.ts'

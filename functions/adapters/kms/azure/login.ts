@@ -1,10 +1,10 @@
 import type { AzureCloudName, AzureLogin } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { AZURE_CLOUDS } from '../../azure/clouds.ts'
+import { getEntraToken, readEntraClient } from '../../azure/login.ts'
+import { CredentialCache } from '../../login/cache.ts'
+import { createCloudCall } from '../../login/call.ts'
 import { getFetch, type Platform } from '../../ports.ts'
-import { AZURE_CLOUDS } from '../../registry-credentials/azure-clouds.ts'
-import { CredentialCache } from '../../registry-credentials/cache.ts'
-import { createCloudCall } from '../../registry-credentials/cloud.ts'
-import { getEntraToken, readEntraClient } from '../../registry-credentials/entra.ts'
 import { readVariable } from '../../variables.ts'
 
 /** What a token is for. It follows from the host's name, and never from a challenge. */

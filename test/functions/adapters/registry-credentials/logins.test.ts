@@ -1,8 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import {
-  REFUSAL_TTL_MS,
-  RENEW_BEFORE_EXPIRY_MS,
-} from '#functions/adapters/registry-credentials/cache.ts'
+import { REFUSAL_TTL_MS, RENEW_BEFORE_EXPIRY_MS } from '#functions/adapters/login/cache.ts'
 import { MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { FetchInit } from '#shared/ports.ts'
 import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { REFUSAL_TTL_MS } from '#functions/adapters/registry-credentials/cache.ts'
+import { REFUSAL_TTL_MS } from '#functions/adapters/login/cache.ts'
 import { hideAwsCredentials } from '#test/fakes/aws-machine.ts'
 import { base64, ECR, REGISTRIES, secretsOf } from './logins-setup.ts'
 import {

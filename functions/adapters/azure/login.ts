@@ -2,10 +2,10 @@ import type { AzureLogin } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_TOKEN_BYTES } from '#shared/limits/registry.ts'
 import type { AwsPlatform } from '../aws/client.ts'
-import { getAzureCloud } from './azure-clouds.ts'
-import type { ExpiringCredential } from './cache.ts'
-import { type CloudCall, getLifetime, readToken } from './cloud.ts'
-import type { Read } from './keychain.ts'
+import type { ExpiringCredential } from '../login/cache.ts'
+import { type CloudCall, getLifetime, readToken } from '../login/call.ts'
+import type { Read } from '../registry-credentials/keychain.ts'
+import { getAzureCloud } from './clouds.ts'
 
 export interface EntraOptions {
   call: CloudCall

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
-import { AWS, AZURE_ENTRY, ENV, pull, startInternet } from './setup.ts'
+import { AWS, AZURE_ENTRY, ENV, pull, startInternet } from '../registry-credentials/setup.ts'
 
 const HOST = 'shop.azurecr.io'
 const { clientSecretEnv: _, ...APPLICATION } = AZURE_ENTRY
