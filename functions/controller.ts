@@ -1,7 +1,7 @@
+import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { needsAction } from '#shared/fleet/audit/exit-code.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/fleet/audit/report.ts'
-import type { KubeClient } from '#shared/fleet/client.ts'
 import { writeReports } from '#shared/fleet/reports/write.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { getFetch, type Platform } from './adapters/ports.ts'

@@ -1,8 +1,8 @@
 import type { ReviewPhase } from '#shared/engine/types.ts'
+import type { EventStatus } from '#shared/events/event.ts'
 import type { ExceptionOptions, LabelSelector } from '#shared/policy/types.ts'
 import type { CloudPublicKey, KmsKey, KmsPublicKey } from '#shared/ports.ts'
 import type { MirrorRule } from '#shared/registry/mirrors/rules.ts'
-import type { EventStatus } from '#shared/reports/event.ts'
 import type { RevocationMode } from '#shared/signature/revocation/types.ts'
 
 /** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */

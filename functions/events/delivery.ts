@@ -1,4 +1,4 @@
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 
 /** A failed delivery. The message is our own, as a sink's or platform's could quote a header. */
 export class DeliveryError extends Error {

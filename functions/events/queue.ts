@@ -1,8 +1,8 @@
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { MAX_QUEUED_EVENTS, SINK_TIMEOUT_MS } from '#shared/limits/events.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import type { LogPort } from '#shared/ports.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { DeliveryError, type Sink } from './delivery.ts'
 

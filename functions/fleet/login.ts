@@ -2,7 +2,7 @@ import { fetchTo } from '#functions/adapters/cluster-access.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { readVariable } from '#functions/adapters/variables.ts'
 import type { ControllerConfig } from '#functions/deployment/config.ts'
-import { KubeClient } from '#shared/fleet/client.ts'
+import { KubeClient } from '#shared/cluster/kube-client.ts'
 
 /** A client with the controller's own login. An EKS token lasts 15 minutes, and so longer than a run. */
 export async function logIn(

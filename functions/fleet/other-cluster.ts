@@ -1,7 +1,7 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { type KubeClient, KubeStatusError } from '#shared/fleet/client.ts'
-import { getObjects } from '#shared/fleet/fields.ts'
+import { getObjects } from '#shared/json/fields.ts'
 import { parseWebhookUrl } from '#shared/webhook/url.ts'
 
 const WEBHOOKS = {

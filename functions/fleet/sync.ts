@@ -1,8 +1,8 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
+import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import type { KubeClient } from '#shared/fleet/client.ts'
 import { findUnstatedChoices } from '#shared/fleet/sync/choices.ts'
 import {
   findInstallation,

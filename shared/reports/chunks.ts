@@ -1,5 +1,5 @@
 import { withoutCommands } from '../ci-commands.ts'
-import { jsonText } from './escape.ts'
+import { jsonText } from '../text.ts'
 
 /** The size of a chunk, in characters: large enough for few writes, small enough to buffer. */
 export const REPORT_CHUNK_CHARS = 32_768

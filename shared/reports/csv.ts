@@ -1,4 +1,4 @@
-import { printable } from './escape.ts'
+import { printable } from '../text.ts'
 
 /** Writes one row of CSV (RFC 4180), with its line end. */
 export function writeCsvRow(cells: readonly string[]): string {

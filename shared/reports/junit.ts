@@ -1,4 +1,4 @@
-import { printable } from './escape.ts'
+import { printable } from '../text.ts'
 import { escapeHtml } from './html/template.ts'
 
 /** Attributes in the order in which they are written. Undefined ones are left out. */

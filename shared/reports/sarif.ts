@@ -1,6 +1,6 @@
 import { wellFormed } from '../bytes.ts'
+import { jsonText, printable } from '../text.ts'
 import { formatJsonItems } from './chunks.ts'
-import { jsonText, printable } from './escape.ts'
 
 const SCHEMA = 'https://json.schemastore.org/sarif-2.1.0.json'
 

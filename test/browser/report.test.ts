@@ -1,6 +1,6 @@
 import type { BrowserContextOptions } from 'playwright-core'
 import { expect, test } from 'vitest'
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign, MARKUP, tabTo, visit } from './browser.ts'
 import { findingsOf, groupsOf, tableOf as rows, textsOf, tilesOf as totals } from './findings.ts'

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
+import { REPORT_APIS, type ReportApi, type toReportObject } from '#shared/events/policy-report.ts'
 import {
   type RbacRule,
   SINK_EVENTS_RULES,
   SINK_REPORTS_RULES,
   WRITE_REPORTS_RULES,
 } from '#shared/fleet/reports/rights.ts'
-import { REPORT_APIS, type ReportApi, type toReportObject } from '#shared/reports/policy-report.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { pod, workload } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'

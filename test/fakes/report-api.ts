@@ -1,5 +1,5 @@
+import { REPORT_APIS, type ReportApi, type toReportObject } from '#shared/events/policy-report.ts'
 import type { FetchInit } from '#shared/ports.ts'
-import { REPORT_APIS, type ReportApi, type toReportObject } from '#shared/reports/policy-report.ts'
 
 interface Stored {
   metadata: { name: string; resourceVersion?: string; labels?: object; [field: string]: unknown }

@@ -2,7 +2,7 @@ import type { Io } from '#cli/common/io.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { LogPort } from '#shared/ports.ts'
-import { printable } from '#shared/reports/escape.ts'
+import { printable } from '#shared/text.ts'
 import { listDecisionNotes } from './notes.ts'
 
 /** Creates a log that prints each request: time, phase, verdict, object, cost and denial message. */

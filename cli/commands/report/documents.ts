@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto'
-import { isValidatingKind } from '#shared/policy/types.ts'
-import type { EventResource } from '#shared/reports/event.ts'
+import type { EventResource } from '#shared/events/event.ts'
 import {
   type PolicyReport,
   type PolicyReportResult,
@@ -8,7 +7,8 @@ import {
   VALIDATING_SOURCE,
   VALIDATION_INDEX,
   writePolicyReport,
-} from '#shared/reports/policy-report.ts'
+} from '#shared/events/policy-report.ts'
+import { isValidatingKind } from '#shared/policy/types.ts'
 import { getResourceName, type Result } from './fold.ts'
 import { formatReasons } from './reasons.ts'
 

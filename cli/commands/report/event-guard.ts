@@ -1,7 +1,7 @@
 import * as z from 'zod'
 import type { AppliedReason } from '#shared/engine/types.ts'
+import { EVENT_STATUSES, type PolicyEvent } from '#shared/events/event.ts'
 import { isRecord } from '#shared/json.ts'
-import { EVENT_STATUSES, type PolicyEvent } from '#shared/reports/event.ts'
 
 const text = z.string()
 const optionalText = text.optional()

@@ -1,6 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
+import type { EventStatus, PolicyEvent } from '#shared/events/event.ts'
 import { isValidatingKind } from '#shared/policy/types.ts'
-import type { EventStatus, PolicyEvent } from '#shared/reports/event.ts'
 
 /** The most results in one report. Each takes about three kilobytes of memory. */
 const MAX_REPORT_RESULTS = 200_000

@@ -1,5 +1,5 @@
 import type { AppliedReason } from '#shared/engine/types.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { isReasonList } from './event-guard.ts'
 import { isFinding } from './fold.ts'
 

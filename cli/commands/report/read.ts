@@ -1,7 +1,7 @@
 import { gunzipSync } from 'node:zlib'
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { isRecord } from '#shared/json.ts'
 import { REPORT_MAX_BATCH_BYTES, REPORT_MAX_NESTING } from '#shared/limits/events.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
 import { isEvent } from './event-guard.ts'
 import { type LogError, LogScanner } from './scanner.ts'
 import { decodeText, isGzip } from './text-stream.ts'

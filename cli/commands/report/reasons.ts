@@ -1,6 +1,6 @@
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import type { AppliedReason } from '#shared/engine/types.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 
 /** Formats a reason as `attestor release: …`, for a place where its image is named already. */
 export function formatReason({ attestor, attestation, reason }: AppliedReason): string {

@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { jsonText, printable } from '#shared/reports/escape.ts'
+import { jsonText, printable } from '#shared/text.ts'
 import { getResourceName, isFinding, type Result, summarize } from './fold.ts'
 import { findReasons } from './reasons.ts'
 

@@ -1,13 +1,13 @@
 import { utf8 } from '#shared/bytes.ts'
 import { listServedResources } from '#shared/cluster/discovery.ts'
 import { unusable } from '#shared/cluster/errors.ts'
+import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
+import { POD_OWNERS } from '#shared/cluster/owners.ts'
 import { groupPath } from '#shared/cluster/path.ts'
 import type { Collection } from '#shared/cluster/types.ts'
-import { type KubeClient, KubeStatusError } from '#shared/fleet/client.ts'
-import { POD_OWNERS } from '#shared/fleet/reports/owners.ts'
-import { hashTexts } from '#shared/fleet/reports/report.ts'
-import { printable } from '#shared/reports/escape.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
+import { hashTexts } from '#shared/events/stored-report.ts'
+import { printable } from '#shared/text.ts'
 import { getUid, type Subject } from './subject.ts'
 
 /**

@@ -1,5 +1,8 @@
-import { type KubeClient, KubeStatusError } from '#shared/fleet/client.ts'
-import { findResource, findTopOwner, isBelowTop, type Owner } from '#shared/fleet/reports/owners.ts'
+import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
+import { findResource, findTopOwner, isBelowTop, type Owner } from '#shared/cluster/owners.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
+import type { PolicyReportResult, ReportApi } from '#shared/events/policy-report.ts'
+import { getCollectionOf, readStoredReport, saveReport } from '#shared/events/report-store.ts'
 import {
   buildReport,
   buildResult,
@@ -7,11 +10,8 @@ import {
   NO_POLICY,
   type Outcome,
   PROCESSES,
-} from '#shared/fleet/reports/report.ts'
-import { getCollectionOf, readStoredReport, saveReport } from '#shared/fleet/reports/store.ts'
+} from '#shared/events/stored-report.ts'
 import { isValidatingKind } from '#shared/policy/types.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
-import type { PolicyReportResult, ReportApi } from '#shared/reports/policy-report.ts'
 import { isFinding, type Subject } from './subject.ts'
 
 /** Tries of a report that somebody else writes at the same moment, such as another instance. */

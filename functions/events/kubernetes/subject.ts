@@ -1,8 +1,8 @@
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import { getController, type Owner } from '#shared/fleet/reports/owners.ts'
+import { getController, type Owner } from '#shared/cluster/owners.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
+import { REPORT_APIS } from '#shared/events/policy-report.ts'
 import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
-import { REPORT_APIS } from '#shared/reports/policy-report.ts'
 
 /** What a review is about, in the terms of object references. */
 export interface Subject {

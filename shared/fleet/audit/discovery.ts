@@ -1,8 +1,8 @@
+import type { KubeClient } from '../../cluster/kube-client.ts'
 import { groupPath } from '../../cluster/path.ts'
 import { toAdmissionError } from '../../errors.ts'
+import { getObject, getObjects, getString } from '../../json/fields.ts'
 import { getOwn, type JsonObject } from '../../json.ts'
-import type { KubeClient } from '../client.ts'
-import { getObject, getObjects, getString } from '../fields.ts'
 
 /** A resource in one version of its API. */
 export interface ApiResource {

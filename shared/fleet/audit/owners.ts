@@ -1,5 +1,5 @@
+import { getObject, getObjects, getString } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
-import { getObject, getObjects, getString } from '../fields.ts'
 import type { AuditedWorkload } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 

@@ -1,8 +1,8 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { isDigest } from '../../bytes.ts'
 import { pinnedDigest } from '../../image/pin.ts'
+import { getObject, getObjects, getString } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
-import { getObject, getObjects, getString } from '../fields.ts'
 import type { RunningImage } from './report.ts'
 
 /** The lists of containers in a Pod's spec, and of their statuses. */

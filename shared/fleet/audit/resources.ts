@@ -1,6 +1,6 @@
+import type { KubeClient, ListOptions } from '../../cluster/kube-client.ts'
+import { getObject, getString } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
-import type { KubeClient, ListOptions } from '../client.ts'
-import { getObject, getString } from '../fields.ts'
 import { type ApiResource, type Discovery, discoverInDump, discoverResources } from './discovery.ts'
 
 /** What an audit lists in all namespaces. Image policies need no other access to a cluster. */

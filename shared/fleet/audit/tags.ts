@@ -1,8 +1,8 @@
 import { isDigest } from '../../bytes.ts'
 import type { Live } from '../../engine/host-calls/types.ts'
 import { parseReference } from '../../image/reference.ts'
+import { getObject, getObjects, getString } from '../../json/fields.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
-import { getObject, getObjects, getString } from '../fields.ts'
 import type { Container } from './pod.ts'
 
 /** The scope of cached verdicts. All clusters share it, because they share the config's logins. */

@@ -1,10 +1,4 @@
-import type { PolicyReport, PolicyReportResult } from '../../reports/policy-report.ts'
-import {
-  type AuditedWorkload,
-  type AuditFindingType,
-  type AuditReport,
-  findPolicy,
-} from '../audit/report.ts'
+import type { PolicyReport, PolicyReportResult } from '../../events/policy-report.ts'
 import {
   buildReport,
   buildResult,
@@ -12,7 +6,13 @@ import {
   NO_POLICY,
   type Outcome,
   PROCESSES,
-} from './report.ts'
+} from '../../events/stored-report.ts'
+import {
+  type AuditedWorkload,
+  type AuditFindingType,
+  type AuditReport,
+  findPolicy,
+} from '../audit/report.ts'
 
 /** The parts of an audit that are the same for all clusters. */
 export type AuditContext = Pick<AuditReport, 'time' | 'policies'>

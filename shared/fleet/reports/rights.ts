@@ -1,5 +1,5 @@
-import { REPORT_APIS } from '../../reports/policy-report.ts'
-import { POD_OWNERS } from './owners.ts'
+import { POD_OWNERS } from '../../cluster/owners.ts'
+import { REPORT_APIS } from '../../events/policy-report.ts'
 
 /** A rule of a Role or ClusterRole. */
 export interface RbacRule {

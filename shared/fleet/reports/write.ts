@@ -1,11 +1,7 @@
 import pLimit from 'p-limit'
+import { type KubeClient, KubeStatusError } from '../../cluster/kube-client.ts'
 import { AdmissionError } from '../../errors.ts'
-import type { PolicyReport, ReportApi } from '../../reports/policy-report.ts'
-import type { ClusterAudit } from '../audit/report.ts'
-import { type KubeClient, KubeStatusError } from '../client.ts'
-import { type AuditContext, toWorkloadReport } from './from-audit.ts'
-import { getReportName, NO_POLICY, REPORT_LABEL } from './report.ts'
-import { WRITE_REPORTS_VERBS } from './rights.ts'
+import type { PolicyReport, ReportApi } from '../../events/policy-report.ts'
 import {
   chooseReportApi,
   getCollection,
@@ -18,7 +14,11 @@ import {
   readStoredReport,
   type StoredReport,
   saveReport,
-} from './store.ts'
+} from '../../events/report-store.ts'
+import { getReportName, NO_POLICY, REPORT_LABEL } from '../../events/stored-report.ts'
+import type { ClusterAudit } from '../audit/report.ts'
+import { type AuditContext, toWorkloadReport } from './from-audit.ts'
+import { WRITE_REPORTS_VERBS } from './rights.ts'
 
 /** Writes under way at once. More would only queue in the API server's priority and fairness. */
 const CONCURRENT_WRITES = 8

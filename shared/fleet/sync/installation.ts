@@ -1,9 +1,9 @@
 import { getName, objectAt, stringAt } from '../../apiserver/fields.ts'
+import { type KubeClient, KubeStatusError } from '../../cluster/kube-client.ts'
 import { AdmissionError } from '../../errors.ts'
 import type { JsonObject } from '../../json.ts'
 import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../webhook/names.ts'
 import { parseWebhookUrl, type WebhookUrl } from '../../webhook/url.ts'
-import { type KubeClient, KubeStatusError } from '../client.ts'
 import {
   describeObject,
   getCollection,

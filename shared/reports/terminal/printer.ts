@@ -1,5 +1,5 @@
 import { numberText } from '../../apiserver/display/numbers.ts'
-import { printable, shorten } from '../escape.ts'
+import { printable, shorten } from '../../text.ts'
 import { wrap } from './layout.ts'
 
 /** The SGR codes that turn each style on and off. */

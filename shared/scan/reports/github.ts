@@ -1,7 +1,7 @@
 import type { InputPlace } from '../../apiserver/source.ts'
 import { withoutCommands } from '../../ci-commands.ts'
 import { toChunks } from '../../reports/chunks.ts'
-import { printable } from '../../reports/escape.ts'
+import { printable } from '../../text.ts'
 import type { ScanReport } from '../report.ts'
 import { listCauses } from './common/causes.ts'
 import {

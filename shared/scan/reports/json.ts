@@ -1,5 +1,5 @@
 import { formatJsonItems, toChunks } from '../../reports/chunks.ts'
-import { jsonText } from '../../reports/escape.ts'
+import { jsonText } from '../../text.ts'
 import { formatField } from '../names.ts'
 import type { ScanFinding, ScanReport } from '../report.ts'
 import type { ReportSettings } from './common/settings.ts'

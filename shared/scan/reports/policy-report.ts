@@ -1,10 +1,10 @@
-import { toChunks } from '../../reports/chunks.ts'
-import { printable } from '../../reports/escape.ts'
 import {
   type PolicyReport,
   type PolicyReportResult,
   writePolicyReport,
-} from '../../reports/policy-report.ts'
+} from '../../events/policy-report.ts'
+import { toChunks } from '../../reports/chunks.ts'
+import { printable } from '../../text.ts'
 import { formatField } from '../names.ts'
 import type { ScannedObject, ScanPolicy, ScanReport } from '../report.ts'
 import { formatInputError, formatPlace } from './common/format.ts'

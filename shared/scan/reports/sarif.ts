@@ -1,6 +1,5 @@
 import type { InputError } from '../../apiserver/source.ts'
 import { toChunks } from '../../reports/chunks.ts'
-import { printable } from '../../reports/escape.ts'
 import {
   fileLocation,
   type SarifLevel,
@@ -12,6 +11,7 @@ import {
   sarifMessage,
   writeSarif,
 } from '../../reports/sarif.ts'
+import { printable } from '../../text.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScanPolicy, ScanReport, Suppression } from '../report.ts'
 import {

@@ -1,5 +1,5 @@
 import { Fold, type FoldOptions } from '#cli/commands/report/fold.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 
 export const at = (minute: number) => `2026-11-30T10:${String(minute).padStart(2, '0')}:00.500Z`

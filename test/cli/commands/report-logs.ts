@@ -1,5 +1,5 @@
 import { readLog } from '#cli/commands/report/read.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 
 /** Bytes as a stream with chunks of this size. */
 export async function* streamOf(content: string | Uint8Array, size = 65_536) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Tally } from '#cli/commands/report/html/tally.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { eventWith } from '#test/fakes/sink.ts'
 import { countersign } from '../harness.ts'
 import { streamOf } from './report-logs.ts'

@@ -6,7 +6,7 @@ import { handleRequest } from '#functions/runtimes/web.ts'
 import { admitted } from '#shared/admission/response.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
-import type { Reviewed } from '#shared/reports/event.ts'
+import type { Reviewed } from '#shared/events/event.ts'
 import { type AppOptions, appWithEngine } from '#test/fakes/app.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 

@@ -6,7 +6,6 @@ import {
   describeUnlisted,
 } from '#shared/fleet/audit/report.ts'
 import { grouped } from '#shared/grouped.ts'
-import { printable } from '#shared/reports/escape.ts'
 import {
   renderFindingsPage,
   type WorkloadFinding,
@@ -20,6 +19,7 @@ import {
   renderTiles,
 } from '#shared/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
+import { printable } from '#shared/text.ts'
 import { KINDS, listFindings } from './findings.ts'
 
 type Findings = readonly WorkloadFinding[]

@@ -1,5 +1,5 @@
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
 
 /** The outcomes of a review, worst first. */
 export const OUTCOMES = ['denied', 'undecided', 'warned', 'admitted'] as const

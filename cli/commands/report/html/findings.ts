@@ -1,7 +1,7 @@
 import { counted } from '#shared/apiserver/display/numbers.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
+import type { EventImage, PolicyEvent } from '#shared/events/event.ts'
 import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
-import type { EventImage, PolicyEvent } from '#shared/reports/event.ts'
 import type { RowStatus } from '#shared/reports/html/drill-down/page.ts'
 import type { WorkloadFinding } from '#shared/reports/html/drill-down/workloads.ts'
 import { getResourceName } from '../fold.ts'

@@ -1,4 +1,4 @@
-import { printable } from '#shared/reports/escape.ts'
+import { printable } from '#shared/text.ts'
 import type { ReviewOutcome } from './counts.ts'
 
 export const LABELS: Readonly<Record<ReviewOutcome, string>> = {

@@ -1,6 +1,6 @@
+import type { PolicyEvent } from '#shared/events/event.ts'
 import { isRecord } from '#shared/json.ts'
 import { REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
-import type { PolicyEvent } from '#shared/reports/event.ts'
 import { type FoldOptions, matchesFilters } from '../fold.ts'
 import {
   createCounts,

@@ -10,9 +10,9 @@ import type {
 } from '#shared/apiserver/trace.ts'
 import type { ChainResult } from '#shared/apiserver/types.ts'
 import { stringifyJson } from '#shared/json.ts'
-import { printable } from '#shared/reports/escape.ts'
 import { cut } from '#shared/reports/terminal/layout.ts'
 import type { Printer, Style } from '#shared/reports/terminal/printer.ts'
+import { printable } from '#shared/text.ts'
 
 const STYLES: Readonly<Record<StepOutcome, Style>> = {
   skipped: 'dim',

@@ -1,5 +1,5 @@
 import type { NonEmpty } from '../../../grouped.ts'
-import { printable } from '../../../reports/escape.ts'
+import { printable } from '../../../text.ts'
 import type { ScanFile } from '../../input.ts'
 import { listSources } from '../../rendered.ts'
 import type { FieldSteps, ScanFinding, ScannedObject } from '../../report.ts'

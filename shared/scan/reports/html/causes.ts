@@ -1,7 +1,7 @@
 import { counted, numberText } from '../../../apiserver/display/numbers.ts'
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
-import { printable } from '../../../reports/escape.ts'
 import { html, type Markup } from '../../../reports/html/template.ts'
+import { printable } from '../../../text.ts'
 import { type Cause, type CauseItem, formatExtent, getNote } from '../common/causes.ts'
 import { formatDetails, formatPlace, formatPlaces, formatSubject } from '../common/format.ts'
 import { takeFirstFew } from '../common/groups.ts'

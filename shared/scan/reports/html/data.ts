@@ -1,4 +1,4 @@
-import { printable } from '../../../reports/escape.ts'
+import { printable } from '../../../text.ts'
 import type { ScannedObject, ScanRegion, ScanReport } from '../../report.ts'
 import { Excerpts, type SourceExcerpt } from '../common/excerpt.ts'
 import {

@@ -1,7 +1,6 @@
 import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
-import { printable } from '../../../reports/escape.ts'
 import {
   type DrillDown,
   renderDrillDown,
@@ -9,6 +8,7 @@ import {
 } from '../../../reports/html/drill-down/page.ts'
 import { renderMasthead, renderTime } from '../../../reports/html/page.ts'
 import { html, type Markup, renderList } from '../../../reports/html/template.ts'
+import { printable } from '../../../text.ts'
 import { API_SERVER, type ScanReport, type VerdictCounts } from '../../report.ts'
 import { listCauses } from '../common/causes.ts'
 import { type ControlSummary, formatControlResult } from '../common/controls.ts'

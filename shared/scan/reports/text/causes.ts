@@ -1,6 +1,6 @@
 import { counted, numberText } from '../../../apiserver/display/numbers.ts'
-import { printable } from '../../../reports/escape.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
+import { printable } from '../../../text.ts'
 import { type Cause, type CauseItem, formatExtent, getNote } from '../common/causes.ts'
 import { formatSubject } from '../common/format.ts'
 import type { ObjectFinding } from '../common/groups.ts'

@@ -1,6 +1,6 @@
 import { counted } from '../../../apiserver/display/numbers.ts'
-import { printable } from '../../../reports/escape.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
+import { printable } from '../../../text.ts'
 import { type ControlSummary, formatControlResult, NO_OBJECT } from '../common/controls.ts'
 import { formatEntry, INDENT, paintLabel } from './margin.ts'
 

@@ -1,6 +1,6 @@
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
-import { printable } from '../../../reports/escape.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
+import { printable } from '../../../text.ts'
 import { Branches } from '../../branches.ts'
 import type { PlacedField, ScanFinding, ScanRegion } from '../../report.ts'
 import {

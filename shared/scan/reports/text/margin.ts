@@ -1,8 +1,8 @@
 import type { InputPlace } from '../../../apiserver/source.ts'
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
-import { printable } from '../../../reports/escape.ts'
 import { wrapAtSpaces } from '../../../reports/terminal/layout.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
+import { printable } from '../../../text.ts'
 import { formatPlace } from '../common/format.ts'
 
 /** The labels that can appear in the margin, with their styles. */

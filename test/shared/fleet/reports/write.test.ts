@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest'
+import { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { ReportApi } from '#shared/events/policy-report.ts'
 import type { AuditedWorkload, AuditFinding, ClusterAudit } from '#shared/fleet/audit/report.ts'
-import { KubeClient } from '#shared/fleet/client.ts'
 import { type WriteReportsOptions, writeReports } from '#shared/fleet/reports/write.ts'
-import type { ReportApi } from '#shared/reports/policy-report.ts'
 import { errorsOfReport } from '#test/cli/commands/report-schemas.ts'
 import { FakeReportApi, status } from '#test/fakes/report-api.ts'
 

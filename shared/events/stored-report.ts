@@ -1,12 +1,12 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { toHex, utf8 } from '../../bytes.ts'
-import { printable } from '../../reports/escape.ts'
+import { toHex, utf8 } from '../bytes.ts'
+import { printable } from '../text.ts'
 import {
   type PolicyReport,
   type PolicyReportResult,
   VALIDATING_SOURCE,
   VALIDATION_INDEX,
-} from '../../reports/policy-report.ts'
+} from './policy-report.ts'
 
 /** Marks the reports that we keep in a cluster. Its value says who wrote the report first. */
 export const REPORT_LABEL = 'countersign.dev/report'

@@ -1,5 +1,5 @@
 import { wellFormed } from '../bytes.ts'
-import { jsonText } from './escape.ts'
+import { jsonText } from '../text.ts'
 
 /** The two APIs of policy reports. */
 export type ReportApi = keyof typeof REPORT_APIS

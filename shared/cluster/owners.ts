@@ -1,5 +1,5 @@
-import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
-import type { KubeClient } from '../client.ts'
+import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import type { KubeClient } from './kube-client.ts'
 
 /** An object, as an owner reference names it. */
 export interface Owner {

@@ -1,12 +1,12 @@
-import { asClusterError } from '../cluster/errors.ts'
-import { collectionPath, objectPath } from '../cluster/path.ts'
-import type { Collection } from '../cluster/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { readResponseBody } from '../http/body.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchInit, FetchResponse } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
+import { asClusterError } from './errors.ts'
+import { collectionPath, objectPath } from './path.ts'
+import type { Collection } from './types.ts'
 
 /** The owner of the fields that we apply. */
 export const FIELD_MANAGER = 'countersign'

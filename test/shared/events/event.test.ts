@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { admitted, denied } from '#shared/admission/response.ts'
 import type { AppliedPolicy, Engine, EngineDecision } from '#shared/engine/types.ts'
+import { type PolicyEvent, policyEvents, type Reviewed } from '#shared/events/event.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_EVENT_REASONS, MAX_RECORDED, MAX_RECORDED_CHARS } from '#shared/limits/events.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
-import { type PolicyEvent, policyEvents, type Reviewed } from '#shared/reports/event.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import {
   callFor,

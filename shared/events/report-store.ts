@@ -1,7 +1,9 @@
-import { groupPath } from '../../cluster/path.ts'
-import type { Collection } from '../../cluster/types.ts'
-import { AdmissionError } from '../../errors.ts'
-import { canonicalJson, getOwn, type JsonObject } from '../../json.ts'
+import { type KubeClient, KubeStatusError } from '../cluster/kube-client.ts'
+import { groupPath } from '../cluster/path.ts'
+import type { Collection } from '../cluster/types.ts'
+import { AdmissionError } from '../errors.ts'
+import { getObject, getObjects } from '../json/fields.ts'
+import { canonicalJson, getOwn, type JsonObject } from '../json.ts'
 import {
   type PolicyReport,
   type PolicyReportResult,
@@ -9,10 +11,8 @@ import {
   type ReportApi,
   toReportObject,
   VALIDATING_SOURCE,
-} from '../../reports/policy-report.ts'
-import { type KubeClient, KubeStatusError } from '../client.ts'
-import { getObject, getObjects } from '../fields.ts'
-import { REPORT_LABEL } from './report.ts'
+} from './policy-report.ts'
+import { REPORT_LABEL } from './stored-report.ts'
 
 /** `auto` takes the API whose CRD is installed, and OpenReports if both are. */
 export type ReportApiChoice = ReportApi | 'auto'
