@@ -126,7 +126,7 @@ describe('architecture', () => {
   test('the controller answers no review, and reaches nothing of the command line', () => {
     const reached = [...reachableFrom(controllers, imports)]
     const foreign =
-      /^(cli\/|shared\/scan\/|functions\/(app|mutate|validate|image-review)\.ts|(commander|esbuild|zod)$)/
+      /^(cli\/|shared\/tools\/scan\/|functions\/(app|mutate|validate|image-review)\.ts|(commander|esbuild|zod)$)/
     expect(reached).toContain('functions/fleet/sync.ts')
     expect(reached.filter((name) => foreign.test(name))).toEqual([])
   })

@@ -9,6 +9,7 @@ import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import {
   createPullSecretsRbac,
   createRbac,
@@ -16,8 +17,7 @@ import {
   RBAC_TASKS,
   type RbacOptions,
   type RbacTask,
-} from '#shared/fleet/rbac.ts'
-import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
+} from '#shared/tools/fleet/rbac.ts'
 
 interface RbacCommandOptions {
   config: string

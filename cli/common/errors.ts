@@ -1,7 +1,7 @@
 import { countErrors } from '#cli/files/read.ts'
-import type { InputError } from '#shared/apiserver/source.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
+import type { InputError } from '#shared/tools/apiserver/source.ts'
 
 /** Ends a command with exit code 2: a usage error, an interrupted run, a port in use and so on. */
 export class CommandError extends AdmissionError {

@@ -5,10 +5,10 @@ import type {
   Operation,
   UserInfo,
 } from '#shared/admission/types.ts'
-import type { Catalog } from '#shared/apiserver/catalog.ts'
-import { objectAt, stringAt } from '#shared/apiserver/fields.ts'
-import type { ChainRequest } from '#shared/apiserver/types.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
+import type { Catalog } from '#shared/tools/apiserver/catalog.ts'
+import { objectAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import type { ChainRequest } from '#shared/tools/apiserver/types.ts'
 
 /** What a client asks the API server to do. */
 export interface Submission {

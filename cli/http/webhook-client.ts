@@ -5,9 +5,9 @@ import { pipeline } from 'node:stream'
 import { checkServerIdentity } from 'node:tls'
 import { createGunzip } from 'node:zlib'
 import { type ProxiedRequest, ProxyRouter } from '#functions/adapters/http/proxy.ts'
-import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_WEBHOOK_HEADER_BYTES, MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
+import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 
 /** The parts of a call that are sent over the network. */
 type WireCall = Pick<HookCall, 'url' | 'caBundle' | 'review' | 'timeoutMs'>

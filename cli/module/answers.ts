@@ -1,13 +1,13 @@
+import { stringifyJson } from '#shared/json.ts'
 import {
   createScriptedClient,
   type ScriptedAnswer,
   scriptedReply,
-} from '#shared/apiserver/answers/scripted.ts'
-import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
-import { readAnswers } from '#shared/apiserver/input/answers.ts'
-import type { InputObject } from '#shared/apiserver/source.ts'
-import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
-import { stringifyJson } from '#shared/json.ts'
+} from '#shared/tools/apiserver/answers/scripted.ts'
+import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { readAnswers } from '#shared/tools/apiserver/input/answers.ts'
+import type { InputObject } from '#shared/tools/apiserver/source.ts'
+import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { isPlainObject, record, refuse } from './arguments.ts'
 import { toJsonValue, toPlainJson } from './json.ts'
 

@@ -3,11 +3,11 @@ import {
   isImageCall,
   loadImagePolicies,
 } from '#cli/pages/playground/engine/image-policies.ts'
-import { resemblesImagePolicy } from '#shared/apiserver/input/objects.ts'
-import type { SimulationInput } from '#shared/apiserver/input/options.ts'
-import type { InputObject } from '#shared/apiserver/source.ts'
-import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
-import type { ScanFile } from '#shared/scan/input.ts'
+import { resemblesImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
+import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
+import type { InputObject } from '#shared/tools/apiserver/source.ts'
+import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
 
 const OFFLINE = 'a policy needs a registry or a cluster; countersign simulate runs it in full'
 

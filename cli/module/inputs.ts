@@ -1,6 +1,6 @@
-import type { InputError } from '#shared/apiserver/source.ts'
 import { isJsonObject, type JsonValue, stringifyJson } from '#shared/json.ts'
-import type { ScanFile } from '#shared/scan/input.ts'
+import type { InputError } from '#shared/tools/apiserver/source.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
 import {
   abortSignal,
   flag,

@@ -1,6 +1,6 @@
-import { mapScalars } from '#shared/apiserver/display/data.ts'
 import { JsonDouble, type JsonValue, setOwn } from '#shared/json.ts'
 import { MAX_JSON_DEPTH } from '#shared/limits/inputs.ts'
+import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
 import { isPlainObject, refuse } from './arguments.ts'
 
 /** A copy of a caller's value. Refuses what `JSON.stringify` would silently empty, such as a Map. */

@@ -1,15 +1,15 @@
-import { toSimulationData } from '#shared/apiserver/display/data.ts'
+import { toSimulationData } from '#shared/tools/apiserver/display/data.ts'
 import {
   isImagePolicy,
   readObjects,
   resemblesImagePolicy,
-} from '#shared/apiserver/input/objects.ts'
-import type { SimulationInput } from '#shared/apiserver/input/options.ts'
-import { simulate } from '#shared/apiserver/input/simulate.ts'
-import type { InputError, InputObject } from '#shared/apiserver/source.ts'
-import type { Simulation } from '#shared/apiserver/types.ts'
-import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
-import type { ScanFile } from '#shared/scan/input.ts'
+} from '#shared/tools/apiserver/input/objects.ts'
+import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
+import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
+import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
+import type { Simulation } from '#shared/tools/apiserver/types.ts'
+import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { checkWebhookNames, unanswered } from './answers.ts'
 import { toPlainJson } from './json.ts'
 import type { SimulationReport } from './types.ts'

@@ -1,5 +1,5 @@
-import type { ScanReport } from '#shared/scan/report.ts'
-import { REPORT_FORMATS, renderReport } from '#shared/scan/reports/formats.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
+import { REPORT_FORMATS, renderReport } from '#shared/tools/scan/reports/formats.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import { flag, type OptionReaders, oneOf, readOptions, refuse } from './arguments.ts'
 import { toInputFiles } from './inputs.ts'
@@ -18,7 +18,7 @@ export async function render(
   const chosen = readFormat(format, 'format')
   const { manifests: files = [], color: hasColor = false } = readOptions(options, READERS)
   if (chosen === 'baseline') {
-    const { formatBaseline } = await import('#shared/scan/suppressions/baseline.ts')
+    const { formatBaseline } = await import('#shared/tools/scan/suppressions/baseline.ts')
     return formatBaseline(report)
   }
   const settings = { files, hasColor, version: manifest.version, now: Date.now() }

@@ -1,7 +1,7 @@
-import { userNamed } from '#shared/apiserver/input/user.ts'
-import type { ScanInput } from '#shared/scan/input.ts'
-import { scanFiles } from '#shared/scan/judge/scan.ts'
-import type { ScanReport } from '#shared/scan/report.ts'
+import { userNamed } from '#shared/tools/apiserver/input/user.ts'
+import type { ScanInput } from '#shared/tools/scan/input.ts'
+import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { abortable } from './abort.ts'
 import {
   type CheckedOptions,
@@ -52,7 +52,7 @@ export async function fix(
   const checked = readOptions(options, READERS)
   const input = scanInput(manifests, checked, options)
   return abortable(checked.signal, async (progress) => {
-    const { fixFiles } = await import('#shared/scan/fix/files.ts')
+    const { fixFiles } = await import('#shared/tools/scan/fix/files.ts')
     const ports = { now: Date.now(), progress }
     const { changes, left, after } = await fixFiles(
       input,

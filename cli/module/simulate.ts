@@ -1,5 +1,5 @@
-import { objectAt } from '#shared/apiserver/fields.ts'
-import { findContradiction, toSettings } from '#shared/apiserver/input/flags.ts'
+import { objectAt } from '#shared/tools/apiserver/fields.ts'
+import { findContradiction, toSettings } from '#shared/tools/apiserver/input/flags.ts'
 import { abortable } from './abort.ts'
 import { createWebhookClients } from './answers.ts'
 import {

@@ -1,7 +1,7 @@
 import type { GroupVersionResource, Operation, UserInfo } from '#shared/admission/types.ts'
-import type { InputError } from '#shared/apiserver/source.ts'
-import type { TraceStep } from '#shared/apiserver/trace.ts'
-import type { ScanReport } from '#shared/scan/report.ts'
+import type { InputError } from '#shared/tools/apiserver/source.ts'
+import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 
 type OneOrMany<Item> = Item | readonly Item[]
 type Fields = Record<string, unknown>

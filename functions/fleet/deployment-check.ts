@@ -1,7 +1,7 @@
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/stale-webhook.ts'
-import type { AcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { POLICY_SCOPES } from '#shared/policy/types.ts'
+import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 
 /** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
 const NAMES_AT_ONCE = 16

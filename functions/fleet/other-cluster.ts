@@ -2,7 +2,7 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getObjects } from '#shared/json/fields.ts'
-import { parseWebhookUrl } from '#shared/webhook/url.ts'
+import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
 
 const WEBHOOKS = {
   apiVersion: 'admissionregistration.k8s.io/v1',

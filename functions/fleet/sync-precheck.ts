@@ -5,14 +5,17 @@ import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { formatProbeAnswer, PROBE_POD } from '#shared/admission/probe.ts'
 import { findProbeReports } from '#shared/admission/probe-report.ts'
 import type { Phase } from '#shared/admission/response.ts'
-import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { createDryRunReview } from '#shared/fleet/dry-run.ts'
 import { readResponseBody } from '#shared/http/body.ts'
 import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
 import type { FetchPort, HashPort } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
+import {
+  type AcceptedResponse,
+  readAcceptedResponse,
+} from '#shared/tools/apiserver/webhooks/accepted.ts'
+import { createDryRunReview, createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import {
   describeMissingRoute,
   findUndeployed,

@@ -3,28 +3,28 @@ import { type Deployment, getClusterPolicies } from '#functions/deployment/deplo
 import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { findUnstatedChoices } from '#shared/fleet/sync/choices.ts'
+import { type JsonObject, mapStrings } from '#shared/json.ts'
+import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
+import { wait } from '#shared/timeout.ts'
+import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
 import {
   findInstallation,
   listAdmissionObjects,
   listUrls,
   nameTaken,
-} from '#shared/fleet/sync/installation.ts'
-import { TokenMask } from '#shared/fleet/sync/mask.ts'
+} from '#shared/tools/fleet/sync/installation.ts'
+import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
 import {
   describeObject,
   findObject,
   getContent,
   isPaused,
   PAUSED_ANNOTATION,
-} from '#shared/fleet/sync/objects.ts'
-import { type Change, listChanges } from '#shared/fleet/sync/plan.ts'
-import { listNamespaces, readProbeReports } from '#shared/fleet/sync/probe.ts'
-import { findLosingPolicies } from '#shared/fleet/sync/removed.ts'
-import { type Rollback, rollOut } from '#shared/fleet/sync/roll-out.ts'
-import { type JsonObject, mapStrings } from '#shared/json.ts'
-import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
-import { wait } from '#shared/timeout.ts'
+} from '#shared/tools/fleet/sync/objects.ts'
+import { type Change, listChanges } from '#shared/tools/fleet/sync/plan.ts'
+import { listNamespaces, readProbeReports } from '#shared/tools/fleet/sync/probe.ts'
+import { findLosingPolicies } from '#shared/tools/fleet/sync/removed.ts'
+import { type Rollback, rollOut } from '#shared/tools/fleet/sync/roll-out.ts'
 import { type Deployed, explainMayBeNewer, refuseOlderBundle } from './sync-order.ts'
 import { checkDeployment } from './sync-precheck.ts'
 import {

@@ -1,6 +1,6 @@
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import type { WebhookTarget } from '#shared/webhook/types.ts'
+import type { WebhookTarget } from '#shared/tools/webhook/types.ts'
 
 /**
  * The webhooks' target: the endpoint's URLs, or an in-cluster Service that forwards to them.

@@ -6,9 +6,9 @@ import {
 } from '#functions/deployment/deployment.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
-import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from '#shared/webhook/names.ts'
-import { mergeSelectors, SAFE_NAMESPACES } from '#shared/webhook/selectors.ts'
-import type { WebhookOptions } from '#shared/webhook/types.ts'
+import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from '#shared/tools/webhook/names.ts'
+import { mergeSelectors, SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
+import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 
 /** The policies that the config grants to a cluster. */
 export function selectPolicies(

@@ -5,13 +5,14 @@
 export const LAYERS: Readonly<Record<string, string>> = {
   '.': 'shared < functions < cli',
   shared:
-    '* json limits yaml < http admission < cel < image < registry cluster < signature < seal < policy < engine < events < apiserver < webhook reports < scan fleet',
+    '* json limits yaml < http admission < cel < image < registry cluster < signature < seal < policy < engine < events < tools',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < analysis < document < compile',
   'shared/engine': 'host-calls < * existing messages',
-  'shared/apiserver':
+  'shared/tools': '* < apiserver < webhook reports < scan fleet',
+  'shared/tools/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
-  'shared/scan': '* < read attribution images suppressions < cluster < judge < fix reports',
+  'shared/tools/scan': '* < read attribution images suppressions < cluster < judge < fix reports',
   functions: 'deployment < adapters < events < middleware < policy-bundle fleet < * < runtimes',
   cli: 'files crypto http < config < signing < emulators < pages module < common commands < *',
 }
@@ -22,10 +23,7 @@ export const COMMAND_LINE_ONLY = [
   'shared/cel/release',
   'shared/policy/document',
   'shared/policy/compile',
-  'shared/apiserver',
-  'shared/webhook',
-  'shared/scan',
-  'shared/fleet/sync',
+  'shared/tools',
   'functions/fleet',
   'cli',
 ]

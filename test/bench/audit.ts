@@ -1,7 +1,7 @@
 import { chmodSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { renderPolicy } from '#cli/commands/init/policy.ts'
-import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { writeAuditProject } from '#test/fakes/running.ts'
 import { createWorld, type PushedImage, type World } from '#test/fakes/world.ts'

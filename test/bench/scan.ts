@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { fleetManifests, fleetPolicies } from '#test/shared/scan/fleet.ts'
-import { yamlOf } from '#test/shared/scan/scanned.ts'
+import { fleetManifests, fleetPolicies } from '#test/shared/tools/scan/fleet.ts'
+import { yamlOf } from '#test/shared/tools/scan/scanned.ts'
 import { median } from './measure.ts'
 
 const TARGET = { manifests: 2000, policies: 46, megabytes: 300, firstSeconds: 0.5 }

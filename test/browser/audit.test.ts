@@ -1,7 +1,11 @@
 import type { BrowserContextOptions, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { renderPage } from '#cli/commands/audit/html/page.ts'
-import type { AuditedWorkload, AuditFinding, AuditReport } from '#shared/fleet/audit/report.ts'
+import type {
+  AuditedWorkload,
+  AuditFinding,
+  AuditReport,
+} from '#shared/tools/fleet/audit/report.ts'
 import { MARKUP, savedPage, tabTo, visit } from './browser.ts'
 import { findingsOf, groupsOf, tableOf, textsOf, tilesOf } from './findings.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'

@@ -6,7 +6,7 @@ import {
   rendered,
   type Sample,
   tainted,
-} from '#test/shared/scan/reports/samples.ts'
+} from '#test/shared/tools/scan/reports/samples.ts'
 import { MARKUP, savedPage, tabTo, visit } from './browser.ts'
 import { legibilityOf, SCREENS } from './legibility.ts'
 

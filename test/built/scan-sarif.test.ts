@@ -11,7 +11,7 @@ import {
   rendered,
   sample,
   tainted,
-} from '#test/shared/scan/reports/samples.ts'
+} from '#test/shared/tools/scan/reports/samples.ts'
 
 const SCHEMA = 'node_modules/@microsoft/sarif-multitool-ts/assets/sarif-2.1.0.schema.json'
 const validate = formats

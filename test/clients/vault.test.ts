@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest'
-import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { freePort } from '#test/cluster/parts/ports.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'

@@ -1,12 +1,16 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { formatApiVersion } from '#shared/apiserver/api-version.ts'
-import { DecodeError, type ServedResource, type TypeSchema } from '#shared/apiserver/catalog.ts'
-import { findChanges } from '#shared/apiserver/changes.ts'
-import { objectAt, withMetadata } from '#shared/apiserver/fields.ts'
-import { builtInResources } from '#shared/apiserver/kinds/built-in.ts'
-import { loadCatalog, TYPES_MINOR } from '#shared/apiserver/kinds/load.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
-import { gadgets, withSpec } from '#test/shared/apiserver/kinds/definition.ts'
+import { formatApiVersion } from '#shared/tools/apiserver/api-version.ts'
+import {
+  DecodeError,
+  type ServedResource,
+  type TypeSchema,
+} from '#shared/tools/apiserver/catalog.ts'
+import { findChanges } from '#shared/tools/apiserver/changes.ts'
+import { objectAt, withMetadata } from '#shared/tools/apiserver/fields.ts'
+import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
+import { loadCatalog, TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import { gadgets, withSpec } from '#test/shared/tools/apiserver/kinds/definition.ts'
 import type { Api } from './parts/api.ts'
 import {
   type ApiDocuments,

@@ -2,7 +2,7 @@ import pLimit from 'p-limit'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { findLibrary } from '#cli/commands/library/libraries.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import type { ScanReport } from '#shared/scan/report.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 import {
   deployment,
   GOOD_PRACTICE_ROWS,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
-import { ownRequestsCondition } from '#shared/webhook/own-requests.ts'
+import { ownRequestsCondition } from '#shared/tools/webhook/own-requests.ts'
 import {
   readBlocks,
   readBreakGlassCommand,

@@ -8,7 +8,7 @@ import {
   SINK_EVENTS_RULES,
   SINK_REPORTS_RULES,
   WRITE_REPORTS_RULES,
-} from '#shared/fleet/reports/rights.ts'
+} from '#shared/tools/fleet/reports/rights.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { pod, workload } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import type { ScanReport } from '#shared/scan/report.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { good, POLICY, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { ROOT } from '#test/docs/pages.ts'
 import { isMissing } from './parts/programs.ts'

@@ -7,8 +7,8 @@ import {
   SAMPLES,
   sample,
   spoilings,
-} from '#test/shared/apiserver/kinds/objects/samples.ts'
-import { TABLES } from '#test/shared/apiserver/kinds/objects/tables.ts'
+} from '#test/shared/tools/apiserver/kinds/objects/samples.ts'
+import { TABLES } from '#test/shared/tools/apiserver/kinds/objects/tables.ts'
 import { startApiServer } from './parts/control-plane.ts'
 import { MISSING } from './parts/programs.ts'
 import { twins } from './parts/twins.ts'

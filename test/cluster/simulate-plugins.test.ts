@@ -1,24 +1,24 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { TYPES_MINOR } from '#shared/apiserver/kinds/load.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { Random } from '#test/generator/random.ts'
 import {
   container,
   deployment,
   type Situation,
   strategic,
-} from '#test/shared/apiserver/examples.ts'
-import { OBJECT_EXAMPLES } from '#test/shared/apiserver/kinds/plugins/object-examples.ts'
-import { POD_EXAMPLES } from '#test/shared/apiserver/kinds/plugins/pod-examples.ts'
-import { RESOURCE_EXAMPLES } from '#test/shared/apiserver/kinds/plugins/resource-examples.ts'
+} from '#test/shared/tools/apiserver/examples.ts'
+import { OBJECT_EXAMPLES } from '#test/shared/tools/apiserver/kinds/plugins/object-examples.ts'
+import { POD_EXAMPLES } from '#test/shared/tools/apiserver/kinds/plugins/pod-examples.ts'
+import { RESOURCE_EXAMPLES } from '#test/shared/tools/apiserver/kinds/plugins/resource-examples.ts'
 import {
   modes,
   OFFENDERS,
   SECURITY_EXAMPLES,
-} from '#test/shared/apiserver/kinds/plugins/security-examples.ts'
-import { APPLY_EXAMPLES, GADGETS } from '#test/shared/apiserver/merge/apply-examples.ts'
-import { PATCH_EXAMPLES } from '#test/shared/apiserver/merge/patch-examples.ts'
+} from '#test/shared/tools/apiserver/kinds/plugins/security-examples.ts'
+import { APPLY_EXAMPLES, GADGETS } from '#test/shared/tools/apiserver/merge/apply-examples.ts'
+import { PATCH_EXAMPLES } from '#test/shared/tools/apiserver/merge/patch-examples.ts'
 import { startApiServer } from './parts/control-plane.ts'
 import { MISSING } from './parts/programs.ts'
 import { Situations } from './parts/situations.ts'

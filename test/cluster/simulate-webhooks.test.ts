@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { HookCall } from '#shared/apiserver/webhook-client.ts'
+import type { HookCall } from '#shared/tools/apiserver/webhook-client.ts'
 import { Random } from '#test/generator/random.ts'
-import { SCENARIOS } from '#test/shared/apiserver/scenarios/all.ts'
+import { SCENARIOS } from '#test/shared/tools/apiserver/scenarios/all.ts'
 import {
   AGAIN,
   adds,
@@ -19,7 +19,7 @@ import {
   type Scenario,
   selects,
   when,
-} from '#test/shared/apiserver/scenarios/scenario.ts'
+} from '#test/shared/tools/apiserver/scenarios/scenario.ts'
 import { MISSING } from './parts/programs.ts'
 import { startScenarioServer } from './parts/scenarios.ts'
 import { Workspace } from './parts/workspace.ts'

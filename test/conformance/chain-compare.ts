@@ -1,6 +1,6 @@
-import { withMetadata } from '#shared/apiserver/fields.ts'
-import type { ChainResult } from '#shared/apiserver/types.ts'
 import { isJsonEqual, parseJson, stringifyJson } from '#shared/json.ts'
+import { withMetadata } from '#shared/tools/apiserver/fields.ts'
+import type { ChainResult } from '#shared/tools/apiserver/types.ts'
 import { filledIn, type Recorded } from './chain-play.ts'
 
 // Brings a recording and a result of the chain into one form, which is then compared exactly.

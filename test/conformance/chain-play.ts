@@ -1,8 +1,8 @@
-import { createScriptedClient, scriptedReply } from '#shared/apiserver/answers/scripted.ts'
-import { loadChain } from '#shared/apiserver/server/load.ts'
-import type { ChainResult } from '#shared/apiserver/types.ts'
-import type { WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import { parseJson, stringifyJson } from '#shared/json.ts'
+import { createScriptedClient, scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
+import { loadChain } from '#shared/tools/apiserver/server/load.ts'
+import type { ChainResult } from '#shared/tools/apiserver/types.ts'
+import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { Random } from '#test/generator/random.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: the comparison itself checks the shape of a case

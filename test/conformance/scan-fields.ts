@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { getPrograms, type PolicyPrograms } from '#shared/apiserver/policies/compile.ts'
 import { type JsonObject, parseJson } from '#shared/json.ts'
-import { findFailingFields } from '#shared/scan/attribution/fields.ts'
-import { toWrittenFields } from '#shared/scan/attribution/written.ts'
-import { formatField } from '#shared/scan/names.ts'
+import { getPrograms, type PolicyPrograms } from '#shared/tools/apiserver/policies/compile.ts'
+import { findFailingFields } from '#shared/tools/scan/attribution/fields.ts'
+import { toWrittenFields } from '#shared/tools/scan/attribution/written.ts'
+import { formatField } from '#shared/tools/scan/names.ts'
 import {
   creationOf,
   describeFailingField,
@@ -12,7 +12,7 @@ import {
   MINOR,
   programsFor,
   withFixes,
-} from '#test/shared/scan/attribution/attributed.ts'
+} from '#test/shared/tools/scan/attribution/attributed.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'
 import { FIELD_DEVIATIONS } from './scan-fields-deviations.ts'

@@ -1,5 +1,5 @@
-import { API_SERVER } from '#shared/scan/report.ts'
-import { scanned, yamlOf } from '#test/shared/scan/scanned.ts'
+import { API_SERVER } from '#shared/tools/scan/report.ts'
+import { scanned, yamlOf } from '#test/shared/tools/scan/scanned.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'
 import { agreement, comparedWith, jsonList, listOf } from './scan-play.ts'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseJson, stringifyJson } from '#shared/json.ts'
-import { API_SERVER, type ScanFinding, type ScanReport } from '#shared/scan/report.ts'
+import { API_SERVER, type ScanFinding, type ScanReport } from '#shared/tools/scan/report.ts'
 import type { Recorded } from './chain-play.ts'
 
 /** A JSON file in `vap/live`. */

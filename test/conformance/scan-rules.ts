@@ -1,6 +1,6 @@
 import { stringifyJson } from '#shared/json.ts'
-import type { ScanInput } from '#shared/scan/input.ts'
-import { scanned } from '#test/shared/scan/scanned.ts'
+import type { ScanInput } from '#shared/tools/scan/input.ts'
+import { scanned } from '#test/shared/tools/scan/scanned.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'
 import { RULE_DEVIATIONS, WITHHELD_DEVIATIONS } from './scan-deviations.ts'

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
-import { loadChain } from '#shared/apiserver/server/load.ts'
-import type { AdmissionChain, ChainResult } from '#shared/apiserver/types.ts'
 import { parseJson } from '#shared/json.ts'
-import { STARTED_AT } from '#test/shared/apiserver/play.ts'
+import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
+import { loadChain } from '#shared/tools/apiserver/server/load.ts'
+import type { AdmissionChain, ChainResult } from '#shared/tools/apiserver/types.ts'
+import { STARTED_AT } from '#test/shared/tools/apiserver/play.ts'
 import type { Recorded } from './chain-play.ts'
 
 /** The records of a file in `vap/live`. */

@@ -1,5 +1,5 @@
-import type { AdmissionChain } from '#shared/apiserver/types.ts'
 import { canonicalJson, parseJson } from '#shared/json.ts'
+import type { AdmissionChain } from '#shared/tools/apiserver/types.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import type { Recorded } from './chain-play.ts'
 import { answerOf, answerText, chainOf, recordsOf, send } from './vap-play.ts'

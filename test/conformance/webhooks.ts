@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { canonicalJson, isJsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { generateWebhooks } from '#shared/webhook/generate.ts'
-import type { WebhookOptions } from '#shared/webhook/types.ts'
+import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
+import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { foldersWith } from '#test/conformance/kyverno.ts'
-import { withoutOurs } from '#test/shared/webhook/policies.ts'
+import { withoutOurs } from '#test/shared/tools/webhook/policies.ts'
 
 /** The settings of Kyverno's Helm chart, which its cases assume. */
 const KYVERNO: WebhookOptions = {

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { WorkerMetrics } from '#cli/commands/serve/metrics.ts'
 import { formatSamples } from '#cli/commands/serve/samples.ts'
-import { objectsAt, stringAt } from '#shared/apiserver/fields.ts'
-import { generateWebhooks } from '#shared/webhook/generate.ts'
+import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'
 import {

@@ -1,18 +1,18 @@
 import type { Io } from '#cli/common/io.ts'
-import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
-import { needsAction } from '#shared/fleet/audit/exit-code.ts'
-import { getRunningReference } from '#shared/fleet/audit/pod.ts'
+import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
+import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
 import type {
   AuditedWorkload,
   AuditFinding,
   AuditFindingType,
   AuditReport,
   ClusterAudit,
-} from '#shared/fleet/audit/report.ts'
-import { grouped } from '#shared/grouped.ts'
-import { formatTable } from '#shared/reports/terminal/layout.ts'
-import { Printer, type Style } from '#shared/reports/terminal/printer.ts'
+} from '#shared/tools/fleet/audit/report.ts'
+import { grouped } from '#shared/tools/grouped.ts'
+import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
+import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
 
 /** The Pods or policies of a finding that are named without `--verbose`: enough to start looking. */
 const MAX_NAMED = 3

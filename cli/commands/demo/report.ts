@@ -1,7 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
-import { cut, wrap } from '#shared/reports/terminal/layout.ts'
+import { cut, wrap } from '#shared/tools/reports/terminal/layout.ts'
 import { listImages } from './pod.ts'
 import type { ScenarioResult, StepResult } from './scenario.ts'
 

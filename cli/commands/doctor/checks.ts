@@ -1,5 +1,5 @@
 import { newToken } from '#cli/common/token.ts'
-import { createDryRunReview } from '#shared/fleet/dry-run.ts'
+import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { Caller, type TimedResponse } from './caller.ts'
 import { checkDns, checkEgress, checkTls, checkUrl } from './connection.ts'
 import { checkCoverage } from './coverage.ts'

@@ -10,7 +10,7 @@ import {
   toDestination,
 } from '#functions/adapters/http/proxy-settings.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
-import { findUrlErrors } from '#shared/webhook/validate.ts'
+import { findUrlErrors } from '#shared/tools/webhook/validate.ts'
 import { buildRouteUrl, type Endpoint } from './endpoints.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
 

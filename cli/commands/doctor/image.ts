@@ -1,11 +1,11 @@
 import { parseReview } from '#shared/admission/review.ts'
 import { recordKey } from '#shared/engine/messages/reporting.ts'
-import { createDryRunReview } from '#shared/fleet/dry-run.ts'
 import { parseJson } from '#shared/json.ts'
 import { getImages } from '#shared/policy/images.ts'
 import { loadRuntime, preparePolicy } from '#shared/policy/prepare.ts'
 import { createView } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { createTestPod, getOutcomes } from './pods.ts'
 import { type Diagnosis, skip, warn } from './types.ts'
 

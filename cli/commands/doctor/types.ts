@@ -4,9 +4,9 @@ import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
 import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import type { NeededWebhook } from '#shared/webhook/generate.ts'
-import type { WebhookReach } from '#shared/webhook/reach.ts'
-import type { WebhookPhase } from '#shared/webhook/types.ts'
+import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
+import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
+import type { WebhookPhase } from '#shared/tools/webhook/types.ts'
 
 /** `skip`: the check could not run, for the reason given in `found`. */
 export type DiagnosisStatus = 'ok' | 'warn' | 'fail' | 'skip'

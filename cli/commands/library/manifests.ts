@@ -1,6 +1,6 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
-import { SAFE_NAMESPACES } from '#shared/webhook/selectors.ts'
+import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { Control, ControlCheck, ControlParam } from './control.ts'
 import type { BuiltinLibrary } from './libraries.ts'
 import { POD_VARIABLES } from './pods.ts'

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { packageRoot, packageVersion } from '#cli/common/package.ts'
-import { renderFrame } from '#shared/reports/html/page.ts'
-import type { Markup } from '#shared/reports/html/template.ts'
+import { renderFrame } from '#shared/tools/reports/html/page.ts'
+import type { Markup } from '#shared/tools/reports/html/template.ts'
 
 interface PageParts {
   title: string

@@ -1,7 +1,7 @@
 import { findWorst, formatHeadline, renderReport } from '#cli/pages/trace/report.ts'
-import type { Simulation } from '#shared/apiserver/types.ts'
-import { renderMasthead } from '#shared/reports/html/page.ts'
-import { html } from '#shared/reports/html/template.ts'
+import type { Simulation } from '#shared/tools/apiserver/types.ts'
+import { renderMasthead } from '#shared/tools/reports/html/page.ts'
+import { html } from '#shared/tools/reports/html/template.ts'
 import { renderDocument } from './document.ts'
 
 /** The page of `simulate --html`. It has no script, so it also works where CI systems block them. */

@@ -1,4 +1,4 @@
-import { writeCsvRow } from '#shared/reports/csv.ts'
+import { writeCsvRow } from '#shared/tools/reports/csv.ts'
 import { getMessage } from './documents.ts'
 import { getResourceName, type Result } from './fold.ts'
 import { findReasons } from './reasons.ts'

@@ -1,11 +1,11 @@
 import { badInput } from '#cli/common/errors.ts'
 import { parseOperation } from '#cli/common/flags.ts'
-import { findContradiction } from '#shared/apiserver/input/flags.ts'
-import { userNamed } from '#shared/apiserver/input/user.ts'
-import type { ScanFile, ScanInput } from '#shared/scan/input.ts'
-import type { ScanPorts } from '#shared/scan/ports.ts'
-import type { ScanNotice } from '#shared/scan/report.ts'
-import { parseMinor } from '#shared/webhook/version.ts'
+import { findContradiction } from '#shared/tools/apiserver/input/flags.ts'
+import { userNamed } from '#shared/tools/apiserver/input/user.ts'
+import type { ScanFile, ScanInput } from '#shared/tools/scan/input.ts'
+import type { ScanPorts } from '#shared/tools/scan/ports.ts'
+import type { ScanNotice } from '#shared/tools/scan/report.ts'
+import { parseMinor } from '#shared/tools/webhook/version.ts'
 
 /** The options of `scan` that concern image policies. */
 export interface ScanImageOptions {

@@ -1,7 +1,7 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { escapeForTerminal } from '#cli/common/terminal.ts'
-import { mapScalars } from '#shared/apiserver/display/data.ts'
 import { JsonDouble, stringifyJson } from '#shared/json.ts'
+import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
 
 export function formatYaml(data: unknown): string {
   return kubernetesYaml(

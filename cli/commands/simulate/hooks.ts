@@ -1,5 +1,5 @@
-import { objectAt, objectsAt, stringAt } from '#shared/apiserver/fields.ts'
-import type { InputObject } from '#shared/apiserver/source.ts'
+import { objectAt, objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import type { InputObject } from '#shared/tools/apiserver/source.ts'
 
 /** The parts of the path of one of Countersign's webhooks. */
 interface OwnRoute {

@@ -1,8 +1,3 @@
-import type { ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
-import { mapScalars } from '#shared/apiserver/display/data.ts'
-import { objectsAt, stringAt, withFields } from '#shared/apiserver/fields.ts'
-import { LAST_APPLIED } from '#shared/apiserver/merge/last-applied.ts'
-import { parseLeniently } from '#shared/apiserver/webhooks/go-json.ts'
 import {
   goJsonString,
   isJsonObject,
@@ -10,6 +5,11 @@ import {
   type JsonValue,
   stringifyJson,
 } from '#shared/json.ts'
+import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
+import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
+import { objectsAt, stringAt, withFields } from '#shared/tools/apiserver/fields.ts'
+import { LAST_APPLIED } from '#shared/tools/apiserver/merge/last-applied.ts'
+import { parseLeniently } from '#shared/tools/apiserver/webhooks/go-json.ts'
 
 export const HIDDEN = '(hidden)'
 

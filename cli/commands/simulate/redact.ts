@@ -1,14 +1,14 @@
-import { fieldAt, objectAt, withMetadata } from '#shared/apiserver/fields.ts'
-import { admittedAs } from '#shared/apiserver/input/request.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { fieldAt, objectAt, withMetadata } from '#shared/tools/apiserver/fields.ts'
+import { admittedAs } from '#shared/tools/apiserver/input/request.ts'
 import type {
   ExpressionTrace,
   ObjectChange,
   StepOutcome,
   TraceStep,
-} from '#shared/apiserver/trace.ts'
-import type { Simulation } from '#shared/apiserver/types.ts'
-import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
-import type { JsonObject } from '#shared/json.ts'
+} from '#shared/tools/apiserver/trace.ts'
+import type { Simulation } from '#shared/tools/apiserver/types.ts'
+import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 import { HIDDEN, type Mask } from './mask.ts'
 import type { SecretMasker } from './secret-masker.ts'
 

@@ -4,10 +4,10 @@ import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { parseDuration } from '#functions/middleware/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
-import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
-import { findContradiction, toSettings } from '#shared/apiserver/input/flags.ts'
-import type { SimulationInput } from '#shared/apiserver/input/options.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
+import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
+import { findContradiction, toSettings } from '#shared/tools/apiserver/input/flags.ts'
+import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import type { SimulateOptions } from './options.ts'
 
 const OPERATIONS: readonly Operation[] = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT']

@@ -1,10 +1,10 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
-import type { ScriptedAnswer } from '#shared/apiserver/answers/scripted.ts'
-import { readAnswers, SHORTHANDS, shorthandAnswer } from '#shared/apiserver/input/answers.ts'
 import { didYouMean } from '#shared/edit-distance.ts'
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
+import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
+import { readAnswers, SHORTHANDS, shorthandAnswer } from '#shared/tools/apiserver/input/answers.ts'
 import type { GivenHook } from './hooks.ts'
 import type { SimulateOptions } from './options.ts'
 

@@ -1,9 +1,9 @@
 import type { Io } from '#cli/common/io.ts'
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import type { SyncResult } from '#functions/fleet/sync.ts'
-import type { Change } from '#shared/fleet/sync/plan.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
-import { formatUnifiedDiff } from '#shared/scan/fix/diff.ts'
+import type { Change } from '#shared/tools/fleet/sync/plan.ts'
+import { formatUnifiedDiff } from '#shared/tools/scan/fix/diff.ts'
 
 interface View {
   showsDiff: boolean

@@ -1,8 +1,8 @@
 import type { Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output.ts'
-import { counted } from '#shared/apiserver/display/numbers.ts'
-import { withLineEnds } from '#shared/reports/chunks.ts'
-import { type JunitCase, writeJunit } from '#shared/reports/junit.ts'
+import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import { withLineEnds } from '#shared/tools/reports/chunks.ts'
+import { type JunitCase, writeJunit } from '#shared/tools/reports/junit.ts'
 import type { Row } from './judge.ts'
 import type { TestRun } from './run.ts'
 

@@ -4,7 +4,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output.ts'
 import { unreachable } from '#shared/errors.ts'
-import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/webhook/names.ts'
+import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/tools/webhook/names.ts'
 import {
   findChangedFiles,
   findStaleFiles,

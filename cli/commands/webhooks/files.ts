@@ -5,11 +5,11 @@ import { unreachable } from '#shared/errors.ts'
 import {
   admissionConfiguration,
   serverKubeconfig,
-} from '#shared/webhook/admission-configuration.ts'
+} from '#shared/tools/webhook/admission-configuration.ts'
 import {
   IMAGE_POLICY_KUBECONFIG,
   IMAGE_POLICY_WEBHOOK,
-} from '#shared/webhook/image-policy-webhook.ts'
+} from '#shared/tools/webhook/image-policy-webhook.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { ClusterSetup } from './setup.ts'
 

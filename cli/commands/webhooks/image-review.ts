@@ -10,9 +10,9 @@ import {
   imagePolicyWebhookConfig,
   imagePolicyWebhookErrors,
   imagePolicyWebhookKubeconfig,
-} from '#shared/webhook/image-policy-webhook.ts'
-import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
-import { DEFAULT_BASE_NAME } from '#shared/webhook/names.ts'
+} from '#shared/tools/webhook/image-policy-webhook.ts'
+import type { CallerCredential } from '#shared/tools/webhook/kubeconfig-user.ts'
+import { DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
 import type { SetupOptions } from './options.ts'
 
 /** The configuration that makes ImagePolicyWebhook send image reviews. */

@@ -1,6 +1,6 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
-import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/webhook/selectors.ts'
+import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { SetupOptions } from './options.ts'
 

@@ -14,21 +14,24 @@ import { selectPolicies, toWebhookOptions } from '#functions/fleet/webhooks.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { type Companion, generateCompanionPolicies } from '#shared/webhook/companion/generate.ts'
+import {
+  type Companion,
+  generateCompanionPolicies,
+} from '#shared/tools/webhook/companion/generate.ts'
 import {
   generateWebhooks,
   listNeededWebhooks,
   type NeededWebhook,
-} from '#shared/webhook/generate.ts'
-import { IMAGE_POLICY_WEBHOOK } from '#shared/webhook/image-policy-webhook.ts'
-import type { CallerCredential } from '#shared/webhook/kubeconfig-user.ts'
+} from '#shared/tools/webhook/generate.ts'
+import { IMAGE_POLICY_WEBHOOK } from '#shared/tools/webhook/image-policy-webhook.ts'
+import type { CallerCredential } from '#shared/tools/webhook/kubeconfig-user.ts'
 import type {
   GeneratedWebhooks,
   WebhookNote,
   WebhookOptions,
   WebhookTarget,
-} from '#shared/webhook/types.ts'
-import { parseMinor } from '#shared/webhook/version.ts'
+} from '#shared/tools/webhook/types.ts'
+import { parseMinor } from '#shared/tools/webhook/version.ts'
 import { type CaBundle, getCaFile, readCaBundle } from './ca.ts'
 import {
   findImagePolicyWebhookConflicts,

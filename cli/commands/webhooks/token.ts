@@ -6,7 +6,7 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { readText } from '#cli/files/read.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { isUrlToken } from '#shared/webhook/url.ts'
+import { isUrlToken } from '#shared/tools/webhook/url.ts'
 
 /** Where the token of a cluster comes from. */
 export interface TokenSource {

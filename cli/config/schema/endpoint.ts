@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { findUrlErrors } from '#shared/webhook/validate.ts'
+import { findUrlErrors } from '#shared/tools/webhook/validate.ts'
 import { formatted } from './values.ts'
 
 const PATTERN = /^https:\/\/[^/?#@\s]+(\/[^?#\s]*)?$/

@@ -1,8 +1,11 @@
 import { parseReview } from '#shared/admission/review.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import type { TraceStep } from '#shared/apiserver/trace.ts'
-import type { HookReply } from '#shared/apiserver/webhook-client.ts'
-import { type AcceptedResponse, readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
+import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
+import type { HookReply } from '#shared/tools/apiserver/webhook-client.ts'
+import {
+  type AcceptedResponse,
+  readAcceptedResponse,
+} from '#shared/tools/apiserver/webhooks/accepted.ts'
 
 /** Where in the chain a call was made; `reinvoke` is the second and last round of a mutating webhook. */
 export type ChainStage = 'mutate' | 'reinvoke' | 'validate'

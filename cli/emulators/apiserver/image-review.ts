@@ -1,14 +1,4 @@
 import type { HttpsWebhookClient } from '#cli/http/webhook-client.ts'
-import {
-  type AdmissionPlugin,
-  type ChainContext,
-  forbiddenRequest,
-  type RequestAttributes,
-} from '#shared/apiserver/context.ts'
-import { listAt, objectAt, stringAt } from '#shared/apiserver/fields.ts'
-import { resourceText, StatusError } from '#shared/apiserver/status.ts'
-import type { HookReply } from '#shared/apiserver/webhook-client.ts'
-import { httpErrorText } from '#shared/apiserver/webhooks/http.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import {
   getOwn,
@@ -18,6 +8,16 @@ import {
   parseJson,
   stringifyJson,
 } from '#shared/json.ts'
+import {
+  type AdmissionPlugin,
+  type ChainContext,
+  forbiddenRequest,
+  type RequestAttributes,
+} from '#shared/tools/apiserver/context.ts'
+import { listAt, objectAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { resourceText, StatusError } from '#shared/tools/apiserver/status.ts'
+import type { HookReply } from '#shared/tools/apiserver/webhook-client.ts'
+import { httpErrorText } from '#shared/tools/apiserver/webhooks/http.ts'
 import { type MeterReading, measure } from './calls.ts'
 
 /** Settings of the emulated review plugin, named as in ImagePolicyWebhook's configuration. */

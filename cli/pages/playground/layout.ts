@@ -1,5 +1,5 @@
-import { renderMasthead } from '#shared/reports/html/page.ts'
-import { escapeHtml, html, type Markup } from '#shared/reports/html/template.ts'
+import { renderMasthead } from '#shared/tools/reports/html/page.ts'
+import { escapeHtml, html, type Markup } from '#shared/tools/reports/html/template.ts'
 import { OPTION_CHOICES, OPTION_DEFAULTS } from './engine/options.ts'
 import { EXAMPLE_GROUPS } from './examples/all.ts'
 import {

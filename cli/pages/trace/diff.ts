@@ -1,6 +1,6 @@
-import type { ObjectDiffLine } from '#shared/apiserver/display/diff.ts'
-import { counted } from '#shared/apiserver/display/numbers.ts'
-import { html, type Markup } from '#shared/reports/html/template.ts'
+import type { ObjectDiffLine } from '#shared/tools/apiserver/display/diff.ts'
+import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import { html, type Markup } from '#shared/tools/reports/html/template.ts'
 import { groupRuns } from './runs.ts'
 
 /** Lines of one diff on a page: a large Pod has a few hundred. */

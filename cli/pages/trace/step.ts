@@ -1,9 +1,9 @@
-import { diffValues } from '#shared/apiserver/display/diff.ts'
-import { numberText } from '#shared/apiserver/display/numbers.ts'
-import type { InputPlace } from '#shared/apiserver/source.ts'
-import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/apiserver/trace.ts'
-import type { HookReply } from '#shared/apiserver/webhook-client.ts'
-import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
+import { diffValues } from '#shared/tools/apiserver/display/diff.ts'
+import { numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import type { InputPlace } from '#shared/tools/apiserver/source.ts'
+import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/tools/apiserver/trace.ts'
+import type { HookReply } from '#shared/tools/apiserver/webhook-client.ts'
+import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { renderDiff } from './diff.ts'
 
 /** Renders a source location: as text in a trace, as a link to the editor in the playground. */

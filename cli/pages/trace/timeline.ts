@@ -1,7 +1,7 @@
-import { STAGE_LABELS } from '#shared/apiserver/display/labels.ts'
-import type { TraceStep } from '#shared/apiserver/trace.ts'
-import type { ChainResult } from '#shared/apiserver/types.ts'
-import { html, type Markup } from '#shared/reports/html/template.ts'
+import { STAGE_LABELS } from '#shared/tools/apiserver/display/labels.ts'
+import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
+import type { ChainResult } from '#shared/tools/apiserver/types.ts'
+import { html, type Markup } from '#shared/tools/reports/html/template.ts'
 import { groupRuns } from './runs.ts'
 import { durationText, formatCost, type PlaceView, renderStepDetails } from './step.ts'
 

@@ -2,7 +2,7 @@
 
 const FULL_NAME = /k8s\.io\/[\w/-]+\.\w+/g
 
-/** Types with a JSON form of their own, which shared/apiserver/kinds/go/ implements. */
+/** Types with a JSON form of their own, which shared/tools/apiserver/kinds/go/ implements. */
 const SELF_ENCODING =
   /\.(Quantity|IntOrString|Time|MicroTime|FieldsV1|RawExtension|JSON|JSONSchemaPropsOr\w+)$/
 

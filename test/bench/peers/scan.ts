@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import type { ScanReport } from '#shared/scan/report.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
-import { fleetManifests, fleetValidatingPolicies } from '#test/shared/scan/fleet.ts'
-import { yamlOf } from '#test/shared/scan/scanned.ts'
+import { fleetManifests, fleetValidatingPolicies } from '#test/shared/tools/scan/fleet.ts'
+import { yamlOf } from '#test/shared/tools/scan/scanned.ts'
 import { CLI } from './programs.ts'
 
 /** The load of a full run. It is small, because Kyverno takes minutes for a larger one. */

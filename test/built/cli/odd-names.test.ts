@@ -5,7 +5,7 @@ import { writeProject } from '#test/cli/commands/bundle-project.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { imagePolicy } from '#test/cli/commands/simulate/signed-project.ts'
 import { countersign } from '#test/cli/harness.ts'
-import { POD } from '#test/shared/apiserver/input/manifests.ts'
+import { POD } from '#test/shared/tools/apiserver/input/manifests.ts'
 
 const FOLDER = "my (new) prój #1 50% $x 'q' & [a]?"
 const FILE = 'team a/signed "images" `$x` \\ #2 ü.json'

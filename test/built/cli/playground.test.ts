@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
-import { manifest, yamlOf } from '#test/shared/apiserver/input/manifests.ts'
+import { manifest, yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
 
 test('the playground starts with folders, standard input and UTF-16', async () => {
   const named = (name: string) => yamlOf(manifest('v1', 'ConfigMap', name))

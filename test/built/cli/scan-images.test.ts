@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import type { ScanReport } from '#shared/scan/report.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { imagePolicy, signedProject } from '#test/cli/commands/simulate/signed-project.ts'
-import { manifest, TEMPLATE, workload } from '#test/shared/apiserver/input/manifests.ts'
-import { policy, validatingPolicy } from '#test/shared/scan/scanned.ts'
+import { manifest, TEMPLATE, workload } from '#test/shared/tools/apiserver/input/manifests.ts'
+import { policy, validatingPolicy } from '#test/shared/tools/scan/scanned.ts'
 
 const POLICY = 'policies/signed.yaml'
 

@@ -14,8 +14,8 @@ import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { sha256Digest, utf8 } from '#shared/bytes.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
-import { POD } from '#test/shared/apiserver/input/manifests.ts'
-import { policy, yamlOf } from '#test/shared/scan/scanned.ts'
+import { POD } from '#test/shared/tools/apiserver/input/manifests.ts'
+import { policy, yamlOf } from '#test/shared/tools/scan/scanned.ts'
 
 const TEXT = yamlOf(policy('never', 'false'))
 const DIGEST = await sha256Digest(utf8(TEXT))

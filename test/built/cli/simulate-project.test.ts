@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { createRecordingFetch } from '#cli/commands/test/record.ts'
 import { scratch } from '#test/cli/commands/simulate/scratch.ts'
 import { imagePolicy, signedProject, TOKEN } from '#test/cli/commands/simulate/signed-project.ts'
-import { manifest, POD } from '#test/shared/apiserver/input/manifests.ts'
+import { manifest, POD } from '#test/shared/tools/apiserver/input/manifests.ts'
 
 describe("a project's functions", () => {
   test('answer right after init', async () => {

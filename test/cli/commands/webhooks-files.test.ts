@@ -4,8 +4,8 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { readCaBundle } from '#cli/commands/webhooks/ca.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
-import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
-import { POD_RULE, policyDocument } from '#test/shared/webhook/policies.ts'
+import { validateWebhookConfiguration } from '#shared/tools/webhook/validate.ts'
+import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import {
   CONFIG,
   config,

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { afterEach, beforeEach } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import type { Io } from '#cli/common/io.ts'
-import { policyDocument } from '#test/shared/webhook/policies.ts'
+import { policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { countersign } from '../harness.ts'
 
 export const TOKEN = 'abcdefghijklmnopqrstuvwxyz234567'

@@ -7,13 +7,13 @@ import type { Io } from '#cli/common/io.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { admitted } from '#shared/admission/response.ts'
 import type { Engine } from '#shared/engine/types.ts'
-import type { WebhookConfiguration } from '#shared/webhook/types.ts'
-import { validateWebhookConfiguration } from '#shared/webhook/validate.ts'
+import type { WebhookConfiguration } from '#shared/tools/webhook/types.ts'
+import { validateWebhookConfiguration } from '#shared/tools/webhook/validate.ts'
 import { parseYaml } from '#shared/yaml.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { review } from '#test/fakes/review.ts'
-import { policyDocument } from '#test/shared/webhook/policies.ts'
+import { policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import {
   CONFIG,
   config,

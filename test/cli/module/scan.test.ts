@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { fix, type ManifestInput, render, type ScanOptions, scan } from '#cli/module/countersign.ts'
-import { REPORT_FORMATS } from '#shared/scan/reports/formats.ts'
-import { policy } from '#test/shared/scan/scanned.ts'
+import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
+import { policy } from '#test/shared/tools/scan/scanned.ts'
 
 const MAP = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' }, immutable: false }
 const TEXT = 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\nimmutable: false\n'

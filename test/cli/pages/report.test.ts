@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest'
 import { renderTracePage } from '#cli/commands/playground/page.ts'
-import { labels, MAP, playScenario, resourceOf } from '#test/shared/apiserver/scenarios/scenario.ts'
+import {
+  labels,
+  MAP,
+  playScenario,
+  resourceOf,
+} from '#test/shared/tools/apiserver/scenarios/scenario.ts'
 
 test.each([
   ['the request that a webhook changed', [{}, labels('a')], 1],

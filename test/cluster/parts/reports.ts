@@ -1,6 +1,6 @@
 import { vi } from 'vitest'
 import { REPORT_APIS, type ReportApi } from '#shared/events/policy-report.ts'
-import type { RbacRule } from '#shared/fleet/reports/rights.ts'
+import type { RbacRule } from '#shared/tools/fleet/reports/rights.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 const text = { type: 'string' }

@@ -2,11 +2,11 @@ import { createServer } from 'node:https'
 import { vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
-import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
-import { stringAt } from '#shared/apiserver/fields.ts'
-import type { ChainRequest } from '#shared/apiserver/types.ts'
-import type { HookCall, WebhookClient } from '#shared/apiserver/webhook-client.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
+import { stringAt } from '#shared/tools/apiserver/fields.ts'
+import type { ChainRequest } from '#shared/tools/apiserver/types.ts'
+import type { HookCall, WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import {
   appliesLabel,
   boundPolicy,
@@ -15,7 +15,7 @@ import {
   resourceOf,
   type Scenario,
   staged,
-} from '#test/shared/apiserver/scenarios/scenario.ts'
+} from '#test/shared/tools/apiserver/scenarios/scenario.ts'
 import { MUTATING_POLICY_FLAGS, startApiServer } from './control-plane.ts'
 import { startNeighbours } from './neighbours.ts'
 import type { Workspace } from './workspace.ts'

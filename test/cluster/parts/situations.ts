@@ -1,13 +1,19 @@
 import { expect } from 'vitest'
-import { getName, listAt, objectAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
-import type { ServerStatus } from '#shared/apiserver/status.ts'
 import type { JsonObject } from '#shared/json.ts'
+import {
+  getName,
+  listAt,
+  objectAt,
+  stringAt,
+  withMetadata,
+} from '#shared/tools/apiserver/fields.ts'
+import type { ServerStatus } from '#shared/tools/apiserver/status.ts'
 import {
   manifest,
   playSituation,
   resourceOf,
   type Situation,
-} from '#test/shared/apiserver/examples.ts'
+} from '#test/shared/tools/apiserver/examples.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 const PATCH_TYPES = {

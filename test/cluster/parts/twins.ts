@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createScriptedClient } from '#shared/apiserver/answers/scripted.ts'
-import { getName, withMetadata } from '#shared/apiserver/fields.ts'
-import { loadChain } from '#shared/apiserver/server/load.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
-import { ADMIN, type Edits, edited } from '#test/shared/apiserver/kinds/objects/samples.ts'
+import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
+import { getName, withMetadata } from '#shared/tools/apiserver/fields.ts'
+import { loadChain } from '#shared/tools/apiserver/server/load.ts'
+import { ADMIN, type Edits, edited } from '#test/shared/tools/apiserver/kinds/objects/samples.ts'
 import type { Send } from './api.ts'
 
 interface ObjectAnswer {

@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { parseAllDocuments } from 'yaml'
-import { parseGroupVersion } from '#shared/apiserver/api-version.ts'
-import { stringAt } from '#shared/apiserver/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { scanFiles } from '#shared/scan/judge/scan.ts'
-import { API_SERVER } from '#shared/scan/report.ts'
-import { about, policy } from '#test/shared/scan/scanned.ts'
+import { parseGroupVersion } from '#shared/tools/apiserver/api-version.ts'
+import { stringAt } from '#shared/tools/apiserver/fields.ts'
+import { scanFiles } from '#shared/tools/scan/judge/scan.ts'
+import { API_SERVER } from '#shared/tools/scan/report.ts'
+import { about, policy } from '#test/shared/tools/scan/scanned.ts'
 
 function readFolder(name: string): { file: string; object: JsonObject }[] {
   const folder = new URL(name, import.meta.url)

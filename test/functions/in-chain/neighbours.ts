@@ -1,9 +1,9 @@
 import { catchAll, type OtherWebhook, toReply } from '#cli/emulators/apiserver/server.ts'
-import { type ScriptedAnswer, scriptedReply } from '#shared/apiserver/answers/scripted.ts'
-import { objectsAt, stringAt, withMetadata } from '#shared/apiserver/fields.ts'
-import type { HookCall, HookReply } from '#shared/apiserver/webhook-client.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '#shared/seal/annotation.ts'
+import { type ScriptedAnswer, scriptedReply } from '#shared/tools/apiserver/answers/scripted.ts'
+import { objectsAt, stringAt, withMetadata } from '#shared/tools/apiserver/fields.ts'
+import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 import type { Random } from '#test/generator/random.ts'
 import { KINDS, podSpecOf, withContainer, withFieldsAt } from './objects.ts'
 

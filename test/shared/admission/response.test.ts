@@ -8,8 +8,8 @@ import {
   toReview,
 } from '#shared/admission/response.ts'
 import type { Decision } from '#shared/admission/types.ts'
-import { readAcceptedResponse } from '#shared/apiserver/webhooks/accepted.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
+import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 
 const UID = '6e2b3f0a-0c7e-4a0f-8a5e-1f5f6b6f7a10'
 

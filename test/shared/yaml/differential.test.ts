@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert'
 import { expect, test } from 'vitest'
-import { readObjects } from '#shared/apiserver/input/objects.ts'
 import { parseJson } from '#shared/json.ts'
+import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import { readCommonYaml } from '#shared/yaml/common.ts'
 import { parseJsonNodes } from '#shared/yaml/json-text.ts'
 import { readUncommonYaml } from '#shared/yaml/uncommon.ts'

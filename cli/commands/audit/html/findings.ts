@@ -1,13 +1,13 @@
-import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
+import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
 import {
   type AuditFindingType,
   type AuditReport,
   findPolicy,
   type RunningImage,
-} from '#shared/fleet/audit/report.ts'
-import type { RowStatus } from '#shared/reports/html/drill-down/page.ts'
-import type { WorkloadFinding } from '#shared/reports/html/drill-down/workloads.ts'
+} from '#shared/tools/fleet/audit/report.ts'
+import type { RowStatus } from '#shared/tools/reports/html/drill-down/page.ts'
+import type { WorkloadFinding } from '#shared/tools/reports/html/drill-down/workloads.ts'
 
 /** The most Pods named for one finding, so that their names fit one line of a report. */
 const MAX_NAMED_PODS = 25

@@ -1,25 +1,25 @@
 import { packageVersion } from '#cli/common/package.ts'
-import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
+import { printable } from '#shared/text.ts'
+import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
 import {
   type AuditReport,
   type ClusterAudit,
   describeUnlisted,
-} from '#shared/fleet/audit/report.ts'
-import { grouped } from '#shared/grouped.ts'
+} from '#shared/tools/fleet/audit/report.ts'
+import { grouped } from '#shared/tools/grouped.ts'
 import {
   renderFindingsPage,
   type WorkloadFinding,
-} from '#shared/reports/html/drill-down/workloads.ts'
-import { renderMasthead, renderTime } from '#shared/reports/html/page.ts'
+} from '#shared/tools/reports/html/drill-down/workloads.ts'
+import { renderMasthead, renderTime } from '#shared/tools/reports/html/page.ts'
 import {
   renderCard,
   renderChips,
   renderFigure,
   renderTable,
   renderTiles,
-} from '#shared/reports/html/summary.ts'
-import { html, type Markup, renderList } from '#shared/reports/html/template.ts'
-import { printable } from '#shared/text.ts'
+} from '#shared/tools/reports/html/summary.ts'
+import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { KINDS, listFindings } from './findings.ts'
 
 type Findings = readonly WorkloadFinding[]

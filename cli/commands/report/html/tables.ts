@@ -1,6 +1,11 @@
-import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
-import { renderCard, renderChips, renderFigure, renderTable } from '#shared/reports/html/summary.ts'
-import { html, type Markup } from '#shared/reports/html/template.ts'
+import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import {
+  renderCard,
+  renderChips,
+  renderFigure,
+  renderTable,
+} from '#shared/tools/reports/html/summary.ts'
+import { html, type Markup } from '#shared/tools/reports/html/template.ts'
 import { OUTCOMES, type OutcomeCounts, type Rows, sumCounts } from './counts.ts'
 import { formatPercent, LABELS, shorten } from './parts.ts'
 import type { Tally } from './tally.ts'

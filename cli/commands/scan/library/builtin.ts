@@ -1,4 +1,4 @@
-import type { ScanFile } from '#shared/scan/input.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { findLibrary } from '../../library/libraries.ts'
 import { renderLibrary, SCAN_SETTINGS } from '../../library/manifests.ts'
 import { BUILTIN_PREFIX } from './source.ts'

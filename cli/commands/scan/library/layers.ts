@@ -4,7 +4,7 @@ import { unpackTar } from 'modern-tar'
 import { badInput } from '#cli/common/errors.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
-import type { ScanFile } from '#shared/scan/input.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { isLibraryFile, type LibraryContents, TOO_LARGE, toLibraryFile } from './source.ts'
 
 const TITLE = 'org.opencontainers.image.title'

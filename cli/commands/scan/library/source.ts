@@ -3,7 +3,7 @@ import { badInput } from '#cli/common/errors.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
-import type { ScanFile } from '#shared/scan/input.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
 
 export const TOO_LARGE = `a library has at most ${MAX_LIBRARY_BYTES / MIB} MiB`
 

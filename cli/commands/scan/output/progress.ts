@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { counted, numberText } from '#shared/apiserver/display/numbers.ts'
-import type { ScanPorts } from '#shared/scan/ports.ts'
+import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import type { ScanPorts } from '#shared/tools/scan/ports.ts'
 
 /** How often a busy scan yields so that signals are handled, in milliseconds. */
 const TICK_MS = 100

@@ -1,5 +1,5 @@
 import type { DiskWatch } from '#cli/common/watch.ts'
-import type { ScanNotice } from '#shared/scan/report.ts'
+import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { ScanJob } from '../job.ts'
 import type { SourceFile, SourceGatherer } from '../sources/gather.ts'
 import { FLUX_GROUP } from '../sources/kustomizations.ts'

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
-import type { RenderSource } from '#shared/scan/report.ts'
+import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { Exclusions } from './exclusions.ts'
 import {
   type DiskPath,

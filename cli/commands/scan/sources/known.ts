@@ -1,7 +1,7 @@
 import path from 'node:path'
-import { parseGroupVersion } from '#shared/apiserver/api-version.ts'
 import { editDistance } from '#shared/edit-distance.ts'
-import { isCustomGroup } from '#shared/scan/cluster/kinds.ts'
+import { parseGroupVersion } from '#shared/tools/apiserver/api-version.ts'
+import { isCustomGroup } from '#shared/tools/scan/cluster/kinds.ts'
 import { type Outline, outlineDocuments } from './outline.ts'
 
 const named = (...stems: string[]) => new RegExp(`(^|/)(${stems.join('|')})\\.(ya?ml|json)$`)

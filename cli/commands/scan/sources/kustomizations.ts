@@ -1,7 +1,7 @@
 import { lstatSync } from 'node:fs'
 import path from 'node:path'
-import { stringAt } from '#shared/apiserver/fields.ts'
-import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
+import { stringAt } from '#shared/tools/apiserver/fields.ts'
+import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { type DiskPath, isWithin, statIfThere, toDiskPath } from './paths.ts'
 
 /** The names that kustomize looks for. */

@@ -1,6 +1,6 @@
 import { fileReason } from '#cli/files/file-reason.ts'
-import type { InputError } from '#shared/apiserver/source.ts'
-import type { ScanNotice } from '#shared/scan/report.ts'
+import type { InputError } from '#shared/tools/apiserver/source.ts'
+import type { ScanNotice } from '#shared/tools/scan/report.ts'
 
 /** How many skipped paths a notice lists per reason. `--verbose` lists all. */
 const MAX_NAMED_PATHS = 3

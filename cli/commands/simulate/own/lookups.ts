@@ -1,11 +1,11 @@
-import { formatApiVersion } from '#shared/apiserver/api-version.ts'
-import type { ServedResource } from '#shared/apiserver/catalog.ts'
-import type { ClusterState } from '#shared/apiserver/context.ts'
-import { fieldAt } from '#shared/apiserver/fields.ts'
-import { getInVersion } from '#shared/apiserver/input/target.ts'
-import { bareNamespace, SYSTEM_NAMESPACES } from '#shared/apiserver/server/cluster.ts'
-import { resourceText } from '#shared/apiserver/status.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
+import { formatApiVersion } from '#shared/tools/apiserver/api-version.ts'
+import type { ServedResource } from '#shared/tools/apiserver/catalog.ts'
+import type { ClusterState } from '#shared/tools/apiserver/context.ts'
+import { fieldAt } from '#shared/tools/apiserver/fields.ts'
+import { getInVersion } from '#shared/tools/apiserver/input/target.ts'
+import { bareNamespace, SYSTEM_NAMESPACES } from '#shared/tools/apiserver/server/cluster.ts'
+import { resourceText } from '#shared/tools/apiserver/status.ts'
 import type { SimulateSession } from '../options.ts'
 
 const ROUTE =

@@ -1,12 +1,12 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { TextFile } from '#cli/files/read.ts'
-import { getIdentity } from '#shared/apiserver/input/cluster.ts'
-import { compileImagePolicies } from '#shared/apiserver/input/image-policies.ts'
-import { isImagePolicy, readObjects } from '#shared/apiserver/input/objects.ts'
-import type { InputObject } from '#shared/apiserver/source.ts'
-import type { Simulation } from '#shared/apiserver/types.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { type CompiledPolicy, isImagePolicy as checksImages } from '#shared/policy/types.ts'
+import { getIdentity } from '#shared/tools/apiserver/input/cluster.ts'
+import { compileImagePolicies } from '#shared/tools/apiserver/input/image-policies.ts'
+import { isImagePolicy, readObjects } from '#shared/tools/apiserver/input/objects.ts'
+import type { InputObject } from '#shared/tools/apiserver/source.ts'
+import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { GivenObjects } from '../files.ts'
 
 /** Throws `CONFIG_INVALID` if nothing is left to submit. */

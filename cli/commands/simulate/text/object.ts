@@ -1,7 +1,7 @@
-import { diffObjects, type ObjectDiffLine } from '#shared/apiserver/display/diff.ts'
-import type { Simulation } from '#shared/apiserver/types.ts'
-import { cut } from '#shared/reports/terminal/layout.ts'
-import type { Printer } from '#shared/reports/terminal/printer.ts'
+import { diffObjects, type ObjectDiffLine } from '#shared/tools/apiserver/display/diff.ts'
+import type { Simulation } from '#shared/tools/apiserver/types.ts'
+import { cut } from '#shared/tools/reports/terminal/layout.ts'
+import type { Printer } from '#shared/tools/reports/terminal/printer.ts'
 
 const MAX_LINES = 120
 const STYLES = { ' ': 'dim', '+': 'green', '-': 'red' } as const

@@ -1,8 +1,8 @@
-import { counted } from '#shared/apiserver/display/numbers.ts'
-import type { TraceStep } from '#shared/apiserver/trace.ts'
-import type { Simulation } from '#shared/apiserver/types.ts'
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '#shared/limits/api-server.ts'
-import type { Printer } from '#shared/reports/terminal/printer.ts'
+import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
+import type { Simulation } from '#shared/tools/apiserver/types.ts'
+import type { Printer } from '#shared/tools/reports/terminal/printer.ts'
 import { parseServiceUrl } from '../hooks.ts'
 import { formatPlace } from './trace.ts'
 

@@ -1,18 +1,18 @@
 import { groupRuns } from '#cli/pages/trace/runs.ts'
 import { durationText } from '#cli/pages/trace/step.ts'
-import { STAGE_LABELS } from '#shared/apiserver/display/labels.ts'
-import type { InputPlace } from '#shared/apiserver/source.ts'
+import { stringifyJson } from '#shared/json.ts'
+import { printable } from '#shared/text.ts'
+import { STAGE_LABELS } from '#shared/tools/apiserver/display/labels.ts'
+import type { InputPlace } from '#shared/tools/apiserver/source.ts'
 import type {
   ExpressionTrace,
   ObjectChange,
   StepOutcome,
   TraceStep,
-} from '#shared/apiserver/trace.ts'
-import type { ChainResult } from '#shared/apiserver/types.ts'
-import { stringifyJson } from '#shared/json.ts'
-import { cut } from '#shared/reports/terminal/layout.ts'
-import type { Printer, Style } from '#shared/reports/terminal/printer.ts'
-import { printable } from '#shared/text.ts'
+} from '#shared/tools/apiserver/trace.ts'
+import type { ChainResult } from '#shared/tools/apiserver/types.ts'
+import { cut } from '#shared/tools/reports/terminal/layout.ts'
+import type { Printer, Style } from '#shared/tools/reports/terminal/printer.ts'
 
 const STYLES: Readonly<Record<StepOutcome, Style>> = {
   skipped: 'dim',

@@ -1,12 +1,12 @@
-import { readInputDocuments } from '#shared/apiserver/input/documents.ts'
-import type { SimulationInput } from '#shared/apiserver/input/options.ts'
-import { userNamed } from '#shared/apiserver/input/user.ts'
-import { TYPES_MINOR } from '#shared/apiserver/kinds/load.ts'
-import type { InputError } from '#shared/apiserver/source.ts'
 import { NEWEST_MINOR, OLDEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import { parseDuration } from '#shared/cel/library/time.ts'
 import { Duration } from '#shared/cel/values.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
+import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
+import { userNamed } from '#shared/tools/apiserver/input/user.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import type { InputError } from '#shared/tools/apiserver/source.ts'
 import type { PlaygroundField, PlaygroundState, RequestOptionName } from '../state.ts'
 
 const OPERATIONS = ['CREATE', 'UPDATE', 'DELETE', 'CONNECT'] as const

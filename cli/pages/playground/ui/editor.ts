@@ -12,7 +12,7 @@ import {
   placeholder,
 } from '@codemirror/view'
 import { classHighlighter } from '@lezer/highlight'
-import type { InputPlace } from '#shared/apiserver/source.ts'
+import type { InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { PlaygroundFinding } from '../outcome.ts'
 
 /** An editor or a form field. */

@@ -1,4 +1,4 @@
-import type { InputPlace } from '#shared/apiserver/source.ts'
+import type { InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { PlaygroundFinding } from '../outcome.ts'
 import {
   FIELDS,

@@ -2,11 +2,11 @@ import { existsSync, symlinkSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import picocolors from 'picocolors'
 import { describe, expect, test, vi } from 'vitest'
-import { REPORT_FORMATS } from '#shared/scan/reports/formats.ts'
+import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
 import { folderWith } from '#test/cli/commands/scan/folder.ts'
 import { bad, good, POLICY } from '#test/cli/commands/scan/samples.ts'
-import { deployment } from '#test/shared/scan/objects.ts'
-import { policy, yamlOf } from '#test/shared/scan/scanned.ts'
+import { deployment } from '#test/shared/tools/scan/objects.ts'
+import { policy, yamlOf } from '#test/shared/tools/scan/scanned.ts'
 
 describe('reports', () => {
   test('all are written at once, without colour, and are no input of the next scan', async () => {

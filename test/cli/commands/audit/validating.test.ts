@@ -7,7 +7,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
-import type { AuditReport } from '#shared/fleet/audit/report.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { status } from '#test/fakes/report-api.ts'
 import {

@@ -1,7 +1,7 @@
 import { symlinkSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
-import type { ScanReport } from '#shared/scan/report.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { chartIn, chartYaml, dependsOn, packed } from './charts.ts'
 import { folderWith } from './folder.ts'

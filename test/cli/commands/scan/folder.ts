@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { onTestFinished } from 'vitest'
 import type { Io } from '#cli/common/io.ts'
-import type { ScanReport } from '#shared/scan/report.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { POLICY } from './samples.ts'
 

@@ -1,5 +1,5 @@
-import type { ScanReport } from '#shared/scan/report.ts'
-import { formatPlace } from '#shared/scan/reports/common/format.ts'
+import type { ScanReport } from '#shared/tools/scan/report.ts'
+import { formatPlace } from '#shared/tools/scan/reports/common/format.ts'
 import type { Files } from '../simulate/scratch.ts'
 import { folderWith } from './folder.ts'
 

@@ -6,7 +6,7 @@ import {
   POD,
   webhooks,
   yamlOf,
-} from '#test/shared/apiserver/input/manifests.ts'
+} from '#test/shared/tools/apiserver/input/manifests.ts'
 import { type Files, scratch } from './scratch.ts'
 
 const INJECTOR = { name: 'inject.example.com' }

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { onTestFinished } from 'vitest'
 import type { Io } from '#cli/common/io.ts'
 import { countersign } from '#test/cli/harness.ts'
-import { yamlOf } from '#test/shared/apiserver/input/manifests.ts'
+import { yamlOf } from '#test/shared/tools/apiserver/input/manifests.ts'
 
 export type Files = Record<string, string | Uint8Array | object[]>
 

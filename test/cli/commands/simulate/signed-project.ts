@@ -6,7 +6,7 @@ import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
-import { manifest, POD } from '#test/shared/apiserver/input/manifests.ts'
+import { manifest, POD } from '#test/shared/tools/apiserver/input/manifests.ts'
 import { scratch } from './scratch.ts'
 
 export const TOKEN = 'abcd'.repeat(8)

@@ -1,6 +1,6 @@
-import { fieldAt, stringAt } from '#shared/apiserver/fields.ts'
-import type { ScanFile } from '#shared/scan/input.ts'
-import { readManifests } from '#shared/scan/read/manifests.ts'
+import { fieldAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
+import { readManifests } from '#shared/tools/scan/read/manifests.ts'
 import { toPathFromTop } from '../../sources/repository.ts'
 
 const KINDS: ReadonlySet<string> = new Set(['Application'])

@@ -1,6 +1,6 @@
 import path from 'node:path'
-import { fieldAt, stringAt } from '#shared/apiserver/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { fieldAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { findKustomizationFiles } from '../../sources/kustomizations.ts'
 import { withSlashes } from '../../sources/paths.ts'
 import {

@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { canonicalJson } from '#shared/json.ts'
-import type { RenderSource } from '#shared/scan/report.ts'
+import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
 import { findKustomizationFiles } from '../../sources/kustomizations.ts'
 import {

@@ -1,0 +1,37 @@
+import { stringifyJson } from '../../../json.ts'
+import { loadPolicies } from '../../../policy/compile/load.ts'
+import type { LoadOptions } from '../../../policy/document/options.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
+import { getName, stringAt } from '../fields.ts'
+import type { InputError, InputObject } from '../source.ts'
+
+export function isException({ object }: InputObject): boolean {
+  return object.kind === 'PolicyException'
+}
+
+/** How a config names a policy or an exception: `name` or `namespace/name`. */
+export function imagePolicyKey({ object }: InputObject, namespace = 'default'): string {
+  if (object.kind === 'ImageValidatingPolicy' || object.kind === 'ValidatingPolicy')
+    return getName(object)
+  return `${stringAt(object, 'metadata', 'namespace') || namespace}/${getName(object)}`
+}
+
+/** Compiles image policies and exceptions that are read already. Those with errors are left out. */
+export async function compileImagePolicies(
+  inputs: readonly InputObject[],
+  options: LoadOptions,
+): Promise<{ policies: CompiledPolicy[]; errors: InputError[] }> {
+  const byName = new Map(inputs.map((input, index) => [`document ${index + 1}`, input]))
+  const files = [...byName].map(([name, { object }]) => ({ name, text: stringifyJson(object) }))
+  const { policies, errors } = await loadPolicies(files, options)
+  return {
+    policies: policies.map((policy) => {
+      const place = byName.get(policy.source.replace(/:\d+$/, ''))?.locate?.('')
+      return { ...policy, source: place === undefined ? '' : `${place.file}:${place.line}` }
+    }),
+    errors: errors.map(({ file, path, message }) => ({
+      message: path === '' ? message : `${path}: ${message}`,
+      place: byName.get(file)?.locate?.(path),
+    })),
+  }
+}

@@ -1,0 +1,98 @@
+import { isJsonObject, type JsonObject } from '../../../json.ts'
+import { MAX_ERRORS } from '../../../limits/review.ts'
+import { splitDocuments } from '../../../yaml/split.ts'
+import { UNRENDERED_TEMPLATE } from '../../../yaml/survey.ts'
+import { stringAt } from '../fields.ts'
+import type { InputError } from '../source.ts'
+import { readPart, type WrittenValue } from './documents.ts'
+import { isList, type OpenList, openParsedList, openUnparsedList } from './lists.ts'
+
+export interface WrittenObject extends WrittenValue {
+  value: JsonObject
+  /** Other values whose comments apply to it: its List, or the text above the first `---`. */
+  around: readonly WrittenValue[]
+}
+
+type Reading = Generator<WrittenObject | InputError>
+
+/** The objects and errors of a YAML or JSON text, one at a time, with Lists expanded. Never throws. */
+export function* eachObject(file: string, text: string): Reading {
+  let errors = 0
+  let isTemplate = false
+  for (const each of readFile(file, text, () => true)) {
+    if ('message' in each) {
+      if (++errors === MAX_ERRORS) {
+        yield { message: 'too many errors: the rest of the file is not read', place: each.place }
+        return
+      }
+      // Other errors in a template may disappear once it is rendered.
+      if (isTemplate) continue
+      isTemplate = each.message === UNRENDERED_TEMPLATE
+    }
+    yield each
+  }
+}
+
+/** Like `eachObject`, without the errors. It parses only what could be of these kinds. */
+export function* eachObjectOfKinds(
+  file: string,
+  text: string,
+  kinds: ReadonlySet<string>,
+): Generator<WrittenObject> {
+  const spelling = getSpelling(kinds)
+  if (!spelling.test(text)) return
+  let errors = 0
+  for (const each of readFile(file, text, (part) => spelling.test(part))) {
+    if ('message' in each) {
+      if (++errors === MAX_ERRORS) return
+    } else if (kinds.has(stringAt(each.value, 'kind'))) yield each
+  }
+}
+
+/** A kind appears literally in the text, unless an escape or a tag like `!!binary` encodes it. */
+function getSpelling(kinds: ReadonlySet<string>): RegExp {
+  const words = [...kinds].map((kind) => (/^[\w-]+$/.test(kind) ? `${kind}(?:List)*(?!\\w)` : ''))
+  return new RegExp([...words, /\\(?:[xU\r\n]|u00)|![!<]/.source].join('|'))
+}
+
+function* readFile(file: string, text: string, isRelevant: (text: string) => boolean): Reading {
+  let heading: WrittenValue[] = []
+  for (const part of splitDocuments(text)) {
+    const around = heading
+    heading = []
+    const mayBeHeading = part.line === 1 && part.column === 1 && !/^ *[^\s#]/m.test(part.text)
+    if (!mayBeHeading && !isRelevant(part.text)) continue
+    const read = openUnparsedList(file, part, isRelevant) ?? readPart(file, part)
+    if (Array.isArray(read)) yield* read
+    else if ('items' in read) yield* readList(file, read, around)
+    else if (isList(read.value)) yield* readList(file, openParsedList(read), around)
+    else if (read.value !== null) yield asObject(file, read, around)
+    else if (mayBeHeading) heading = [read]
+  }
+}
+
+function* readList(file: string, list: OpenList, outer: readonly WrittenValue[]): Reading {
+  const around = [...outer, ...list.envelope]
+  for (const item of list.items) {
+    if ('message' in item) yield item
+    else if (isList(item.value)) yield* readList(file, openParsedList(item), around)
+    else yield asObject(file, item, around)
+  }
+}
+
+function asObject(
+  file: string,
+  { value, source, getRoot, comments }: WrittenValue,
+  around: readonly WrittenValue[],
+): WrittenObject | InputError {
+  const missing = ['apiVersion', 'kind'].filter((field) => stringAt(value, field) === '')
+  if (!isJsonObject(value) || missing.length > 0) {
+    const message = `not a Kubernetes object: ${missing.join(' and ')} not set`
+    return { message, place: { file, ...source.placeOf(getRoot(), []) } }
+  }
+  if (!Object.hasOwn(value, 'items')) return { value, source, getRoot, comments, around }
+  return {
+    message: 'kubectl takes any object with "items" for a List, and would not send this one',
+    place: { file, ...source.placeOf(getRoot(), ['items'], 'key') },
+  }
+}

@@ -1,0 +1,76 @@
+import { applyPatch } from '../../../admission/patch.ts'
+import { AdmissionError } from '../../../errors.ts'
+import { goJson, isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
+import { stringAt } from '../fields.ts'
+import { serverSideApply } from '../merge/apply.ts'
+import { mergePatch } from '../merge/merge-patch.ts'
+import { strategicMerge } from '../merge/strategic.ts'
+import { badRequest, invalid, StatusError } from '../status.ts'
+import type { RequestPatch } from '../types.ts'
+import { cannotUnmarshal } from '../webhooks/go-json.ts'
+import { checkBodySize, decodeWritten, entityTooLarge } from './body.ts'
+import type { RoutedRequest } from './route.ts'
+
+/** Operations in a client's JSON patch: the API server's own bound. */
+const MAX_CLIENT_PATCH_OPERATIONS = 10_000
+
+/** The object that a client's patch asks for, decoded. `live` is null where an apply creates it. */
+export function readPatched(
+  live: JsonObject | null,
+  patch: RequestPatch,
+  routed: RoutedRequest,
+): JsonObject {
+  routed.run.begin('request', 'patch')
+  checkBodySize(patch.body)
+  const patched = merged(live, patch, routed)
+  return decodeWritten(patched, routed, (detail) => {
+    const value = JSON.stringify(goJson(patched))
+    const nothing = { group: '', version: '', kind: '' }
+    return invalid(nothing, '', [{ path: 'patch', type: 'Invalid value', value, detail }])
+  })
+}
+
+function merged(live: JsonObject | null, { type, body }: RequestPatch, routed: RoutedRequest) {
+  const { kind, subresource } = routed.resource
+  if (type === 'json') return jsonPatched(live ?? {}, body, routed)
+  if (!isJsonObject(body)) {
+    throw badRequest(`error decoding patch: ${cannotUnmarshal(body, 'map[string]interface {}')}`)
+  }
+  if (type === 'apply' || live === null) {
+    const { options } = routed.request
+    const manager = stringAt(options, 'fieldManager') || 'kubectl'
+    return serverSideApply(live, body, kind, {
+      manager,
+      force: options?.force === true,
+      subresource,
+    })
+  }
+  if (type === 'merge') return mergePatch(live, body)
+  if (!routed.parent.kind.custom) return strategicMerge(live, body, kind.schema)
+  throw new StatusError({
+    code: 415,
+    reason: 'UnsupportedMediaType',
+    message:
+      'the body of the request was in an unknown format - accepted media types include: application/json-patch+json, application/merge-patch+json, application/apply-patch+yaml',
+  })
+}
+
+function jsonPatched(live: JsonObject, body: JsonValue, { run }: RoutedRequest): JsonObject {
+  if (!Array.isArray(body) || !body.every(isJsonObject)) {
+    throw badRequest(`error decoding patch: ${cannotUnmarshal(body, '[]handlers.jsonPatchOp')}`)
+  }
+  if (body.length > MAX_CLIENT_PATCH_OPERATIONS) {
+    throw entityTooLarge(
+      `The allowed maximum operations in a JSON patch is ${MAX_CLIENT_PATCH_OPERATIONS}, got ${body.length}`,
+    )
+  }
+  try {
+    return applyPatch(live, body)
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    // The API server does not report the cause.
+    run.end({ outcome: 'denied', reason: thrown.message })
+    const message = 'the server rejected our request due to an error in our request'
+    throw new StatusError({ code: 422, reason: 'Invalid', message })
+  }
+}

@@ -1,0 +1,127 @@
+import type { AdmissionRequest } from '../../../admission/types.ts'
+import { Cache } from '../../../cache.ts'
+import type { ClusterClient, ClusterSession, JsonRecord } from '../../../cluster/types.ts'
+import { AdmissionError } from '../../../errors.ts'
+import { getObject, getString } from '../../../json/fields.ts'
+import { type JsonObject, stringifyJson } from '../../../json.ts'
+import { labelsIn, matchesNamespace } from '../../../policy/selector.ts'
+import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '../../webhook/selectors.ts'
+import { toCreateRequest } from './pod.ts'
+import type { AuditedCluster } from './policies.ts'
+import type { PodFinding } from './report.ts'
+import type { ObjectSource } from './resources.ts'
+
+/** Lists that the objects of one audit share: those of the whole cluster, and of a few namespaces. */
+const MAX_SHARED_LISTS = 16
+
+/** Why Pods are not judged. */
+export type Exclusion = Pick<PodFinding, 'type' | 'message' | 'isBreakGlass'>
+
+export const OBJECT_EXCLUDED_BY_LABELS: Exclusion = {
+  type: 'not-covered',
+  message: 'webhooks.objectSelector of the config leaves the object out',
+}
+
+export const EXCLUDED_BY_LABELS: Exclusion = {
+  type: 'not-covered',
+  message: 'webhooks.objectSelector of the config leaves the Pod out',
+}
+
+/** The namespaces of a cluster, as they were listed. */
+export class Namespaces {
+  readonly #objects: ReadonlyMap<string, JsonObject>
+  readonly #isDump: boolean
+
+  private constructor(objects: ReadonlyMap<string, JsonObject>, isDump: boolean) {
+    this.#objects = objects
+    this.#isDump = isDump
+  }
+
+  static async list(source: ObjectSource): Promise<Namespaces> {
+    const entries = await source.list('Namespace', (object) => {
+      const name = getString(getObject(object, 'metadata'), 'name')
+      return [name, { apiVersion: 'v1', kind: 'Namespace', ...object }] as const
+    })
+    return new Namespaces(new Map(entries), source.isDump)
+  }
+
+  /** Why the webhooks are not called for a namespace. One that a dump lacks has no break-glass label. */
+  findExclusion(name: string, { webhooks }: AuditedCluster): Exclusion | undefined {
+    const type = 'not-covered'
+    const isSafe = webhooks?.safeSelectors !== false
+    if (isSafe && UNVERIFIED_NAMESPACES.includes(name))
+      return { type, message: `the webhooks leave namespace ${name} out` }
+    const object = this.#objects.get(name)
+    const labels = object && labelsIn(object)
+    const isSelected = matchesNamespace(webhooks?.namespaceSelector, toRequestIn(name), labels)
+    if (isSelected === false)
+      return {
+        type,
+        message: `webhooks.namespaceSelector of the config leaves namespace ${name} out`,
+      }
+    if (isSafe && labels !== undefined && Object.hasOwn(labels, BREAK_GLASS_LABEL)) {
+      const message = `namespace ${name} has the label ${BREAK_GLASS_LABEL}, so nothing in it is verified`
+      return { type, message, isBreakGlass: true }
+    }
+    if (isSelected) return undefined
+    const message = `webhooks.namespaceSelector needs the labels of namespace ${name}: ${this.#whyMissing()}`
+    return { type: 'unknown', message }
+  }
+
+  /** A client for policies. It has these namespaces, and reads anything else through `api`. */
+  toClient(api: ClusterClient | undefined): ClusterClient {
+    const namespace: ClusterSession['namespace'] = async (name) =>
+      this.#objects.get(name) ?? refuse(this.#whyMissing())
+    const share = shareLists()
+    return {
+      session: (context) => {
+        const open = () =>
+          (this.#isDump ? undefined : api)?.session(context) ??
+          refuse(
+            this.#isDump
+              ? 'the policy reads from the cluster: audit the cluster, not a dump'
+              : 'the policy reads from the cluster: set api for the cluster in the config',
+          )
+        return {
+          namespace,
+          get: async (...call) => open().get(...call),
+          list: (...call) =>
+            share(stringifyJson([{ ...call[0] }, call[1]]), async () => open().list(...call)),
+          resourceOf: async (...call) => open().resourceOf(...call),
+        }
+      },
+    }
+  }
+
+  #whyMissing(): string {
+    return this.#isDump
+      ? 'the dump lacks it; add `kubectl get namespaces`'
+      : 'it was deleted during the audit'
+  }
+}
+
+function toRequestIn(namespace: string): AdmissionRequest {
+  return toCreateRequest({ name: '', namespace, object: {}, containers: [] }, [])
+}
+
+/**
+ * Reads each list once. Otherwise a policy for unique hosts would list all Ingresses for each of
+ * them. After a transient error, the next object asks again.
+ */
+function shareLists() {
+  const lists = new Cache<Promise<JsonRecord>>(MAX_SHARED_LISTS)
+  return (key: string, read: () => Promise<JsonRecord>): Promise<JsonRecord> => {
+    const list =
+      lists.get(key, 0) ??
+      read().catch((thrown: unknown) => {
+        if (!(thrown instanceof AdmissionError) || thrown.transient) lists.delete(key)
+        throw thrown
+      })
+    lists.set(key, list, Number.POSITIVE_INFINITY)
+    return list
+  }
+}
+
+function refuse(message: string): never {
+  throw new AdmissionError('CLUSTER_REFUSED', message)
+}

@@ -1,0 +1,141 @@
+import type { ContextPorts } from '../../../cluster/types.ts'
+import type { Live } from '../../../engine/host-calls/types.ts'
+import { createInstanceState } from '../../../engine/instance.ts'
+import { createValidate } from '../../../engine/validate.ts'
+import { AdmissionError, toAdmissionError } from '../../../errors.ts'
+import { pinnedDigest } from '../../../image/pin.ts'
+import { SEAL_TTL_MS } from '../../../limits/seal.ts'
+import type { KeyVersion } from '../../../signature/types.ts'
+import { withTimeout } from '../../../timeout.ts'
+import { getRunningReference, type RunningPod } from './pod.ts'
+import { type AuditPlan, type PlannedPolicy, whySkipped } from './policies.ts'
+import { isJudgedAs, listJudged, Replay, selectContainers, toRunningImages } from './replay.ts'
+import type { PodFinding } from './report.ts'
+import { explainRestart, listRestartImages } from './restart.ts'
+import { type PodRun, type RunningResult, retryWithTags, toFindings } from './running.ts'
+import { TagLookup } from './tags.ts'
+
+/** The time for the calls about one Pod, milliseconds: two webhooks at the longest timeout. */
+const POD_TIMEOUT_MS = 60_000
+
+/** What a cluster's policies say about a Pod. */
+export interface PodVerdict {
+  passed: readonly string[]
+  findings: readonly PodFinding[]
+  evidence: readonly Evidence[]
+}
+
+/** A signature or attestation of a running digest that an attestor verified. */
+export interface Evidence {
+  policy: string
+  attestor: string
+  attestation: string | undefined
+  keyVersion: KeyVersion | undefined
+  digest: string
+}
+
+export interface JudgePorts {
+  live: Live
+  context: ContextPorts
+  /** Epoch milliseconds. */
+  now: () => number
+  signal: AbortSignal
+}
+
+/** Returns the function that judges a Pod. It never rejects: an error is an `unknown` finding. */
+export function createPodJudge(plan: AuditPlan, { live, context, now, signal }: JudgePorts) {
+  const validate = createValidate(
+    createInstanceState({
+      policies: [...plan.policies.values()].map(({ policy }) => policy),
+      live: async () => withEverySignature(live),
+      context: async () => context,
+      outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
+      now,
+    }),
+  )
+  return async (pod: RunningPod, keepsTags: boolean): Promise<PodVerdict> => {
+    const judge = (own: AbortSignal) => {
+      const replay = new Replay(pod, plan, validate, own)
+      return judgePod(plan, { pod, replay, tags: new TagLookup(live, own) }, keepsTags)
+    }
+    try {
+      if (pod.containers.length === 0)
+        throw new AdmissionError('IMAGE_LIST_INVALID', 'the Pod has no containers')
+      return await withTimeout(signal, POD_TIMEOUT_MS, 'verifying the images', judge)
+    } catch (thrown) {
+      const { message } = toAdmissionError(thrown, 'auditing a Pod')
+      const images = toRunningImages(pod.containers)
+      const finding = { type: 'unknown' as const, message, images, reasons: [] }
+      return { passed: [], findings: [finding], evidence: [] }
+    }
+  }
+}
+
+/** An image does not depend on an old version of a key if a newer one has signed it too. */
+function withEverySignature({ verifier, ...live }: Live): Live {
+  const verifyImage: typeof verifier.verifyImage = (image, attestor, context) =>
+    verifier.verifyImage(
+      image,
+      attestor,
+      'allVersions' in attestor ? { ...context, thorough: true } : context,
+    )
+  return { ...live, verifier: { ...verifier, verifyImage } }
+}
+
+async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promise<PodVerdict> {
+  const { pod, replay } = run
+  const asRunning = await replay.run(pod.containers.map(getRunningReference))
+  const images = listRestartImages(pod, keepsTags)
+  const asRestarted = await replay.run(images)
+  const passed: string[] = []
+  const findings: PodFinding[] = []
+  const evidence: Evidence[] = []
+  for (const key of new Set([...asRunning.keys(), ...asRestarted.keys()])) {
+    const planned = plan.policies.get(key)
+    if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
+    const [first, result] = [asRunning.get(key), asRestarted.get(key)]
+    const running = first && (await retryWithTags(first, planned.policy, run))
+    const own = running ? toFindings(running, pod) : []
+    if (own.length === 0 && result && result.status !== 'pass' && result.status !== 'skip')
+      own.push(await explainRestart({ result, images }, running, planned.policy, run))
+    const found = markUserDependent(own, planned, running)
+    findings.push(...found)
+    if (found.length === 0 && running?.result.status === 'pass') passed.push(key)
+    if (running) evidence.push(...listEvidence(running, pod))
+  }
+  return { passed, findings, evidence }
+}
+
+/** A cluster does not record who created a Pod, so a result that depends on that is unknown. */
+function markUserDependent(
+  findings: PodFinding[],
+  { readsUser }: PlannedPolicy,
+  running: RunningResult | undefined,
+): PodFinding[] {
+  if (readsUser === undefined) return findings
+  const why = 'the policy reads request.userInfo, and a Pod does not record who created it'
+  if (readsUser === 'match') {
+    return findings.map((each) => ({
+      ...each,
+      type: 'unknown',
+      message: `${why}; unless that user is exempt: ${each.message}`,
+    }))
+  }
+  if (running === undefined) return findings
+  const { result, containers } = running
+  const judged = listJudged(result)
+  const isExempt = result.exceptions.length > 0 && judged.length === 0
+  if (result.status === 'skip' || (result.status === 'pass' && isExempt)) return findings
+  const images = toRunningImages(selectContainers(containers, judged))
+  return [{ type: 'unknown', policy: result.policy, message: why, images, reasons: [] }]
+}
+
+function listEvidence({ result, containers }: RunningResult, pod: RunningPod): Evidence[] {
+  return result.checks.flatMap(({ status, image, attestor, attestation, keyVersion }) => {
+    const at = containers.findIndex((each) => each.digest && isJudgedAs(each, image))
+    const isTagOnly = at < 0 && selectContainers(pod.containers, [image]).length > 0
+    const digest = pinnedDigest(image)
+    if (status !== 'verified' || digest === undefined || isTagOnly) return []
+    return [{ policy: result.policy, attestor, attestation, keyVersion, digest }]
+  })
+}

@@ -1,0 +1,119 @@
+import pLimit from 'p-limit'
+import { createInstanceState } from '../../../../engine/instance.ts'
+import type { AppliedPolicy } from '../../../../engine/types.ts'
+import { createValidate } from '../../../../engine/validate.ts'
+import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
+import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
+import { withTimeout } from '../../../../timeout.ts'
+import type { JudgePorts, PodVerdict } from '../judge.ts'
+import type { PlannedPolicy } from '../policies.ts'
+import type { PodFinding } from '../report.ts'
+import { AUDIT_SCOPE } from '../tags.ts'
+import { markNew } from '../what-if.ts'
+import type { ObjectPlan } from './plan.ts'
+import type { StoredObject } from './stored.ts'
+
+/** The time for what policies look up about one object, milliseconds: a webhook's longest timeout. */
+const OBJECT_TIMEOUT_MS = 30_000
+
+/** Objects of one cluster that are judged at once: hides the latency of what policies look up. */
+const CONCURRENT_OBJECTS = 8
+
+const READS_USER = 'the policy reads request.userInfo, and an object does not record who created it'
+
+/**
+ * Returns the function that judges an object by ValidatingPolicies. It never rejects: an error is
+ * an `unknown` finding. `current` has the policies in force, if those of `plan` are only proposed.
+ */
+export function createObjectJudge(
+  plan: ObjectPlan,
+  current: ObjectPlan | undefined,
+  ports: JudgePorts & { onTurn: () => Promise<void> | undefined },
+): (object: StoredObject) => Promise<PodVerdict> {
+  const judge = createJudge(plan, ports)
+  const before = current && { plan: current, judge: createJudge(current, ports) }
+  const limit = pLimit(CONCURRENT_OBJECTS)
+  return (object) =>
+    limit(async () => {
+      await ports.onTurn()
+      const verdict = await judge(object)
+      if (before === undefined || verdict.findings.length === 0) return verdict
+      return markNew({ plan, verdict }, { plan: before.plan, verdict: await before.judge(object) })
+    })
+}
+
+function createJudge(plan: ObjectPlan, { live, context, now, signal }: JudgePorts) {
+  const validate = createValidate(
+    createInstanceState({
+      policies: plan.variants,
+      live: async () => live,
+      context: async () => context,
+      outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
+      now,
+    }),
+  )
+  const { routes, exceptions } = plan
+  const apply = async ({ request, namespace, granted }: StoredObject, own: AbortSignal) => {
+    const results: AppliedPolicy[] = []
+    for (const { scope, namespace: only = namespace } of routes) {
+      if (only !== namespace) continue
+      const { applied, status } = await validate(request, {
+        cluster: AUDIT_SCOPE,
+        scope,
+        policies: [],
+        signal: own,
+        ...(granted && { granted }),
+        ...(exceptions && { exceptions }),
+      })
+      if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
+      results.push(...applied())
+    }
+    return results
+  }
+  return async (object: StoredObject): Promise<PodVerdict> => {
+    try {
+      const results = await withTimeout(signal, OBJECT_TIMEOUT_MS, 'the policies', (own) =>
+        apply(object, own),
+      )
+      return toVerdict(results, object, plan)
+    } catch (thrown) {
+      const { message } = toAdmissionError(thrown, `auditing a ${object.self.kind}`)
+      const finding = { type: 'unknown' as const, message, images: [], reasons: [] }
+      return { passed: [], findings: [finding], evidence: [] }
+    }
+  }
+}
+
+function toVerdict(
+  results: readonly AppliedPolicy[],
+  { controller }: StoredObject,
+  { policies }: ObjectPlan,
+): PodVerdict {
+  const passed: string[] = []
+  const findings: PodFinding[] = []
+  for (const result of results) {
+    // An old ReplicaSet keeps a template that its Deployment has replaced.
+    if (result.autogen !== undefined && controller !== undefined) continue
+    const { readsUser } = policies.get(result.policy) ?? {}
+    const finding = toFinding(result, readsUser)
+    if (finding !== undefined) findings.push(finding)
+    else if (result.status === 'pass') passed.push(result.policy)
+  }
+  return { passed, findings, evidence: [] }
+}
+
+function toFinding(
+  { policy, kind, status, message, validationIndex, isExempt }: AppliedPolicy,
+  readsUser: PlannedPolicy['readsUser'],
+): PodFinding | undefined {
+  const about = { policy, policyKind: kind, images: [], reasons: [] }
+  if (isExempt) return undefined
+  if (readsUser === 'verdict') return { type: 'unknown', ...about, message: READS_USER }
+  if (status === 'pass' || status === 'skip') return undefined
+  if (readsUser === 'match') {
+    const unless = `${READS_USER}; unless that user is exempt: ${message}`
+    return { type: 'unknown', ...about, message: unless }
+  }
+  if (status !== 'fail') return { type: 'unknown', ...about, message }
+  return { type: 'fail', ...about, message, validationIndex }
+}

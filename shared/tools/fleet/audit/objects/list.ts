@@ -1,0 +1,163 @@
+import { ruleMismatch } from '../../../../admission/rule.ts'
+import { KubeStatusError } from '../../../../cluster/kube-client.ts'
+import { toAdmissionError } from '../../../../errors.ts'
+import { REPORT_APIS } from '../../../../events/policy-report.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { matchesConstraints } from '../../../../policy/match.ts'
+import { compareTexts, policyKey } from '../../../../policy/types.ts'
+import { grouped } from '../../../grouped.ts'
+import { isTooWide, needsPods, type ResourceNeed } from '../../needs.ts'
+import type { ApiResource, Discovery } from '../discovery.ts'
+import type { UnlistedResource } from '../report.ts'
+import type { ObjectSource } from '../resources.ts'
+import type { ObjectPlan } from './plan.ts'
+import { readObject, type StoredObject } from './stored.ts'
+
+/** A report about a report would be judged in the next audit, and so on without end. */
+const REPORT_GROUPS = Object.values(REPORT_APIS).map(({ apiVersion }) => apiVersion.split('/')[0])
+
+/** What keeps some policies from seeing a resource. */
+interface Gap extends Omit<UnlistedResource, 'policies'> {
+  needs: readonly ResourceNeed[]
+}
+
+/** One list call, and the policies that its objects are for. */
+interface Listing {
+  api: ApiResource
+  /** Empty for all namespaces. */
+  namespace: string
+  needs: readonly ResourceNeed[]
+}
+
+/**
+ * Lists what ValidatingPolicies match apart from Pods, which the audit has already. Whatever cannot
+ * be listed is in `unlisted`, and the rest is still returned.
+ */
+export async function listObjects(
+  plan: ObjectPlan,
+  source: ObjectSource,
+): Promise<{ objects: StoredObject[]; unlisted: UnlistedResource[] }> {
+  const needs = plan.needs.filter((need) => !isTooWide(need))
+  const groups = new Set(needs.flatMap(({ rule }) => rule.apiGroups))
+  const discovery = await source.discover(groups)
+  const gaps = [
+    ...plan.needs.filter(isTooWide).map(toWildcardGap),
+    ...needs.flatMap((need) => findDiscoveryGaps(need, discovery, source.isDump)),
+  ]
+  const objects: StoredObject[][] = []
+  for (const listing of planListings(needs, discovery.resources)) {
+    const { api, needs } = listing
+    const resource = formatResource(api.group, api.resource)
+    const message = whyNotListed(api)
+    if (message !== undefined) gaps.push({ type: 'not-covered', resource, message, needs })
+    else {
+      await listOne(listing, source).then(
+        (listed) => objects.push(listed),
+        (thrown) => gaps.push({ ...explainFailure(resource, thrown), resource, needs }),
+      )
+    }
+  }
+  return { objects: objects.flat(), unlisted: mergeGaps(gaps, plan) }
+}
+
+/** Each policy sees a resource once, in the most preferred version that it matches. */
+function planListings(needs: readonly ResourceNeed[], served: readonly ApiResource[]): Listing[] {
+  const seen = new Set<string>()
+  return served.flatMap((api) => {
+    if (api.group === '' && api.resource === 'pods') return []
+    const getKey = ({ policy }: ResourceNeed) =>
+      JSON.stringify([policyKey(policy), policy.autogen, api.group, api.resource])
+    const own = needs.filter((need) => matchesResource(need, api) && !seen.has(getKey(need)))
+    for (const need of own) seen.add(getKey(need))
+    const isEverywhere = own.some(({ policy }) => policy.namespace === undefined)
+    const byNamespace = grouped(own, ({ policy }) => (isEverywhere ? '' : (policy.namespace ?? '')))
+    return [...byNamespace].map(([namespace, some]) => ({ api, namespace, needs: some }))
+  })
+}
+
+export function matchesResource({ policy, rule }: ResourceNeed, api: ApiResource): boolean {
+  const target = { ...api, operation: 'CREATE', subresource: '' }
+  return (api.isNamespaced || policy.namespace === undefined) && !ruleMismatch(rule, target)
+}
+
+async function listOne(
+  { api, namespace, needs }: Listing,
+  source: ObjectSource,
+): Promise<StoredObject[]> {
+  const granted = new Set(needs.map(({ policy }) => policyKey(policy)))
+  const keep = (item: JsonObject) => {
+    const stored = readObject(item, api, granted)
+    const isWanted = needs.some(
+      ({ policy }) =>
+        (policy.autogen === undefined || stored.controller === undefined) &&
+        (policy.namespace ?? stored.namespace) === stored.namespace &&
+        matchesConstraints(policy.matchConstraints, stored.request),
+    )
+    return isWanted ? [stored] : []
+  }
+  return (await source.listResource(api, namespace, keep)).flat()
+}
+
+function whyNotListed({ group, isListable }: ApiResource): string | undefined {
+  if (!isListable) return 'the API server does not store them'
+  return REPORT_GROUPS.includes(group) ? 'an audit does not judge policy reports' : undefined
+}
+
+function explainFailure(resource: string, thrown: unknown): Pick<Gap, 'type' | 'message'> {
+  const { message } = toAdmissionError(thrown, `listing ${resource}`)
+  if (!(thrown instanceof KubeStatusError && thrown.status === 403))
+    return { type: 'unknown', message }
+  // `countersign rbac` never grants this, so the refusal is no fault.
+  if (resource === 'secrets')
+    return { type: 'not-covered', message: 'the login may not list Secrets' }
+  return { type: 'unknown', message: `${message}; \`countersign rbac\` prints the rights it needs` }
+}
+
+function toWildcardGap(need: ResourceNeed): Gap {
+  const what = needsPods(need) ? 'only Pods are judged' : 'it is not followed'
+  const message = `the wildcard is too wide to list, so ${what}: name the resources in the rule`
+  return { type: 'not-covered', resource: '*', message, needs: [need] }
+}
+
+/** A resource that an API server does not serve has no objects, but a dump may just lack them. */
+function findDiscoveryGaps(need: ResourceNeed, discovery: Discovery, isDump: boolean): Gap[] {
+  const { apiGroups, apiVersions } = need.rule
+  const has = (entries: readonly string[], value: string) =>
+    entries.includes('*') || entries.includes(value)
+  if (!isDump) {
+    return discovery.failures
+      .filter(({ group, version }) => has(apiGroups, group) && has(apiVersions, version))
+      .map(({ group, message }) => {
+        const resource = formatResource(group, need.resource)
+        return { type: 'unknown', resource, message, needs: [need] }
+      })
+  }
+  const isThere = discovery.resources.some((api) => matchesResource(need, api))
+  if (isThere && need.resource !== '*') return []
+  const resource = formatResource(apiGroups.length === 1 ? (apiGroups[0] ?? '') : '', need.resource)
+  const message = isThere
+    ? 'a dump does not tell whether it has every resource of a wildcard'
+    : 'the dump has none in a version that the policy matches'
+  return [{ type: 'not-covered', resource, message, needs: [need] }]
+}
+
+function formatResource(group: string, resource: string): string {
+  return group === '' || group === '*' ? resource : `${resource}.${group}`
+}
+
+/** Under `--policies`, a gap hides what a changed policy would deny, unless its Pods show that. */
+function mergeGaps(gaps: readonly Gap[], { changed }: ObjectPlan): UnlistedResource[] {
+  return [...grouped(gaps, ({ resource, message }) => `${resource} ${message}`)]
+    .sort(([a], [b]) => compareTexts(a, b))
+    .map(([, same]) => {
+      const [{ type, resource, message }] = same
+      const policies = same.flatMap(({ needs }) => needs.map(({ policy }) => policy))
+      const hidesChange = policies.some((each) => !each.autogen && changed.has(policyKey(each)))
+      return {
+        type: hidesChange ? 'unknown' : type,
+        resource,
+        policies: [...new Set(policies.map(policyKey))].sort(),
+        message,
+      }
+    })
+}

@@ -1,0 +1,56 @@
+import type { AdmissionRequest } from '../../../../admission/types.ts'
+import { isBelowTop } from '../../../../cluster/owners.ts'
+import { getObject, getString } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import type { ApiResource } from '../discovery.ts'
+import { findController, type Owner, toOwner } from '../owners.ts'
+import { toCreation } from '../pod.ts'
+
+/** An object that ValidatingPolicies judge as it is stored, like Kyverno's background scan. */
+export interface StoredObject {
+  self: Owner
+  /** Empty for a cluster-scoped object. */
+  namespace: string
+  /** The controller of a Pod, ReplicaSet or Job. Any other object is a top owner itself. */
+  controller: Owner | undefined
+  request: AdmissionRequest
+  /** The keys of the policies that it was listed for; all if absent. */
+  granted: ReadonlySet<string> | undefined
+}
+
+type Api = Omit<ApiResource, 'isListable'>
+
+export const PODS: Api = {
+  apiVersion: 'v1',
+  group: '',
+  version: 'v1',
+  resource: 'pods',
+  kind: 'Pod',
+  isNamespaced: true,
+}
+
+/** Reads an item of a list, which lacks its `apiVersion` and `kind`. */
+export function readObject(
+  item: JsonObject,
+  api: Api,
+  granted?: ReadonlySet<string>,
+): StoredObject {
+  const { apiVersion, group, version, resource, kind } = api
+  const { managedFields: _, ...metadata } = getObject(item, 'metadata')
+  const name = getString(metadata, 'name')
+  const namespace = api.isNamespaced ? getString(metadata, 'namespace') || 'default' : ''
+  // The request for a Namespace has its name as the namespace.
+  const inRequest = group === '' && resource === 'namespaces' ? name : namespace
+  const self = toOwner({ ...metadata, apiVersion, kind })
+  return {
+    self,
+    namespace,
+    controller: isBelowTop(self) ? findController(metadata) : undefined,
+    request: toCreation(
+      { group, version, kind },
+      { group, version, resource },
+      { name, namespace: inRequest, object: { ...item, apiVersion, kind, metadata } },
+    ),
+    granted,
+  }
+}

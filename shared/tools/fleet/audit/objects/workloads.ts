@@ -1,0 +1,71 @@
+import { compareTexts } from '../../../../policy/types.ts'
+import { grouped } from '../../../grouped.ts'
+import type { PodVerdict } from '../judge.ts'
+import { getOwnerKey, type Owner } from '../owners.ts'
+import type { AuditedWorkload, AuditFinding } from '../report.ts'
+import { groupByOwner, type JudgedPod } from '../workloads.ts'
+import type { StoredObject } from './stored.ts'
+
+export interface JudgedObject {
+  object: StoredObject
+  verdict: PodVerdict
+}
+
+/**
+ * Adds what ValidatingPolicies say about Pods and other objects to the workloads of the image
+ * policies. A ReplicaSet or Job counts for its controller, and any other object for itself.
+ */
+export function addObjects(
+  workloads: readonly AuditedWorkload[],
+  pods: readonly JudgedPod[],
+  objects: readonly JudgedObject[],
+): AuditedWorkload[] {
+  const all = new Map(workloads.map((each) => [getKey(each.namespace, each), each]))
+  const add = (namespace: string, owner: Owner, { passed, findings }: Result) => {
+    const { uid, ...named } = owner
+    // A dump of Pods gives a Deployment without its uid.
+    const key = [owner, named].map((each) => getKey(namespace, each)).find((each) => all.has(each))
+    if (key === undefined && passed.length + findings.length === 0) return
+    const empty = { ...owner, namespace, pods: [], images: [], passed: [], findings: [] }
+    const before = (key !== undefined && all.get(key)) || empty
+    all.set(key ?? getKey(namespace, owner), merge({ ...before, uid }, passed, findings))
+  }
+  for (const each of groupByOwner(pods)) add(each.namespace, each, each)
+  for (const { object, verdict } of objects) {
+    const { self, namespace, controller } = object
+    const owner = controller ?? self
+    const findings = verdict.findings.map((each) => ({
+      ...each,
+      message: owner === self ? each.message : `${self.kind} ${self.name}: ${each.message}`,
+      pods: [],
+    }))
+    add(namespace, owner, { passed: verdict.passed, findings })
+  }
+  return [...all].sort(([a], [b]) => compareTexts(a, b)).map(([, workload]) => workload)
+}
+
+type Result = Pick<AuditedWorkload, 'passed' | 'findings'>
+
+function getKey(namespace: string, owner: Owner): string {
+  return `${getOwnerKey(namespace, owner)}${owner.uid ?? ''}`
+}
+
+/** What a policy has found in the Pods is not repeated for their template. */
+function merge(
+  workload: AuditedWorkload,
+  passed: readonly string[],
+  added: readonly AuditFinding[],
+): AuditedWorkload {
+  const identify = ({ type, policy, policyKind, isNew }: AuditFinding) =>
+    JSON.stringify([type, policy, policyKind, isNew])
+  const known = grouped(workload.findings, identify)
+  const findings = [...workload.findings, ...added.filter((each) => !known.has(identify(each)))]
+  const hasFinding = (key: string) =>
+    findings.some((each) => each.policyKind && each.policy === key)
+  const keys = new Set([...(workload.passedValidating ?? []), ...passed])
+  return {
+    ...workload,
+    findings,
+    passedValidating: [...keys].filter((key) => !hasFinding(key)).sort(),
+  }
+}

@@ -1,0 +1,80 @@
+import { getObject, getObjects, getString } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import type { AuditedWorkload } from './report.ts'
+import type { ObjectSource } from './resources.ts'
+
+export type Owner = Pick<AuditedWorkload, 'apiVersion' | 'kind' | 'name' | 'uid'>
+
+/** What is needed to find a Pod's top owner. */
+export interface Owned {
+  namespace: string
+  /** The Pod's controller, or else the Pod itself. */
+  owner: Owner
+  /** The label `pod-template-hash`, which only Deployments and their like set. */
+  templateHash: string
+}
+
+export function readOwned(pod: JsonObject, namespace: string): Owned {
+  const metadata = getObject(pod, 'metadata')
+  return {
+    namespace,
+    owner: findController(metadata) ?? toOwner({ ...metadata, apiVersion: 'v1', kind: 'Pod' }),
+    templateHash: getString(getObject(metadata, 'labels'), 'pod-template-hash'),
+  }
+}
+
+/**
+ * Lists ReplicaSets and Jobs, and returns the function that finds a Pod's top owner. Any other
+ * owner is known by its reference only, and counts as the top.
+ */
+export async function listOwners(source: ObjectSource): Promise<(pod: Owned) => Owner> {
+  const known = new Map<string, { uid: string; controller: Owner | undefined }>()
+  for (const [apiVersion, kind] of [
+    ['apps/v1', 'ReplicaSet'],
+    ['batch/v1', 'Job'],
+  ] as const) {
+    await source.list(kind, (object) => {
+      const metadata = getObject(object, 'metadata')
+      const self = { apiVersion, kind, name: getString(metadata, 'name') }
+      known.set(getOwnerKey(getString(metadata, 'namespace'), self), {
+        uid: getString(metadata, 'uid'),
+        controller: findController(metadata),
+      })
+    })
+  }
+  return (pod) => {
+    const { namespace, owner } = pod
+    const found = known.get(getOwnerKey(namespace, owner))
+    if (found === undefined) return (source.isDump && inferDeployment(pod)) || owner
+    // An object that was created again under the same name is not the owner.
+    const isOther = found.uid !== '' && owner.uid !== undefined && found.uid !== owner.uid
+    return (!isOther && found.controller) || owner
+  }
+}
+
+/** Identifies an owner whatever the version of its API. */
+export function getOwnerKey(namespace: string, { apiVersion, kind, name }: Owner): string {
+  return JSON.stringify([namespace, kind, name, apiVersion.split('/').at(-2) ?? ''])
+}
+
+/** A dump of Pods alone has no ReplicaSets, but their names are `DEPLOYMENT-HASH`. */
+function inferDeployment({ owner, templateHash }: Owned): Owner | undefined {
+  const suffix = `-${templateHash}`
+  if (owner.kind !== 'ReplicaSet' || templateHash === '' || !owner.name.endsWith(suffix))
+    return undefined
+  return { apiVersion: 'apps/v1', kind: 'Deployment', name: owner.name.slice(0, -suffix.length) }
+}
+
+export function findController(metadata: JsonObject): Owner | undefined {
+  const found = getObjects(metadata, 'ownerReferences').find((each) => each.controller === true)
+  return found && toOwner(found)
+}
+
+export function toOwner(reference: JsonObject): Owner {
+  return {
+    apiVersion: getString(reference, 'apiVersion'),
+    kind: getString(reference, 'kind'),
+    name: getString(reference, 'name'),
+    uid: getString(reference, 'uid') || undefined,
+  }
+}

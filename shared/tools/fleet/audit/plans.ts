@@ -1,0 +1,73 @@
+import { Cache } from '../../../cache.ts'
+import { outsideNeeds } from '../../../policy/outside.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
+import type { PodVerdict } from './judge.ts'
+import { type ObjectPlan, planObjectAudit } from './objects/plan.ts'
+import type { RunningPod } from './pod.ts'
+import { type AuditedCluster, type AuditPlan, planAudit } from './policies.ts'
+import { createPodKey } from './reads.ts'
+
+/** Verdicts that clusters share, and the longest key of one in characters: at most 40 MB. */
+const MAX_SHARED_VERDICTS = 10_000
+const MAX_SHARED_KEY_CHARS = 4000
+
+/** What the clusters with the same policies, exceptions and selectors share. */
+export interface SharedPlan {
+  plan: AuditPlan
+  /** The policies in force, if those of `plan` are only proposed. */
+  current: AuditPlan | undefined
+  /** The same two for the ValidatingPolicies. */
+  objects: { plan: ObjectPlan; current: ObjectPlan | undefined }
+  /** Equal for Pods that the policies cannot tell apart. */
+  getKey: (pod: RunningPod) => string
+  /** The verdict that another cluster has for this key, if it holds here too, or else `judge`'s. */
+  share(key: string, judge: () => Promise<PodVerdict>): Promise<PodVerdict>
+}
+
+/** Returns the function that gives each cluster its plan. */
+export function createPlanner(
+  policies: readonly CompiledPolicy[],
+  current: readonly CompiledPolicy[] | undefined,
+): (cluster: AuditedCluster) => Promise<SharedPlan> {
+  const known = new Map<string, Promise<SharedPlan>>()
+  const create = async (cluster: AuditedCluster) => ({
+    ...(await sharePlan(
+      await planAudit(policies, cluster),
+      current && (await planAudit(current, cluster)),
+    )),
+    objects: {
+      plan: planObjectAudit(policies, cluster, current),
+      current: current && planObjectAudit(current, cluster),
+    },
+  })
+  return (cluster) => {
+    const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
+    const webhooks = [namespaceSelector, objectSelector, forceIgnore]
+    const key = JSON.stringify([cluster.policies, cluster.exceptions, webhooks])
+    const shared = known.get(key) ?? create(cluster)
+    known.set(key, shared)
+    return shared
+  }
+}
+
+async function sharePlan(
+  plan: AuditPlan,
+  current: AuditPlan | undefined,
+): Promise<Omit<SharedPlan, 'objects'>> {
+  const planned = [...plan.policies.values(), ...(current?.policies.values() ?? [])]
+  const policies = planned.map(({ policy }) => policy)
+  // Namespace labels and other objects differ between clusters.
+  const readsCluster = policies.flatMap(outsideNeeds).some((need) => need.of !== 'http')
+  const verdicts = new Cache<Promise<PodVerdict>>(MAX_SHARED_VERDICTS)
+  return {
+    plan,
+    current,
+    getKey: await createPodKey(policies),
+    share(key, judge) {
+      if (readsCluster || key.length > MAX_SHARED_KEY_CHARS) return judge()
+      const verdict = verdicts.get(key, 0) ?? judge()
+      verdicts.set(key, verdict, Number.POSITIVE_INFINITY)
+      return verdict
+    },
+  }
+}

@@ -1,0 +1,120 @@
+import { loadRegex } from '../../../cel/regex/load.ts'
+import type { CheckedExpression } from '../../../cel/types.ts'
+import type { EngineCall } from '../../../engine/types.ts'
+import { AdmissionError } from '../../../errors.ts'
+import { matchesPodCreation } from '../../../policy/match.ts'
+import { everyExpression } from '../../../policy/prepare.ts'
+import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
+import { webhookEnvironment } from '../../webhook/conditions.ts'
+import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
+import { groupPolicySources } from '../../webhook/sources.ts'
+import type { WebhookOptions } from '../../webhook/types.ts'
+import { listNeeds } from '../needs.ts'
+import { readsRequest } from './reads.ts'
+import type { AuditedPolicy } from './report.ts'
+
+/** The part of a cluster's config that an audit depends on. */
+export interface AuditedCluster {
+  name: string
+  pin?: string
+  /** The keys of the policies that apply. All apply if this is absent. */
+  policies?: readonly string[]
+  exceptions?: readonly string[]
+  /** What applies to image reviews, if the cluster has them. */
+  reviewed?: Pick<AuditedCluster, 'policies' | 'exceptions'> | undefined
+  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'forceIgnore'> & {
+    safeSelectors?: boolean
+  }
+}
+
+/** A policy as an audit evaluates it. */
+export interface PlannedPolicy {
+  /** Without the match conditions and exceptions that read the user, so it applies to any user. */
+  policy: CompiledPolicy
+  /** Whether the user decides the verdict, or only whether the policy applies. */
+  readsUser: 'verdict' | 'match' | undefined
+}
+
+/** The policies of one cluster. */
+export interface AuditPlan {
+  /** By key. Those that are left out are here too, since they may supply evidence for `required`. */
+  policies: ReadonlyMap<string, PlannedPolicy>
+  /** One for each webhook: only policies that share one give each other evidence. */
+  routes: readonly (Pick<EngineCall, 'scope' | 'granted'> & { namespace: string | undefined })[]
+  exceptions: ReadonlySet<string> | undefined
+}
+
+/** Selects a cluster's image policies, and groups them as its webhooks do. */
+export async function planAudit(
+  all: readonly CompiledPolicy[],
+  cluster: AuditedCluster,
+): Promise<AuditPlan> {
+  const own = all.filter(
+    (policy) => isImagePolicy(policy) && (cluster.policies?.includes(policyKey(policy)) ?? true),
+  )
+  const exceptions = cluster.exceptions && new Set(cluster.exceptions)
+  const { sources } = groupPolicySources(own)
+  const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
+  const options: WebhookOptions = {
+    target: { kind: 'url', base: '' },
+    ...(namespaceSelector && { namespaceSelector }),
+    ...(objectSelector && { objectSelector }),
+    ...(forceIgnore && { forceIgnore }),
+  }
+  const environment = webhookEnvironment(undefined, await loadRegex())
+  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
+  const entries = await groupIntoEntries(prepared)
+  return {
+    policies: new Map(sources.map(({ key, base }) => [key, planPolicy(base, exceptions)])),
+    routes: entries
+      .filter((entry) => entry.sources.some(({ base }) => whySkipped(base) === undefined))
+      .map((entry) => ({
+        scope: entry.identity.route,
+        granted: new Set(entry.sources.map(({ key }) => key)),
+        namespace: entry.sources[0]?.base.namespace,
+      })),
+    exceptions,
+  }
+}
+
+export function planPolicy(written: CompiledPolicy, enabled?: ReadonlySet<string>): PlannedPolicy {
+  const readsUser = (expression: CheckedExpression) => readsRequest(expression, 'userInfo')
+  const isForAnyUser = ({ expression }: { expression: CheckedExpression }) => !readsUser(expression)
+  const exceptions = written.exceptions.filter(({ name }) => enabled?.has(name) ?? true)
+  const policy = {
+    ...written,
+    matchConditions: written.matchConditions.filter(isForAnyUser),
+    exceptions: exceptions.filter(({ matchConditions }) => matchConditions.every(isForAnyUser)),
+  }
+  const validations = policy.validations.map(({ expression }) => ({ expression }))
+  if (everyExpression({ ...policy, validations, auditAnnotations: [] }).some(readsUser))
+    return { policy, readsUser: 'verdict' }
+  const isWidened =
+    policy.matchConditions.length < written.matchConditions.length ||
+    policy.exceptions.length < exceptions.length
+  return { policy, readsUser: isWidened ? 'match' : undefined }
+}
+
+/** Why an audit leaves a policy out, if it does. */
+export function whySkipped(policy: CompiledPolicy): string | undefined {
+  const { background, matchConstraints } = policy
+  if (background === false) return 'evaluation.background.enabled is false'
+  if (!isImagePolicy(policy))
+    return listNeeds([policy]).length > 0 ? undefined : 'it does not match the creation of objects'
+  return matchesPodCreation(matchConstraints) ? undefined : 'it does not match the creation of Pods'
+}
+
+/** Throws `CONFIG_INVALID` if there are policies and all are left out: nothing would be checked. */
+export function refuseIfAllSkipped(plans: readonly AuditPlan[]): void {
+  const policies = plans.flatMap((plan) => [...plan.policies])
+  if (policies.length === 0 || plans.some(({ routes }) => routes.length > 0)) return
+  const reasons = policies.map(([key, { policy }]) => `${key}: ${whySkipped(policy)}`)
+  const message = `none of its policies can be audited (${reasons.join('; ')})`
+  throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+export function describePolicy(policy: CompiledPolicy): AuditedPolicy {
+  const { kind, validationActions, category, severity } = policy
+  const skipped = whySkipped(policy)
+  return { key: policyKey(policy), kind, validationActions, category, severity, skipped }
+}

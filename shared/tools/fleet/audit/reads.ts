@@ -1,0 +1,129 @@
+import { findAllChains } from '../../../cel/chains.ts'
+import type { CheckedExpression } from '../../../cel/types.ts'
+import { CelError } from '../../../cel/values.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
+import { CEL_POLICY_COST } from '../../../limits/cel.ts'
+import {
+  everyExpression,
+  loadRuntime,
+  NAMESPACE_NEED,
+  preparePolicy,
+} from '../../../policy/prepare.ts'
+import { selectsAll } from '../../../policy/selector.ts'
+import type { CompiledPolicy, PlannedExpression } from '../../../policy/types.ts'
+import { pathsIn, selectsObjects, valueAt } from '../../../policy/update/affected.ts'
+import type { RunningPod } from './pod.ts'
+
+/** What policies read of a Pod. */
+interface Reads {
+  /** Expressions of which every field that they name counts. */
+  expressions: CheckedExpression[]
+  /** Image extractors of which only the result counts. */
+  extractors: { expression: CheckedExpression; program: PlannedExpression }[]
+}
+
+/**
+ * Returns a function whose key is equal for two Pods of one cluster only if none of these policies
+ * can tell them apart. It covers what their messages read too.
+ */
+export async function createPodKey(
+  policies: readonly CompiledPolicy[],
+): Promise<(pod: RunningPod) => string> {
+  const reads = await Promise.all(policies.map(findReads))
+  const expressions = reads.flatMap((each) => each.expressions)
+  const extractors = new Map(
+    reads.flatMap((each) => each.extractors).map((each) => [each.expression.source, each]),
+  )
+  const paths = [
+    ...expressions.flatMap(({ ast }) => pathsIn(ast)),
+    ...(policies.some(selectsObjects) ? [['metadata', 'labels']] : []),
+  ]
+  const distinct = [...new Map(paths.map((path) => [JSON.stringify(path), path])).values()]
+  const readsName =
+    policies.some(selectsNames) || expressions.some((each) => readsRequest(each, 'name'))
+  const readsNamespace =
+    policies.some(selectsNamespaces) ||
+    expressions.some(
+      (each) => each.needs.includes(NAMESPACE_NEED) || readsRequest(each, 'namespace'),
+    )
+  return ({ name, namespace, object, containers }) =>
+    JSON.stringify([readsName && name, readsNamespace && namespace, containers]) +
+    stringifyJson([
+      distinct.map((path) => valueAt(object, path)),
+      [...extractors.values()].map((each) => extract(each, object)),
+    ])
+}
+
+/** True if the expression may read this member of `request`. */
+export function readsRequest({ ast }: CheckedExpression, member: string): boolean {
+  return findAllChains(ast, 'request').some(({ steps }) => (steps[0]?.key ?? member) === member)
+}
+
+/**
+ * No two Pods have the same spec or volumes, because of their nodes and service account tokens.
+ * Usual policies name both, in a condition about updates and in the extractor of image volumes.
+ */
+async function findReads(policy: CompiledPolicy): Promise<Reads> {
+  const prepared = preparePolicy(policy, await loadRuntime(policy))
+  const matchConditions = prepared.matchConditions
+    .filter(({ program }) => !isDecidedByCreation(program))
+    .map(({ name, program }) => ({ name, expression: program.checked }))
+  const extractors = policy.images.flatMap(({ expression }, at) => {
+    const program = prepared.extractors[at]?.program
+    return program && isSameInEveryReplay(expression) ? [{ expression, program }] : []
+  })
+  const images = policy.images.filter(({ expression }) => !isSameInEveryReplay(expression))
+  return { expressions: everyExpression({ ...policy, matchConditions, images }), extractors }
+}
+
+/** CEL drops an error only where it cannot change the result, so the Pod is passed as one. */
+function isDecidedByCreation(program: PlannedExpression): boolean {
+  const unknown = () => new CelError('not known')
+  const isOperationOnly = findAllChains(program.checked.ast, 'request').every(
+    ({ steps }) => steps[0]?.key === 'operation',
+  )
+  const activation = {
+    object: unknown,
+    namespaceObject: unknown,
+    oldObject: null,
+    request: isOperationOnly ? { operation: 'CREATE' } : unknown,
+  }
+  return program.evaluate(activation, createBudget()).kind === 'value'
+}
+
+/** True if the expression reads only the object, and not the containers, whose images vary. */
+function isSameInEveryReplay({ ast, needs }: CheckedExpression): boolean {
+  const mayReadContainers = ([first, second]: readonly string[]) =>
+    (first ?? 'spec') === 'spec' && /containers$/i.test(second ?? 'containers')
+  return (
+    !needs.includes(NAMESPACE_NEED) &&
+    findAllChains(ast, 'request').length === 0 &&
+    !pathsIn(ast).some(mayReadContainers)
+  )
+}
+
+/** The extracted images. Where it matters which fields they come from, those fields instead. */
+function extract(
+  { expression, program }: Reads['extractors'][number],
+  object: JsonObject,
+): JsonValue {
+  const result = program.evaluate({ object, oldObject: null }, createBudget())
+  const images = result.kind === 'value' ? result.value : undefined
+  if (Array.isArray(images) && images.every((each) => typeof each === 'string' && isPinned(each)))
+    return images.map(String)
+  return { fields: pathsIn(expression.ast).map((path) => valueAt(object, path)) }
+}
+
+function createBudget() {
+  return { budget: { limit: CEL_POLICY_COST, spent: 0 } }
+}
+
+function selectsNames({ matchConstraints }: CompiledPolicy): boolean {
+  const { resourceRules, excludeResourceRules } = matchConstraints
+  return [...resourceRules, ...excludeResourceRules].some((rule) => rule.resourceNames?.length)
+}
+
+function selectsNamespaces({ namespace, matchConstraints }: CompiledPolicy): boolean {
+  return namespace !== undefined || !selectsAll(matchConstraints.namespaceSelector)
+}

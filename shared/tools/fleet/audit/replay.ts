@@ -1,0 +1,93 @@
+import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
+import { AdmissionError } from '../../../errors.ts'
+import { pinnedDigest } from '../../../image/pin.ts'
+import { type Container, getRunningReference, type RunningPod, toCreateRequest } from './pod.ts'
+import type { AuditPlan } from './policies.ts'
+import type { PodFinding, RunningImage } from './report.ts'
+import { AUDIT_SCOPE } from './tags.ts'
+
+/** The results of one request, by policy key. */
+export type Results = ReadonlyMap<string, AppliedPolicy>
+
+/** Sends one Pod through the validate phase, with different images. */
+export class Replay {
+  readonly #results = new Map<string, Results>()
+  readonly #pod: RunningPod
+  readonly #plan: AuditPlan
+  readonly #validate: Engine['validate']
+  readonly #signal: AbortSignal
+
+  constructor(pod: RunningPod, plan: AuditPlan, validate: Engine['validate'], signal: AbortSignal) {
+    this.#pod = pod
+    this.#plan = plan
+    this.#validate = validate
+    this.#signal = signal
+  }
+
+  /** `images` is as for `toCreateRequest`. Throws if the engine could not evaluate the request. */
+  async run(images: readonly (string | undefined)[]): Promise<Results> {
+    const key = JSON.stringify(images)
+    const known = this.#results.get(key)
+    if (known !== undefined) return known
+    const request = toCreateRequest(this.#pod, images)
+    const { routes, exceptions } = this.#plan
+    const results = new Map<string, AppliedPolicy>()
+    for (const { namespace = request.namespace, ...route } of routes) {
+      if (namespace !== request.namespace) continue
+      const { applied, status } = await this.#validate(request, {
+        cluster: AUDIT_SCOPE,
+        policies: [],
+        // No mutate phase runs, so validate judges a tag with the digest that it would get.
+        pin: 'nothing',
+        signal: this.#signal,
+        ...(exceptions && { exceptions }),
+        ...route,
+      })
+      if (applied === undefined) throw new AdmissionError('INTERNAL', status?.message ?? '')
+      for (const result of applied()) results.set(result.policy, result)
+    }
+    this.#results.set(key, results)
+    return results
+  }
+}
+
+/** True if the engine judged the container under this reference. It pins a tag by itself. */
+export function isJudgedAs(container: RunningImage, judged: string): boolean {
+  if (container.digest !== undefined) return judged === getRunningReference(container)
+  return judged === container.image || judged.startsWith(`${container.image}@`)
+}
+
+/** The images that a policy was about. After an error, only its checks tell. */
+export function listJudged({ images, checks }: AppliedPolicy): string[] {
+  return [...new Set([...images, ...checks.map(({ image }) => image)])]
+}
+
+/** Selects the containers that run one of these references. */
+export function selectContainers(containers: readonly Container[], judged: readonly string[]) {
+  return containers.filter((each) => judged.some((image) => isJudgedAs(each, image)))
+}
+
+/** The distinct images of containers, without their other members. */
+export function toRunningImages(containers: readonly RunningImage[]): RunningImage[] {
+  const entries = containers.map(
+    ({ image, digest }) => [`${image} ${digest}`, { image, digest }] as const,
+  )
+  return [...new Map(entries).values()]
+}
+
+/** Splits a reference that no container has, such as that of an image volume. */
+export function toRunningImage(reference: string): RunningImage {
+  return { image: reference, digest: pinnedDigest(reference) }
+}
+
+/** The reasons of a result, with each image named as the spec names it. */
+export function toReasons(
+  reasons: AppliedPolicy['reasons'],
+  containers: readonly RunningImage[],
+): PodFinding['reasons'] {
+  return reasons.map(({ image, attestor, attestation, reason }) => ({
+    image: containers.find((each) => isJudgedAs(each, image))?.image ?? image,
+    attestor,
+    reason: attestation === undefined ? reason : `attestation ${attestation}: ${reason}`,
+  }))
+}

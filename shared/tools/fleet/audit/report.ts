@@ -1,0 +1,141 @@
+import { isValidatingKind } from '../../../policy/types.ts'
+
+/** What `countersign audit -o json` prints. Every other format is written from it. */
+export interface AuditReport {
+  /** 0: clean. 1: findings. 2: something could not be determined. */
+  exitCode: 0 | 1 | 2
+  /** When the audit started, RFC 3339. */
+  time: string
+  /** Set with `--policies`: the report is about other policies than the project's own. */
+  isWhatIf?: true
+  clusters: readonly ClusterAudit[]
+  policies: readonly AuditedPolicy[]
+  attestors: readonly AttestorUse[]
+}
+
+export interface ClusterAudit {
+  name: string
+  /** Why the cluster could not be audited. Such a cluster is never clean. */
+  error?: string | undefined
+  pods: number
+  /** Every top owner, those without findings too. */
+  workloads: readonly AuditedWorkload[]
+  /** With ValidatingPolicies: how many objects apart from Pods they match. */
+  objects?: number
+  /** With ValidatingPolicies: what they match, and the audit could not list. */
+  unlisted?: readonly UnlistedResource[]
+}
+
+export interface UnlistedResource {
+  /** `unknown` if the list failed, or if it hides what a change under `--policies` would deny. */
+  type: 'unknown' | 'not-covered'
+  /** `services`, `roles.rbac.authorization.k8s.io`, or with `*` for a wildcard. */
+  resource: string
+  /** The keys of the ValidatingPolicies that match it. */
+  policies: readonly string[]
+  message: string
+}
+
+/** The top owner of some Pods, a Pod without an owner, or what else a ValidatingPolicy matches. */
+export interface AuditedWorkload {
+  apiVersion: string
+  kind: string
+  /** The namespace of the Pods or of the object. Empty for a cluster-scoped object. */
+  namespace: string
+  name: string
+  /** Absent only where a dump has none. */
+  uid?: string | undefined
+  /** The names of its Pods. */
+  pods: readonly string[]
+  images: readonly RunningImage[]
+  /** The keys of the image policies that all of its matching Pods pass. */
+  passed: readonly string[]
+  /** The same for ValidatingPolicies, which may have the names of image policies. */
+  passedValidating?: readonly string[]
+  findings: readonly AuditFinding[]
+}
+
+export interface RunningImage {
+  /** As the Pod's spec names it. */
+  image: string
+  /** From the spec, or else from the status's `imageID`. Absent if neither has one. */
+  digest?: string | undefined
+}
+
+/**
+ * `fail`: what runs fails a policy. `cannot-restart`: it passes, but its tag has moved to an image
+ * that fails, or is gone. `not-covered`: the webhooks exclude the namespace. `unknown`: the result
+ * could not be determined.
+ */
+export type AuditFindingType = 'fail' | 'cannot-restart' | 'not-covered' | 'unknown'
+
+export interface AuditFinding {
+  type: AuditFindingType
+  /** `name` or `namespace/name`. Absent if the finding is about no single policy. */
+  policy?: string | undefined
+  /** Only for a ValidatingPolicy or NamespacedValidatingPolicy. */
+  policyKind?: string | undefined
+  /** The position of the validation that failed such a policy. */
+  validationIndex?: number | undefined
+  message: string
+  images: readonly RunningImage[]
+  /** Why each attestor's signature was not accepted. */
+  reasons: readonly { image: string; attestor: string; reason: string }[]
+  /** The workload's Pods that it is about. */
+  pods: readonly string[]
+  /** Only with `--policies`: the project's own policies do not give this finding, or do not deny. */
+  isNew?: boolean | undefined
+  /** `not-covered` because of the break-glass label. Other exclusions are meant to last. */
+  isBreakGlass?: boolean | undefined
+}
+
+/** A finding before it is attributed to Pods. */
+export type PodFinding = Omit<AuditFinding, 'pods'>
+
+export interface AuditedPolicy {
+  /** `name` or `namespace/name`. */
+  key: string
+  kind: string
+  validationActions: readonly string[]
+  /** From the annotations `policies.kyverno.io/category` and `policies.kyverno.io/severity`. */
+  category?: string | undefined
+  severity?: string | undefined
+  /** Why the audit left the policy out. */
+  skipped?: string | undefined
+}
+
+/** How many distinct running digests an attestor verifies, and how many no other attestor does. */
+export interface AttestorUse {
+  policy: string
+  attestor: string
+  images: number
+  alone: number
+  /** For a key with versions: those that running digests depend on, newest first. */
+  versions?: readonly VersionUse[]
+}
+
+/** The same counts for one version of a key. A digest that a newer one has signed too is left out. */
+export interface VersionUse {
+  version: string
+  images: number
+  alone: number
+}
+
+/** The policy of a finding. An image policy and a ValidatingPolicy may have the same key. */
+export function findPolicy(
+  policies: readonly AuditedPolicy[],
+  key: string | undefined,
+  isValidating: boolean,
+): AuditedPolicy | undefined {
+  return policies.find((each) => each.key === key && isValidatingKind(each.kind) === isValidating)
+}
+
+/** A sentence for each resource that could not be listed. */
+export function describeUnlisted({ clusters }: AuditReport): string[] {
+  return clusters.flatMap(({ name, unlisted = [] }) =>
+    unlisted.map(
+      ({ type, resource, policies, message }) =>
+        `cluster ${name}: ${resource} ${type === 'unknown' ? 'are unknown' : 'are not covered'} for ${policies.join(', ')}: ${message}`,
+    ),
+  )
+}

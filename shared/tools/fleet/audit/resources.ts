@@ -1,0 +1,82 @@
+import type { KubeClient, ListOptions } from '../../../cluster/kube-client.ts'
+import { getObject, getString } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { type ApiResource, type Discovery, discoverInDump, discoverResources } from './discovery.ts'
+
+/** What an audit lists in all namespaces. Image policies need no other access to a cluster. */
+export const AUDIT_RESOURCES = [
+  { group: '', resource: 'pods', kind: 'Pod', verbs: ['list'] },
+  { group: '', resource: 'namespaces', kind: 'Namespace', verbs: ['list'] },
+  { group: 'apps', resource: 'replicasets', kind: 'ReplicaSet', verbs: ['list'] },
+  { group: 'batch', resource: 'jobs', kind: 'Job', verbs: ['list'] },
+] as const
+
+export type AuditedKind = (typeof AUDIT_RESOURCES)[number]['kind']
+
+/** Where the objects of a cluster come from: its API server, or a dump. */
+export interface ObjectSource {
+  /** True for a dump, which may lack the owners and namespaces of its Pods. */
+  isDump: boolean
+  /** Passes each object through `keep` as it arrives. */
+  list<T>(kind: AuditedKind, keep: (object: JsonObject) => T): Promise<T[]>
+  /** The resources of these API groups, and perhaps others. */
+  discover(groups: ReadonlySet<string>): Promise<Discovery>
+  /** Like `list`, for one namespace or, if that is empty, for all. */
+  listResource<T>(
+    api: ApiResource,
+    namespace: string,
+    keep: (object: JsonObject) => T,
+  ): Promise<T[]>
+}
+
+const LIST_OPTIONS: Readonly<Record<AuditedKind, ListOptions>> = {
+  Pod: { fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed' },
+  Namespace: {},
+  ReplicaSet: { metadataOnly: true },
+  Job: { metadataOnly: true },
+}
+
+/** Lists from an API server. */
+export function createApiSource(client: KubeClient): ObjectSource {
+  return {
+    isDump: false,
+    async list(kind, keep) {
+      const { group, resource } = findResource(kind)
+      const collection = { apiVersion: toApiVersion(group), resource, namespace: '' }
+      return client.list(collection, keep, LIST_OPTIONS[kind])
+    },
+    discover: (groups) => discoverResources(client, groups),
+    listResource: ({ apiVersion, resource }, namespace, keep) =>
+      client.list({ apiVersion, resource, namespace }, keep),
+  }
+}
+
+/** Lists from the objects of a dump. */
+export function createDumpSource(objects: readonly JsonObject[]): ObjectSource {
+  return {
+    isDump: true,
+    async list(kind, keep) {
+      const apiVersion = toApiVersion(findResource(kind).group)
+      const found = objects.filter((each) => each.kind === kind && each.apiVersion === apiVersion)
+      return found.map(keep)
+    },
+    discover: async () => discoverInDump(objects),
+    listResource: async ({ apiVersion, kind }, namespace, keep) =>
+      objects
+        .filter((each) => each.kind === kind && each.apiVersion === apiVersion)
+        .filter((each) =>
+          ['', getString(getObject(each, 'metadata'), 'namespace')].includes(namespace),
+        )
+        .map(keep),
+  }
+}
+
+function findResource(kind: AuditedKind) {
+  const found = AUDIT_RESOURCES.find((each) => each.kind === kind)
+  if (found === undefined) throw new TypeError(`an audit does not list ${kind}`)
+  return found
+}
+
+function toApiVersion(group: string): string {
+  return group === '' ? 'v1' : `${group}/v1`
+}

@@ -1,0 +1,94 @@
+import type { AppliedPolicy } from '../../../engine/types.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { isReference, parseReference } from '../../../image/reference.ts'
+import { getObject, getObjects } from '../../../json/fields.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
+import type { Container, RunningPod } from './pod.ts'
+import { listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
+import type { PodFinding } from './report.ts'
+import type { PodRun, RunningResult } from './running.ts'
+
+/** True if a controller would replace the Pod from a template. */
+export function hasController({ object }: RunningPod): boolean {
+  const references = getObjects(getObject(object, 'metadata'), 'ownerReferences')
+  return references.some((each) => each.controller === true)
+}
+
+/**
+ * The images that a replacement of the Pod would be created with. `keepsTags` says that its
+ * template has tags where the Pod has `TAG@DIGEST`, as under `pin: pods`.
+ */
+export function listRestartImages(pod: RunningPod, keepsTags: boolean): (string | undefined)[] {
+  return pod.containers.map(({ list, image }) => {
+    if (list === 'ephemeralContainers') return undefined
+    const hasTag = keepsTags && isReference(image) && parseReference(image).tag !== undefined
+    return hasTag ? image.replace(/@.*/, '') : image
+  })
+}
+
+/** Explains why a policy that passes what runs does not pass the Pod's replacement. */
+export async function explainRestart(
+  restart: { result: AppliedPolicy; images: readonly (string | undefined)[] },
+  running: RunningResult | undefined,
+  policy: CompiledPolicy,
+  { pod, tags }: PodRun,
+): Promise<PodFinding> {
+  const { result } = restart
+  const containers = running?.containers ?? pod.containers
+  const judged = running ? selectContainers(containers, listJudged(running.result)) : []
+  const failing = result.reasons.map(({ image }) => image.replace(/@.*/, ''))
+  const tagged: Container[] = []
+  const gone: Change[] = []
+  const moved: Change[] = []
+  for (const [at, container] of containers.entries()) {
+    const tag = restart.images[at]
+    const own = pod.containers[at] ?? container
+    if (tag === undefined || isPinned(tag) || !judged.includes(container)) continue
+    tagged.push(own)
+    try {
+      const digest = await tags.resolve(tag, policy)
+      if (digest !== container.digest && (failing.length === 0 || failing.includes(tag)))
+        moved.push({ container: own, text: `tag ${tag} has moved to ${digest}` })
+    } catch (thrown) {
+      // The result has any other error in its message.
+      if (toAdmissionError(thrown, `resolving ${tag}`).code === 'REGISTRY_NOT_FOUND')
+        gone.push({ container: own, text: `tag ${tag} is gone from the registry` })
+    }
+  }
+  const report = (type: PodFinding['type'], message: string, about: readonly Container[]) => ({
+    type,
+    policy: result.policy,
+    message,
+    images: toRunningImages(about),
+    reasons: toReasons(
+      result.reasons,
+      about.map(({ image }) => ({ image })),
+    ),
+  })
+  if (gone.length > 0)
+    return { ...report('cannot-restart', joinTexts(gone), gone.map(toContainer)), reasons: [] }
+  if (result.status !== 'fail')
+    return report(
+      'unknown',
+      `could not tell whether a new Pod would pass: ${result.message}`,
+      tagged,
+    )
+  return moved.length > 0
+    ? report('cannot-restart', `${joinTexts(moved)}: ${result.message}`, moved.map(toContainer))
+    : report('cannot-restart', `a new Pod would fail: ${result.message}`, tagged)
+}
+
+/** What happened to a container's tag. */
+interface Change {
+  container: Container
+  text: string
+}
+
+function joinTexts(changes: readonly Change[]): string {
+  return [...new Set(changes.map(({ text }) => text))].join('; ')
+}
+
+function toContainer({ container }: Change): Container {
+  return container
+}

@@ -1,0 +1,61 @@
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
+import type { PodVerdict } from './judge.ts'
+import { type AuditPlan, whySkipped } from './policies.ts'
+import type { PodFinding } from './report.ts'
+
+/** `--policies` asks what admission would deny, so a policy cannot opt out of it. */
+export function ignoreBackground({ background: _, ...policy }: CompiledPolicy): CompiledPolicy {
+  return policy
+}
+
+/** True for a proposed policy that would deny, is new or changed, and cannot be audited. */
+export function hasUnknownEffect(
+  proposed: CompiledPolicy,
+  current: readonly CompiledPolicy[],
+): boolean {
+  return whySkipped(proposed) !== undefined && isNewOrChangedDeny(proposed, current)
+}
+
+/** True for a proposed policy that would deny, and is not in force as it is. */
+export function isNewOrChangedDeny(
+  proposed: CompiledPolicy,
+  current: readonly CompiledPolicy[],
+): boolean {
+  const isSame = (each: CompiledPolicy) =>
+    each.kind === proposed.kind &&
+    policyKey(each) === policyKey(proposed) &&
+    each.hash === proposed.hash
+  return (
+    proposed.mode !== 'JSON' && proposed.validationActions.includes('Deny') && !current.some(isSame)
+  )
+}
+
+/** A Pod's verdict under one set of policies. */
+export interface Judgement {
+  plan: AuditPlan
+  verdict: PodVerdict
+}
+
+/**
+ * Marks the findings that the current policies do not give. A policy that only audits today and
+ * would deny makes its findings new.
+ */
+export function markNew(proposed: Judgement, current: Judgement): PodVerdict {
+  const isKnown = (finding: PodFinding) =>
+    (denies(current, finding) || !denies(proposed, finding)) &&
+    current.verdict.findings.some((old) => covers(old, finding))
+  const findings = proposed.verdict.findings.map((each) => ({ ...each, isNew: !isKnown(each) }))
+  return { ...proposed.verdict, findings }
+}
+
+function denies({ plan }: Judgement, { policy = '' }: PodFinding): boolean {
+  return plan.policies.get(policy)?.policy.validationActions.includes('Deny') ?? false
+}
+
+function covers(old: PodFinding, { type, policy, images }: PodFinding): boolean {
+  return (
+    old.type === type &&
+    old.policy === policy &&
+    images.every(({ image }) => old.images.some((each) => each.image === image))
+  )
+}

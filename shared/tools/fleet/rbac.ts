@@ -1,0 +1,196 @@
+import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
+import { grouped } from '../grouped.ts'
+import { configurationName, DEFAULT_BASE_NAME } from '../webhook/names.ts'
+import { whySkipped } from './audit/policies.ts'
+import { AUDIT_RESOURCES } from './audit/resources.ts'
+import { isTooWide, listNeeds, listParentNeeds, type ResourceNeed } from './needs.ts'
+import {
+  type RbacRule,
+  SINK_CLUSTER_REPORTS_RULES,
+  SINK_EVENTS_RULES,
+  SINK_REPORTS_RULES,
+  WRITE_CLUSTER_REPORTS_RULES,
+  WRITE_REPORTS_RULES,
+} from './reports/rights.ts'
+import { MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from './sync/objects.ts'
+
+/** What a login can be for: three tasks of the controller, and the `kubernetes` event sink. */
+export const RBAC_TASKS = ['sync', 'audit', 'reports', 'events'] as const
+
+export type RbacTask = (typeof RBAC_TASKS)[number]
+
+export interface RbacOptions {
+  /** Of the roles and their bindings. */
+  name: string
+  subject:
+    | { kind: 'ServiceAccount'; namespace: string; name: string }
+    | { kind: 'Group'; name: string }
+  tasks: readonly RbacTask[]
+  webhooks: { baseName?: string; companion?: boolean }
+  /** Where sync may create its dry-run Pod. RBAC cannot limit a right to dry runs. */
+  testNamespace: string
+  /** Whether the event sink writes reports too. */
+  sinkReports: boolean
+  /** Those of the cluster. ValidatingPolicies need rights on what they match. */
+  policies: readonly CompiledPolicy[]
+}
+
+type Rule = RbacRule & { resourceNames?: readonly string[] }
+
+const RBAC = 'rbac.authorization.k8s.io'
+
+/** The manifests that give a subject the least rights for its tasks. */
+export function createRbac(options: RbacOptions): object[] {
+  const { name, subject, tasks, testNamespace } = options
+  const grant = grantTo(subject)
+  const all = tasks.flatMap((task) => getRules(task, options))
+  const common = [...new Map(all.map((rule) => [JSON.stringify(rule), rule])).values()]
+  const needs = grouped(listTaskNeeds(options).filter(isGranted), ({ policy }) => policy.namespace)
+  const verb = tasks.includes('events') ? 'get' : 'list'
+  const rules = [...common, ...toMissingRules(needs.get(undefined) ?? [], verb, common)]
+  const inNamespaces = [...needs].flatMap(([namespace, own]) => {
+    const missing = toMissingRules(own, verb, rules)
+    if (namespace === undefined || missing.length === 0) return []
+    return grant('Role', { name: `${name}-policies`, namespace }, missing)
+  })
+  return [
+    ...createAccount(subject),
+    ...grant('ClusterRole', { name }, rules),
+    ...(tasks.includes('sync')
+      ? grant('Role', { name, namespace: testNamespace }, SYNC_RULES.filter(isForPods))
+      : []),
+    ...inNamespaces,
+  ]
+}
+
+/** The manifests that let a subject get pull secrets. RBAC cannot select Secrets by their type. */
+export function createPullSecretsRbac(
+  { name, subject }: Pick<RbacOptions, 'name' | 'subject'>,
+  { namespaces, names }: { namespaces: readonly string[]; names?: readonly string[] },
+): object[] {
+  const get = { apiGroups: [''], verbs: ['get'] }
+  const rules = [
+    { ...get, resources: ['serviceaccounts'] },
+    { ...get, resources: ['secrets'], ...(names && { resourceNames: names }) },
+  ]
+  return [
+    ...createAccount(subject),
+    ...namespaces.flatMap((namespace) => grantTo(subject)('Role', { name, namespace }, rules)),
+  ]
+}
+
+function createAccount({ kind, ...metadata }: RbacOptions['subject']): object[] {
+  return kind === 'ServiceAccount' ? [{ apiVersion: 'v1', kind, metadata }] : []
+}
+
+/** Returns the function that makes a role and its binding to the subject. */
+function grantTo(subject: RbacOptions['subject']) {
+  return (kind: string, metadata: { name: string; namespace?: string }, rules: readonly Rule[]) => [
+    { apiVersion: `${RBAC}/v1`, kind, metadata, rules },
+    {
+      apiVersion: `${RBAC}/v1`,
+      kind: `${kind}Binding`,
+      metadata,
+      roleRef: { apiGroup: RBAC, kind, name: metadata.name },
+      subjects: [subject.kind === 'Group' ? { apiGroup: RBAC, ...subject } : subject],
+    },
+  ]
+}
+
+/** A sentence for each policy that matches something to which no right is given. */
+export function describeNotGranted(options: RbacOptions): string[] {
+  const lines = listTaskNeeds(options)
+    .filter((need) => !isGranted(need))
+    .map((need) => {
+      const what = isTooWide(need) ? 'the resources of its wildcard' : 'Secrets'
+      return `policy ${policyKey(need.policy)}: no right on ${what} is granted, because it would reveal the values of all Secrets; they get no reports`
+    })
+  return [...new Set(lines)]
+}
+
+/** An audit lists what policies match, and the sink gets it to see that it was stored. */
+function listTaskNeeds({ tasks, policies, sinkReports }: RbacOptions): ResourceNeed[] {
+  if (tasks.includes('events')) {
+    const reported = sinkReports ? listNeeds(policies, ['CREATE', 'UPDATE']) : []
+    return [...reported, ...listParentNeeds(policies)]
+  }
+  if (!tasks.includes('audit')) return []
+  const audited = policies.filter((each) => !each.autogen && whySkipped(each) === undefined)
+  const keys = new Set(audited.map((each) => `${each.kind} ${policyKey(each)}`))
+  return listNeeds(policies.filter((each) => keys.has(`${each.kind} ${policyKey(each)}`)))
+}
+
+function isGranted(need: ResourceNeed): boolean {
+  const { resource, rule } = need
+  const mayBeSecrets =
+    resource === 'secrets' && rule.apiGroups.some((group) => ['', '*'].includes(group))
+  return !mayBeSecrets && !isTooWide(need)
+}
+
+/** One rule for each API group, without what is `granted` already. */
+function toMissingRules(
+  needs: readonly ResourceNeed[],
+  verb: string,
+  granted: readonly Rule[],
+): Rule[] {
+  const isMissing = ({ group, resource }: { group: string; resource: string }) =>
+    !granted.some(
+      ({ apiGroups, resources, verbs }) =>
+        apiGroups.includes(group) && resources.includes(resource) && verbs.includes(verb),
+    )
+  const missing = needs
+    .flatMap(({ rule, resource }) => rule.apiGroups.map((group) => ({ group, resource })))
+    .filter(isMissing)
+  return [...grouped(missing, ({ group }) => group)].map(([group, own]) => ({
+    apiGroups: [group],
+    resources: [...new Set(own.map(({ resource }) => resource))].sort(),
+    verbs: [verb],
+  }))
+}
+
+function getRules(
+  task: RbacTask,
+  { webhooks, sinkReports, policies }: RbacOptions,
+): readonly Rule[] {
+  const needsClusterScope = policies.some(({ kind }) => kind === 'ValidatingPolicy')
+  switch (task) {
+    case 'sync':
+      return SYNC_RULES.filter((rule) => !isForPods(rule)).flatMap((rule) => narrow(rule, webhooks))
+    case 'audit':
+      return AUDIT_RESOURCES.map(({ group, resource, verbs }) => ({
+        apiGroups: [group],
+        resources: [resource],
+        verbs,
+      }))
+    case 'reports':
+      return [...WRITE_REPORTS_RULES, ...(needsClusterScope ? WRITE_CLUSTER_REPORTS_RULES : [])]
+    case 'events':
+      return [
+        ...SINK_EVENTS_RULES,
+        ...(sinkReports ? SINK_REPORTS_RULES : []),
+        ...(sinkReports && needsClusterScope ? SINK_CLUSTER_REPORTS_RULES : []),
+      ]
+  }
+}
+
+function isForPods({ resources }: RbacRule): boolean {
+  return resources.includes('pods')
+}
+
+/**
+ * Limits sync's writes to our two configurations. A server-side apply names its object, so that
+ * works for `create` too. The names of companion policies change with the policies.
+ */
+function narrow(rule: RbacRule, webhooks: RbacOptions['webhooks']): Rule[] {
+  const { baseName = DEFAULT_BASE_NAME, companion } = webhooks
+  const verbs = rule.verbs.filter((verb) => verb !== 'list')
+  const writes = rule.resources.flatMap((resource): Rule[] => {
+    const own = { ...rule, resources: [resource], verbs }
+    if (resource === RESOURCES[MUTATING])
+      return [{ ...own, resourceNames: [configurationName('mutate', baseName)] }]
+    if (resource === RESOURCES[VALIDATING])
+      return [{ ...own, resourceNames: [configurationName('validate', baseName)] }]
+    return companion && verbs.length > 0 ? [own] : []
+  })
+  return [{ ...rule, verbs: ['list'] }, ...writes]
+}

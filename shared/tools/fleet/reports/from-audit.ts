@@ -1,0 +1,85 @@
+import type { PolicyReport, PolicyReportResult } from '../../../events/policy-report.ts'
+import {
+  buildReport,
+  buildResult,
+  joinSorted,
+  NO_POLICY,
+  type Outcome,
+  PROCESSES,
+} from '../../../events/stored-report.ts'
+import {
+  type AuditedWorkload,
+  type AuditFindingType,
+  type AuditReport,
+  findPolicy,
+} from '../audit/report.ts'
+
+/** The parts of an audit that are the same for all clusters. */
+export type AuditContext = Pick<AuditReport, 'time' | 'policies'>
+
+const RESULTS: Readonly<Record<AuditFindingType, Pick<Outcome, 'result' | 'rule'>>> = {
+  fail: { result: 'fail' },
+  unknown: { result: 'error' },
+  'cannot-restart': { result: 'warn', rule: 'cannot-restart' },
+  'not-covered': { result: 'skip', rule: 'not-covered' },
+}
+
+/**
+ * The report of one top owner, or undefined if no policy is about it. It names no Pods, so that a
+ * restart does not change it. Of `stored`, it keeps what admission found by a policy that the audit
+ * skips.
+ */
+export function toWorkloadReport(
+  workload: AuditedWorkload,
+  audit: AuditContext,
+  stored: readonly PolicyReportResult[] = [],
+): PolicyReport | undefined {
+  const time = Date.parse(audit.time)
+  const describe = (policy: string, isValidating: boolean) => {
+    const { category, severity } = findPolicy(audit.policies, policy, isValidating) ?? {}
+    return { policy, isValidating, category, severity, time }
+  }
+  const outcomes = [
+    ...workload.passed.map((policy) => describe(policy, false)),
+    ...(workload.passedValidating ?? []).map((policy) => describe(policy, true)),
+  ].map(
+    (described): Outcome => ({
+      ...described,
+      result: 'pass',
+      message: 'success',
+      images: [],
+      reasons: [],
+    }),
+  )
+  const merged = new Set<string>()
+  for (const { type, policy, policyKind, validationIndex } of workload.findings) {
+    if (merged.has(`${type} ${policy} ${policyKind}`)) continue
+    merged.add(`${type} ${policy} ${policyKind}`)
+    const findings = workload.findings.filter(
+      (each) => each.type === type && each.policy === policy && each.policyKind === policyKind,
+    )
+    const messages = findings.map(({ message }) => message)
+    outcomes.push({
+      ...describe(policy ?? NO_POLICY, policyKind !== undefined),
+      validationIndex,
+      ...RESULTS[type],
+      message: joinSorted(messages, '; '),
+      images: findings
+        .flatMap(({ images }) => images)
+        .map(({ image, digest }) =>
+          digest && !image.includes('@') ? `${image}@${digest}` : image,
+        ),
+      reasons: findings.flatMap(({ reasons }) => reasons),
+    })
+  }
+  const order = ({ policy, result, isValidating }: Outcome) => `${policy} ${result} ${isValidating}`
+  outcomes.sort((a, b) => (order(a) < order(b) ? -1 : 1))
+  const results = outcomes.map((outcome) => buildResult(workload, 'audit', outcome))
+  const kept = stored.filter(
+    ({ policy, source, properties }) =>
+      properties?.process === PROCESSES.admission &&
+      findPolicy(audit.policies, policy, source !== undefined)?.skipped !== undefined,
+  )
+  const all = [...results, ...kept]
+  return all.length === 0 ? undefined : buildReport(workload, 'audit', all)
+}

@@ -1,0 +1,64 @@
+import { toAdmissionError } from '../../../errors.ts'
+import type { JsonObject } from '../../../json.ts'
+import { describeObject, getContent } from './objects.ts'
+import { planWrites } from './plan.ts'
+import { type ProbeOptions, probeWebhooks } from './probe.ts'
+import { ConcurrentWriteError, Writer } from './writer.ts'
+
+export interface RollOutOptions extends ProbeOptions {
+  /** Reads our objects as they are now. */
+  read: () => Promise<JsonObject[]>
+}
+
+/** `none`: nothing had been written. `skipped`: somebody else has written since. */
+export type Rollback = 'done' | 'none' | 'skipped' | 'failed'
+
+/** Writes what differs and tests the result. If either fails, it puts the cluster back. */
+export async function rollOut(
+  stored: readonly JsonObject[],
+  wanted: readonly JsonObject[],
+  options: RollOutOptions,
+): Promise<{ untested: string[] } | { error: string; rollback: Rollback }> {
+  const { client, settle, read } = options
+  const before = stored.map(getContent)
+  const stages = planWrites(before, wanted)
+  const writer = new Writer(client, stored)
+  try {
+    await writer.run(stages, settle)
+    if (wanted.length === 0) return { untested: [] }
+    if (stages.length === 0) return { untested: await probeWebhooks(stored, options) }
+    await settle()
+    const current = await read()
+    const overwritten = writer.findOverwritten(current)
+    if (overwritten !== undefined) throw new ConcurrentWriteError(overwritten)
+    return { untested: await probeWebhooks(current, options) }
+  } catch (thrown) {
+    const error = toAdmissionError(thrown, 'syncing').message
+    if (stages.length === 0) return { error, rollback: 'none' }
+    if (thrown instanceof ConcurrentWriteError) return { error, rollback: 'skipped' }
+    const { rollback, text } = await putBack(before, writer, options)
+    return { error: `${error}; ${text}`, rollback }
+  }
+}
+
+async function putBack(
+  before: readonly JsonObject[],
+  writer: Writer,
+  { client, settle, read }: RollOutOptions,
+): Promise<{ rollback: Rollback; text: string }> {
+  try {
+    const current = await read()
+    const overwritten = writer.findOverwritten(current)
+    if (overwritten !== undefined) {
+      const text = `the cluster was not put back, because somebody has changed ${describeObject(overwritten)} since`
+      return { rollback: 'skipped', text }
+    }
+    const stages = planWrites(current.map(getContent), before)
+    if (stages.length === 0) return { rollback: 'none', text: 'nothing was changed' }
+    await new Writer(client, current).run(stages, settle)
+    return { rollback: 'done', text: 'the cluster was put back as it was' }
+  } catch (thrown) {
+    const { message } = toAdmissionError(thrown, 'putting the cluster back')
+    return { rollback: 'failed', text: `the cluster could not be put back: ${message}` }
+  }
+}

@@ -1,0 +1,150 @@
+import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import { objectPath } from '../../../cluster/path.ts'
+import { AdmissionError } from '../../../errors.ts'
+import type { JsonObject } from '../../../json.ts'
+import { getName, objectAt, stringAt } from '../../apiserver/fields.ts'
+import { recordLastApplied } from './last-applied.ts'
+import { takeOverFields } from './managed-fields.ts'
+import {
+  describeObject,
+  findObject,
+  getCollection,
+  getContent,
+  getKind,
+  getWebhooks,
+  isPaused,
+  isSameContent,
+  isWebhookConfiguration,
+} from './objects.ts'
+import type { Write } from './plan.ts'
+import { withPlatformTerms } from './platform.ts'
+
+/** Tries of a write while only the status or a platform's selectors change under it. */
+const MAX_TRIES = 4
+
+/** No object has this version, so an apply with it creates the object or fails with a conflict. */
+const ONLY_IF_ABSENT = '1'
+
+/** Somebody else has written one of our objects since it was read. */
+export class ConcurrentWriteError extends AdmissionError {
+  constructor(object: JsonObject) {
+    super(
+      'CLUSTER_REFUSED',
+      `${describeObject(object)} was changed by somebody else meanwhile, perhaps by another sync: run this again`,
+    )
+  }
+}
+
+/** Carries out writes, each only if its object is still as it was read or last written. */
+export class Writer {
+  readonly #client: KubeClient
+  #stored: readonly JsonObject[]
+  /** A write that got no answer may have happened. */
+  #unanswered: Write | undefined
+
+  constructor(client: KubeClient, stored: readonly JsonObject[]) {
+    this.#client = client
+    this.#stored = stored
+  }
+
+  /** `settle` runs between two stages. */
+  async run(stages: readonly Write[][], settle: () => Promise<void>): Promise<void> {
+    for (const [index, stage] of stages.entries()) {
+      if (index > 0) await settle()
+      for (const write of stage) await this.#write(write)
+    }
+  }
+
+  /** An object that is no longer as this writer left it, given our objects as they are now. */
+  findOverwritten(current: readonly JsonObject[]): JsonObject | undefined {
+    return [...current, ...this.#stored].find((object) => {
+      const now = findContent(current, object)
+      if (isSameContent(now, findContent(this.#stored, object))) return false
+      const write = this.#unanswered
+      if (write === undefined || findObject([write.object], object) === undefined) return true
+      return !isSameContent(now, write.action === 'apply' ? write.object : undefined)
+    })
+  }
+
+  async #write(write: Write): Promise<void> {
+    const { action, object } = write
+    for (let tries = 1; ; tries++) {
+      try {
+        this.#unanswered = write
+        await (action === 'apply' ? this.#apply(object) : this.#delete(object))
+        this.#unanswered = undefined
+        return
+      } catch (thrown) {
+        if (!(thrown instanceof KubeStatusError && thrown.status === 409)) throw thrown
+      }
+      const known = findObject(this.#stored, object)
+      const now = await this.#client.get(getCollection(getKind(object)), getName(object))
+      const isUnchanged =
+        isSameContent(now && getContent(now), known && getContent(known)) &&
+        isPaused(now) === isPaused(known)
+      if (!isUnchanged || tries === MAX_TRIES) throw new ConcurrentWriteError(object)
+      this.#remember(object, now)
+    }
+  }
+
+  async #apply(object: JsonObject): Promise<void> {
+    const stored = await this.#takeOver(object)
+    const metadata = {
+      ...objectAt(object, 'metadata'),
+      name: getName(object),
+      ...(stored === undefined ? { resourceVersion: ONLY_IF_ABSENT } : getPreconditions(stored)),
+    }
+    const webhooks = getWebhooks(object)
+    const annotations = {
+      ...objectAt(object, 'metadata', 'annotations'),
+      ...recordLastApplied(webhooks),
+    }
+    const body = isWebhookConfiguration(object)
+      ? {
+          ...object,
+          metadata: { ...metadata, annotations },
+          webhooks: withPlatformTerms(webhooks, stored ?? {}),
+        }
+      : { ...object, metadata }
+    const collection = getCollection(getKind(object))
+    this.#remember(object, await this.#client.apply(collection, body, { force: true }))
+  }
+
+  /** The stored object, once all of its body is ours. This changes nothing that admission reads. */
+  async #takeOver(object: JsonObject): Promise<JsonObject | undefined> {
+    const stored = findObject(this.#stored, object)
+    const managedFields = stored && takeOverFields(stored)
+    if (stored === undefined || managedFields === undefined) return stored
+    const { body } = await this.#client.send({
+      method: 'PATCH',
+      path: objectPath(getCollection(getKind(object)), getName(object)),
+      headers: { 'content-type': 'application/merge-patch+json' },
+      body: { metadata: { ...getPreconditions(stored), managedFields } },
+    })
+    this.#remember(object, body)
+    return body
+  }
+
+  async #delete(object: JsonObject): Promise<void> {
+    const preconditions = getPreconditions(findObject(this.#stored, object))
+    await this.#client.delete(getCollection(getKind(object)), getName(object), preconditions)
+    this.#remember(object, undefined)
+  }
+
+  #remember(object: JsonObject, stored: JsonObject | undefined): void {
+    const others = this.#stored.filter((each) => describeObject(each) !== describeObject(object))
+    this.#stored = stored === undefined ? others : [...others, stored]
+  }
+}
+
+function getPreconditions(stored: JsonObject | undefined) {
+  return {
+    uid: stringAt(stored, 'metadata', 'uid'),
+    resourceVersion: stringAt(stored, 'metadata', 'resourceVersion'),
+  }
+}
+
+function findContent(objects: readonly JsonObject[], like: JsonObject): JsonObject | undefined {
+  const found = findObject(objects, like)
+  return found && getContent(found)
+}

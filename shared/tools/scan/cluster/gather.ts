@@ -1,0 +1,113 @@
+import { type JsonObject, stringifyJson } from '../../../json.ts'
+import { fieldAt, getName, objectAt, stringAt } from '../../apiserver/fields.ts'
+import { isImagePolicy } from '../../apiserver/input/objects.ts'
+import type { InputObject } from '../../apiserver/source.ts'
+import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
+import type { ScanFile, ScanInput } from '../input.ts'
+import { readManifests } from '../read/manifests.ts'
+import { CLUSTER_KINDS, getKind, isAdmissionRule, RBAC_KINDS } from './kinds.ts'
+
+/** An object that makes up the cluster, and the part of the input that it is from. */
+export interface GivenObject extends InputObject {
+  from: 'libraries' | 'policies' | 'files'
+  /** For a scanned object, the result of `getApply`. */
+  apply?: string
+}
+
+/** Each rendered file is one apply, which has its name. All plain files are the apply without one. */
+export function getApply({ name, rendered }: ScanFile): string {
+  return rendered ? name : ''
+}
+
+/** `resource.Get` or `resource.List`, up to the resource that it names. */
+const LOOKUP = /\.(get|list)\([^,]{0,300},[^,]{0,300}/gi
+
+/** Every object of these files. */
+export function listObjects(
+  files: readonly ScanFile[],
+  diagnostics: ScanDiagnostics,
+): InputObject[] {
+  const objects: InputObject[] = []
+  for (const file of files) {
+    for (const each of readManifests(file)) {
+      if ('object' in each) objects.push(each.input)
+      else diagnostics.addError(each.message, each.place)
+    }
+  }
+  return objects
+}
+
+/** The cluster's objects. Of the scanned files, only what admission can read is kept in memory. */
+export function gatherCluster(input: ScanInput, diagnostics: ScanDiagnostics): GivenObject[] {
+  const held = (['libraries', 'policies'] as const).flatMap((from) =>
+    listObjects(input[from] ?? [], diagnostics).map((each) => ({ ...each, from })),
+  )
+  const scanned = getScanned(input.files, CLUSTER_KINDS, (each) => !isUnsupportedPolicy(each))
+  const known = [...held, ...scanned]
+  return [...known, ...readByPolicies(input.files, known)]
+}
+
+/** Selects params, the roles behind `authorizer`, and the objects that Kyverno's policies look up. */
+function readByPolicies(
+  files: readonly ScanFile[],
+  known: readonly InputObject[],
+): Iterable<GivenObject> {
+  const rules = known.filter(isAdmissionRule)
+  const roles = getText(rules).includes('authorizer') ? RBAC_KINDS : []
+  const lookups = getText(known.filter(isImagePolicy)).match(LOOKUP) ?? []
+  const hasLookups = lookups.length > 0
+  const kinds = new Set([...roles, ...getParamKinds(rules).map(({ kind }) => kind)])
+  if (kinds.size === 0 && !hasLookups) return []
+  const isParam = createParamTest(rules)
+  // A lookup names the plural, which starts with the kind except perhaps for its last letter.
+  const isLookedUp = (kind: string) =>
+    lookups.some((call) => call.includes(kind.toLowerCase().slice(0, -1)))
+  return getScanned(files, hasLookups ? undefined : kinds, (each) => {
+    const kind = getKind(each)
+    return !CLUSTER_KINDS.has(kind) && (roles.includes(kind) || isLookedUp(kind) || isParam(each))
+  })
+}
+
+export function* getScanned(
+  files: readonly ScanFile[],
+  kinds: ReadonlySet<string> | undefined,
+  isKept: (input: InputObject) => boolean,
+): Iterable<GivenObject> {
+  for (const file of files) {
+    for (const each of readManifests(file, kinds)) {
+      if ('object' in each && isKept(each.input))
+        yield { ...each.input, from: 'files', apply: getApply(file) }
+    }
+  }
+}
+
+function getText(policies: readonly InputObject[]): string {
+  return stringifyJson(policies.map(({ object }) => object))
+}
+
+/** The `paramKind` of each policy that has one. */
+export function getParamKinds(rules: readonly InputObject[]) {
+  return rules
+    .map(({ object }) => ({
+      policy: getName(object),
+      apiVersion: stringAt(object, 'spec', 'paramKind', 'apiVersion'),
+      kind: stringAt(object, 'spec', 'paramKind', 'kind'),
+    }))
+    .filter(({ kind }) => kind !== '')
+}
+
+/** Returns a test for the objects that a policy may use as params. */
+export function createParamTest(rules: readonly InputObject[]): (input: InputObject) => boolean {
+  const sought = getParamKinds(rules).flatMap(({ policy, kind }) => {
+    const references = rules
+      .filter(({ object }) => fieldAt(object, 'spec', 'policyName') === policy)
+      .map(({ object }) => objectAt(object, 'spec', 'paramRef'))
+    const any: JsonObject[] = [{}]
+    return (references.length > 0 ? references : any).map(({ name }) => ({ kind, name }))
+  })
+  return (each) =>
+    sought.some(
+      ({ kind, name }) => kind === getKind(each) && (!name || name === getName(each.object)),
+    )
+}

@@ -1,0 +1,205 @@
+import { evaluateAll, type Finding } from '../../../engine/evaluation.ts'
+import { parseAttestors } from '../../../engine/host-calls/call-parts.ts'
+import { withoutDigests } from '../../../engine/messages/reporting.ts'
+import type { PartialExemption } from '../../../policy/exemption.ts'
+import { hasDigest } from '../../../policy/images.ts'
+import type { PreparedPolicy } from '../../../policy/prepare.ts'
+import type { RequestView } from '../../../policy/request-view.ts'
+import { isNewImage } from '../../../policy/update/new-images.ts'
+import { withOneImage } from './fields.ts'
+import type { PinnedRequest } from './pinning.ts'
+import { findImagesRead, getSource, mayCompareDigests } from './sources.ts'
+import type { ImageCheck, ScanRun } from './types.ts'
+import { isAboutImage, type ScanCallCache, type UnknownReason, type Watched } from './unknown.ts'
+
+/**
+ * The most images of one object that are tried singly to find the failing ones. The work is
+ * quadratic.
+ */
+const MAX_PROBED_IMAGES = 24
+
+/** One call of the validating webhook. */
+export interface Examination extends ScanRun, Pick<PinnedRequest, 'missing'> {
+  view: RequestView
+  callCache: ScanCallCache
+}
+
+/** A policy that matches, with its exceptions for single images. */
+export interface AppliedImagePolicy {
+  prepared: PreparedPolicy
+  exemption: PartialExemption | undefined
+}
+
+/** Evaluates one policy with the engine. */
+export function evaluateChecks(
+  { prepared, exemption }: AppliedImagePolicy,
+  { view, callCache, resolver }: Examination,
+): Promise<Watched<Finding>> {
+  const exemptions = new Map(exemption && [[prepared, exemption]])
+  return callCache.watch(async () => {
+    const [finding] = await evaluateAll([prepared], view, { callCache, resolver, exemptions })
+    if (finding === undefined) throw new TypeError('a policy without a finding')
+    return finding
+  })
+}
+
+/** Converts an evaluation to checks. There are none if it certainly passed. */
+export function toChecks(check: string, { value, unknownReasons }: Watched<Finding>): ImageCheck[] {
+  const open =
+    value.status === 'error' ? unknownReasons : unknownReasons.filter(({ isGuess }) => isGuess)
+  if (open.length > 0) return toUnknownChecks(check, open)
+  return value.status === 'pass'
+    ? []
+    : [{ check, status: 'failed', message: value.message, images: [] }]
+}
+
+/** One check for each distinct cause. */
+export function toUnknownChecks(
+  check: string,
+  unknownReasons: readonly UnknownReason[],
+): ImageCheck[] {
+  return [...new Set(unknownReasons.map(({ message }) => message))].map((message) => {
+    const images = unknownReasons.flatMap((each) => (each.message === message && each.image) || [])
+    return { check, status: 'unknown', message, images: [...new Set(images)] }
+  })
+}
+
+/** Returns an unknown reason for each of these images that has a placeholder digest. */
+export function findUnknownDigests(
+  images: readonly string[],
+  { callCache }: Examination,
+): UnknownReason[] {
+  return images.flatMap((image) => {
+    const message = callCache.unresolved.get(image)
+    return message === undefined ? [] : [{ message, image }]
+  })
+}
+
+/** The engine stops at the first check that does not pass, so this gives it one at a time. */
+export async function runAllChecks(
+  applied: AppliedImagePolicy,
+  exam: Examination,
+): Promise<ImageCheck[]> {
+  const bare = { ...applied.prepared, validations: [], auditAnnotations: [] }
+  const start = await evaluateChecks({ ...applied, prepared: bare }, exam)
+  if (start.value.status === 'error' || start.unknownReasons.length > 0)
+    return toChecks('images', start)
+  const checks = start.value.isUnpinned ? unpinned(start.value, exam) : []
+  const policy = { ...bare.policy, verifyDigest: false }
+  const reported = new Set(
+    checks.flatMap(({ images }) => images.filter((each) => exam.missing.has(each))),
+  )
+  for (const [index, validation] of applied.prepared.validations.entries()) {
+    const alone = { ...applied, prepared: { ...bare, policy, validations: [validation] } }
+    const result = await evaluateChecks(alone, exam)
+    // A missing image fails every validation that uses it, but is reported once.
+    const missing = getMissingImages(result, exam)
+    if (missing.length > 0 && missing.every((image) => reported.has(image))) continue
+    for (const image of missing) reported.add(image)
+    checks.push(...(await validationChecks(alone, result, index, exam)))
+  }
+  return checks
+}
+
+/** The images that ended an evaluation with an error, if their registries have none of them. */
+function getMissingImages(result: Watched<Finding>, { missing, callCache }: Examination): string[] {
+  const { status, prepared } = result.value
+  if (status !== 'error' || result.unknownReasons.length > 0) return []
+  const isMissing = (image: string) =>
+    missing.has(image) ||
+    callCache
+      .learned(prepared.policy, image)
+      .some(({ settled }) => 'error' in settled && settled.error.code === 'REGISTRY_NOT_FOUND')
+  const images = imagesWithErrors(result)
+  return images.every(isMissing) ? images : []
+}
+
+function imagesWithErrors({ calls }: Watched<Finding>): string[] {
+  return calls
+    .filter(({ call, answer }) => answer.kind === 'error' && isAboutImage(call))
+    .map(({ call }) => String(call.args[0]))
+}
+
+function unpinned({ prepared, images }: Finding, { view, missing }: Examination): ImageCheck[] {
+  return images
+    .filter((image) => hasDigest(view, image) === false && isNewImage(prepared, view, image))
+    .map((image) => ({
+      check: 'validationConfigurations.verifyDigest',
+      status: 'failed',
+      message: missing.get(image) ?? `image ${image} does not have a digest`,
+      images: [image],
+    }))
+}
+
+async function validationChecks(
+  alone: AppliedImagePolicy,
+  result: Watched<Finding>,
+  index: number,
+  exam: Examination,
+): Promise<ImageCheck[]> {
+  const check = `validations[${index}]`
+  const checks = toChecks(check, result)
+  const [failed] = checks
+  if (failed?.status !== 'failed') return checks
+  const source = getSource(alone.prepared.policy, index)
+  const images = await findFailingImages(
+    alone,
+    result,
+    findImagesRead(source, result.value, exam.view),
+    exam,
+  )
+  const unknownReasons = findUnknownDigests(images, exam)
+  const given = [
+    ...result.calls.map(({ answer }) => (answer.kind === 'value' ? answer.value : null)),
+    ...Object.values(alone.exemption?.variable ?? {}).flat(),
+  ]
+  const isOpen = unknownReasons.length > 0 && mayCompareDigests(source, exam.view, given)
+  const certain = isOpen ? images.filter((image) => !exam.callCache.unresolved.has(image)) : images
+  // The engine's default message has an index into the validations that it was given.
+  const message = failed.message.replace(
+    /(?<=^CEL expression validation failed at index )0$/,
+    `${index}`,
+  )
+  const found = { ...failed, message: message + formatReasons(result, certain), images: certain }
+  if (!isOpen) return [found]
+  return certain.length === 0
+    ? toUnknownChecks(check, unknownReasons)
+    : [found, ...toUnknownChecks(check, unknownReasons)]
+}
+
+/** Finds the images that fail the validation on their own. If there are none, returns all. */
+async function findFailingImages(
+  alone: AppliedImagePolicy,
+  result: Watched<Finding>,
+  images: readonly string[],
+  exam: Examination,
+): Promise<readonly string[]> {
+  if (result.value.status === 'error') return imagesWithErrors(result)
+  const { request } = exam.view
+  if (request.object === null || images.length < 2 || images.length > MAX_PROBED_IMAGES)
+    return images
+  const failing: string[] = []
+  for (const image of images) {
+    const object = withOneImage(request.object, images, image)
+    const view = exam.callCache.viewOf({ ...request, object }, exam.view)
+    if ((await evaluateChecks(alone, { ...exam, view })).value.status === 'fail')
+      failing.push(image)
+  }
+  return failing.length > 0 ? failing : images
+}
+
+/** Formats why the signatures that this validation checked did not verify. */
+function formatReasons({ value, calls }: Watched<Finding>, images: readonly string[]): string {
+  const wasCalled = ({ attestor, attestation }: Finding['reasons'][number]) =>
+    calls.some(
+      ({ call: { args } }) =>
+        attestation === (args.length > 2 ? args[1] : undefined) &&
+        parseAttestors(value.prepared.policy, args.at(-1))?.some(
+          (each) => each.attestor === attestor,
+        ),
+    )
+  const texts = value.reasons
+    .filter((each) => images.includes(each.image) && wasCalled(each))
+    .map(({ attestor, reason }) => `attestor ${attestor}: ${withoutDigests(reason)}`)
+  return texts.length === 0 ? '' : ` (${[...new Set(texts)].join('; ')})`
+}

@@ -1,0 +1,59 @@
+import type { HttpClient } from '../../../cluster/types.ts'
+import type { Live } from '../../../engine/host-calls/types.ts'
+import type { EngineRun } from '../../../engine/instance.ts'
+import type { LoadOptions } from '../../../policy/document/options.ts'
+import type { WebhookOptions } from '../../webhook/types.ts'
+import type { JudgedRequest, PolicyChoice } from '../ports.ts'
+import type { FailingField } from '../report.ts'
+
+/** The part of a cluster's config that verdicts depend on. */
+export interface JudgedCluster {
+  mode?: string
+  pin?: string
+  /** The keys of the policies that apply. All apply if this is absent. */
+  policies?: readonly string[]
+  exceptions?: readonly string[]
+  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'excludeBootstrap'>
+}
+
+/** Registries, key services and HTTP services, real or recorded. */
+export interface ImageServices {
+  live: Live
+  http?: HttpClient | undefined
+  /** A new deadline for the calls about one object. */
+  deadline(): AbortSignal
+}
+
+export interface ImageSettings {
+  load: LoadOptions
+  /** Epoch milliseconds. */
+  now: number
+  cluster?: JudgedCluster | undefined
+  choice?: PolicyChoice | undefined
+  /** Without services, no call is made. */
+  services?: ImageServices | undefined
+}
+
+/** The engine as one webhook runs it for one request. */
+export interface ScanRun extends EngineRun {
+  asked: JudgedRequest
+  settings: ImageSettings
+}
+
+/** Images that have a placeholder digest, and why the real one is unknown. */
+export type UnresolvedImages = ReadonlyMap<string, string>
+
+/** The result of one check that did not pass. */
+export interface ImageCheck {
+  /** A path in the policy's spec. */
+  check: string
+  /** `tolerated`: reported, but never denied. */
+  status: 'failed' | 'tolerated' | 'unknown'
+  message: string
+  images: readonly string[]
+  /** The fields that a ValidatingPolicy fails on. An image policy fails on those of `images`. */
+  fields?: readonly FailingField[]
+}
+
+/** A policy's outcome for a request. It passed if `checks` is empty. */
+export type ImageOutcome = { skipped: string } | { checks: readonly ImageCheck[] }

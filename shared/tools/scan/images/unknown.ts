@@ -1,0 +1,141 @@
+import type { AdmissionRequest } from '../../../admission/types.ts'
+import type { HostAnswer, HostCall } from '../../../cel/types.ts'
+import { CallCache } from '../../../engine/host-calls/call-cache.ts'
+import { IMAGE_CALLS } from '../../../engine/host-calls/call-parts.ts'
+import type { Pass } from '../../../engine/host-calls/types.ts'
+import { TAG_CALL } from '../../../policy/image-library.ts'
+import { createView, type RequestView } from '../../../policy/request-view.ts'
+import { type CompiledPolicy, isImagePolicy } from '../../../policy/types.ts'
+import { FactSet } from '../../../seal/facts.ts'
+import type { ScanRun, UnresolvedImages } from './types.ts'
+
+export const NO_REGISTRY =
+  'it needs the registry; use --images, or --registry FOLDER for a recording'
+const NO_HTTP = 'it calls an HTTP service; use --images, with its host in http.allow of the config'
+
+/** Calls that give a ValidatingPolicy another result when the object is applied than in the scan. */
+const AT_ADMISSION = new Map([
+  ['time.now', 'it depends on the time at which the object is applied'],
+  ['random', 'it depends on a random value'],
+])
+
+/** Something that a cluster would have known, and the scan does not. */
+export interface UnknownReason {
+  message: string
+  image?: string | undefined
+  /**
+   * True if evaluation continued with a placeholder. Other unknowns enter it as errors, which CEL
+   * drops only where they cannot change the result.
+   */
+  isGuess?: boolean
+}
+
+/** The result of some evaluation, and what it read from outside the manifest. */
+export interface Watched<T> {
+  value: T
+  unknownReasons: UnknownReason[]
+  calls: { call: HostCall; answer: HostAnswer }[]
+}
+
+/** True if the first argument of the call is an image. */
+export function isAboutImage({ name }: HostCall): boolean {
+  return IMAGE_CALLS.has(name)
+}
+
+export function describeMissingNamespace(name = ''): string {
+  return `it depends on namespace ${name}; give its Namespace`
+}
+
+/**
+ * A call cache that separates gaps in the scan's input from errors that a cluster would get too.
+ */
+export class ScanCallCache extends CallCache {
+  readonly #run: ScanRun
+  readonly unresolved: UnresolvedImages
+  #seen: Omit<Watched<never>, 'value'> = { unknownReasons: [], calls: [] }
+
+  constructor(run: ScanRun, unresolved: UnresolvedImages) {
+    super(new FactSet(), { isSealed: () => false })
+    this.#run = run
+    this.unresolved = unresolved
+  }
+
+  /** Calls must not overlap. */
+  async watch<T>(work: () => T | Promise<T>): Promise<Watched<T>> {
+    this.#seen = { unknownReasons: [], calls: [] }
+    const watched = { value: await work(), ...this.#seen }
+    this.#seen = { unknownReasons: [], calls: [] }
+    return watched
+  }
+
+  /**
+   * Returns a view that records an unknown reason when a placeholder or unknown Namespace is read.
+   */
+  viewOf(request: AdmissionRequest, before?: RequestView): RequestView {
+    const view = createView(request, before)
+    const activation = { ...view.activation, ...this.#watched(view) }
+    const { namespaceObject } = activation
+    activation.namespaceObject = () => {
+      if (view.namespace.state.status === 'unknown')
+        this.#seen.unknownReasons.push({ message: describeMissingNamespace(request.namespace) })
+      return typeof namespaceObject === 'function' ? namespaceObject() : namespaceObject
+    }
+    return { ...view, activation }
+  }
+
+  /** Only expressions get the watched values, because the engine itself reads the whole request. */
+  #watched({ request, activation }: RequestView): RequestView['activation'] {
+    const { asked } = this.#run
+    const stored = asked.isOldKnown === false ? asked.request.oldObject : request.oldObject
+    const plain = { ...asked.request, object: request.object, oldObject: stored }
+    const markUnknown = (message: string) =>
+      this.#seen.unknownReasons.push({ message, isGuess: true })
+    const { object, oldObject, user, options } = asked.watch?.(plain, markUnknown) ?? plain
+    return {
+      object,
+      oldObject,
+      request: {
+        ...Object(activation.request),
+        object,
+        oldObject,
+        userInfo: user,
+        ...(options && { options }),
+      },
+    }
+  }
+
+  override answer(policy: CompiledPolicy, call: HostCall, pass: Pass): HostAnswer {
+    const image = isAboutImage(call) ? String(call.args[0]) : undefined
+    // Whatever digest mutate adds to a tag, it is the one that the tag means.
+    if (call.name === TAG_CALL && this.unresolved.has(image ?? ''))
+      return { kind: 'value', value: true }
+    const unasked = this.#whyUncalled(policy, call, image)
+    const answer: HostAnswer =
+      unasked === undefined ? super.answer(policy, call, pass) : { kind: 'error', message: unasked }
+    const { unknownReasons, calls } = this.#seen
+    calls.push({ call, answer })
+    if (answer.kind === 'error' && (unasked !== undefined || this.#isUnanswered(call, image))) {
+      unknownReasons.push({ message: answer.message, image })
+    }
+    const uncounted = pass.seen.find((each) => each.image === image)
+    if (uncounted !== undefined) unknownReasons.push({ message: uncounted.error.message, image })
+    return answer
+  }
+
+  #whyUncalled(
+    policy: CompiledPolicy,
+    { name }: HostCall,
+    image: string | undefined,
+  ): string | undefined {
+    const { services } = this.#run.settings
+    if (image !== undefined) return services ? this.unresolved.get(image) : NO_REGISTRY
+    if (!isImagePolicy(policy) && AT_ADMISSION.has(name)) return AT_ADMISSION.get(name)
+    return name.startsWith('http.') && services?.http === undefined ? NO_HTTP : undefined
+  }
+
+  #isUnanswered({ name }: HostCall, image: string | undefined): boolean {
+    if (image !== undefined) return this.#run.resolver.isInconclusive
+    if (name.startsWith('resource.')) return !this.#run.asked.context.cluster.isComplete
+    return name.startsWith('http.')
+  }
+}

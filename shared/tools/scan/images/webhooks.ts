@@ -1,0 +1,87 @@
+import { parseReview } from '../../../admission/review.ts'
+import type { AdmissionRequest } from '../../../admission/types.ts'
+import { loadRegex } from '../../../cel/regex/load.ts'
+import type { EngineCall } from '../../../engine/types.ts'
+import { labelsIn, matchesNamespace, matchesObject } from '../../../policy/selector.ts'
+import type { CompiledPolicy } from '../../../policy/types.ts'
+import { ADMISSION_GROUP } from '../../apiserver/api-version.ts'
+import type { ServedResource } from '../../apiserver/catalog.ts'
+import type { RequestAttributes } from '../../apiserver/context.ts'
+import { compileConditions } from '../../apiserver/expressions/conditions.ts'
+import { TYPES_MINOR } from '../../apiserver/kinds/load.ts'
+import { type MatchCriteria, readCriteria } from '../../apiserver/match.ts'
+import { reviewRequest } from '../../apiserver/review.ts'
+import { givenNamespace } from '../../apiserver/server/cluster.ts'
+import { bootstrapCondition } from '../../webhook/bootstrap.ts'
+import { webhookEnvironment } from '../../webhook/conditions.ts'
+import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
+import { SAFE_NAMESPACES } from '../../webhook/selectors.ts'
+import { groupPolicySources } from '../../webhook/sources.ts'
+import type { WebhookOptions } from '../../webhook/types.ts'
+import type { JudgedRequest } from '../ports.ts'
+import { findUndecidedSelector } from './examine.ts'
+import type { ImageOutcome, JudgedCluster } from './types.ts'
+
+/** One generated webhook. Only policies that share one can give each other evidence for `required`. */
+export interface ImageWebhook {
+  route: Pick<EngineCall, 'scope' | 'granted'>
+  keys: readonly string[]
+  /** Its rules. The engine applies the selectors and conditions of its policies. */
+  criteria: MatchCriteria
+  bootstrap: ReturnType<typeof compileConditions> | undefined
+}
+
+/** Groups policies as `countersign webhooks` does. */
+export async function getWebhooks(
+  policies: readonly CompiledPolicy[],
+  cluster: JudgedCluster = {},
+): Promise<ImageWebhook[]> {
+  const options: WebhookOptions = { ...cluster.webhooks, target: { kind: 'url', base: '' } }
+  const environment = webhookEnvironment(undefined, await loadRegex())
+  const { sources } = groupPolicySources(policies)
+  // A policy that can never match is reported by the scan like any other that matched nothing.
+  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
+  const condition = bootstrapCondition(options)
+  const bootstrap =
+    condition && compileConditions([{ ...condition }], { minor: TYPES_MINOR, path: '' })
+  return (await groupIntoEntries(prepared)).map(({ identity, sources, rules, matchPolicy }) => {
+    const keys = sources.map(({ key }) => key)
+    return {
+      route: { scope: identity.route, granted: new Set(keys) },
+      keys,
+      criteria: readCriteria({ rules: rules.map((rule) => ({ ...rule })), matchPolicy }, 'rules'),
+      bootstrap: identity.failure === 'fail' ? bootstrap : undefined,
+    }
+  })
+}
+
+/** The request as a webhook receives it. */
+export function toAdmissionRequest(
+  matched: ServedResource,
+  attributes: RequestAttributes,
+): AdmissionRequest {
+  const request = {
+    uid: '00000000-0000-4000-8000-000000000000',
+    ...reviewRequest(matched, attributes),
+  }
+  return parseReview({ apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', request })
+}
+
+/** Whether the cluster calls our webhooks at all. A namespace that is not given has no break-glass label. */
+export function getReach(
+  request: AdmissionRequest,
+  { context }: JudgedRequest,
+  { webhooks = {} }: JudgedCluster = {},
+): ImageOutcome | 'called' {
+  if (request.resource.group === ADMISSION_GROUP)
+    return { skipped: 'webhooks are never called for admission configurations' }
+  if (!matchesObject(webhooks.objectSelector, request))
+    return { skipped: 'webhooks.objectSelector of the config leaves the object out' }
+  const namespace = givenNamespace(context.cluster, request.namespace ?? '')
+  const [isSafe, isSelected] = [SAFE_NAMESPACES, webhooks.namespaceSelector].map((selector) =>
+    matchesNamespace(selector, request, namespace && labelsIn(namespace)),
+  )
+  if (isSafe === false || isSelected === false)
+    return { skipped: `the webhooks leave namespace ${request.namespace} out` }
+  return isSelected ? 'called' : findUndecidedSelector(request.namespace)
+}

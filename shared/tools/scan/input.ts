@@ -1,0 +1,93 @@
+import type { UserInfo } from '../../admission/types.ts'
+import type { JsonObject } from '../../json.ts'
+import type { InputError, InputObject, InputPlace } from '../apiserver/source.ts'
+import type { FieldSteps, RenderSource, ScanNotice, ScanRegion } from './report.ts'
+
+/** YAML or JSON, with any line ends and with or without a byte order mark. */
+export interface ScanFile {
+  name: string
+  text: string
+  /** Present if a tool printed the text. The name is then `rendered.from.name`. */
+  rendered?: Rendering | undefined
+}
+
+/** Where the output of kustomize or Helm came from. */
+export interface Rendering {
+  from: RenderSource
+  /** The files that `trace` can name. Baselines and excerpts need them. */
+  sources: readonly ScanFile[]
+  /** Gives a rendered object the places and the comments of its source. */
+  trace(manifest: ScanManifest): ScanManifest
+  /** Moves the place of an error in the text to its source. */
+  tracePlace?(place: InputPlace): InputPlace
+}
+
+/** A kustomization or chart without output. It is reported as unknown. */
+export interface Unrendered {
+  from: RenderSource
+  /** Why it was not rendered, and the command to run. */
+  message: string
+}
+
+/** An object as a file has it. */
+export interface ScanManifest {
+  object: JsonObject
+  /**
+   * Locates a field, from its key to the end of a scalar on that line. An absent field gives its
+   * nearest parent, and the object itself gives its `kind`.
+   */
+  locate(path: FieldSteps): ScanRegion
+  /** The same object for the chain, which can also place a character within an expression. */
+  input: InputObject
+  /** The file of a chart that `helm template` made it from. */
+  template: string | undefined
+  /** The YAML comments that start with `countersign`, without their `#`. */
+  directives: readonly { text: string; place: ScanRegion }[]
+  renderedFrom?: RenderSource | undefined
+  /** The object as its source file has it, if it was rendered from a whole one. */
+  original?: JsonObject | undefined
+}
+
+/** What is scanned, against what, and as which request. */
+export interface ScanInput {
+  /** The files to check. Their policies, params, CRDs and Namespaces also make up the cluster. */
+  files: readonly ScanFile[]
+  unrendered?: readonly Unrendered[] | undefined
+  /** Policies and other cluster objects. They are not scanned. */
+  policies?: readonly ScanFile[] | undefined
+  /** Like `policies`, but a library's policies need not match anything. */
+  libraries?: readonly ScanFile[] | undefined
+  /** The files among `policies` that may hold kinds which Countersign does not run. */
+  mixedFiles?: readonly string[] | undefined
+  /** Names or control ids: only these policies apply. */
+  only?: readonly string[] | undefined
+  /** Names or control ids: these policies do not apply. */
+  skip?: readonly string[] | undefined
+  /** `Kind` or `Kind.group` of objects that are skipped, and counted in a notice. */
+  skipKinds?: readonly string[] | undefined
+  /** The stored versions of the objects. */
+  old?: readonly ScanFile[] | undefined
+  /** By default UPDATE for an object with an old version, else CREATE. */
+  operation?: 'CREATE' | 'UPDATE' | 'DELETE' | undefined
+  /** Without one, a check that reads the user is unknown. */
+  user?: UserInfo | undefined
+  /** For objects that name none. */
+  namespace?: string | undefined
+  minor?: number | undefined
+  /** True if the cluster holds nothing but what is given. */
+  isComplete?: boolean | undefined
+  /** False leaves out the Pods and other objects that controllers make of a workload. */
+  hasControllers?: boolean | undefined
+  /** Known findings, which are suppressed. */
+  baseline?: ScanFile | undefined
+  /**
+   * If true, a policy that refuses a workload is still evaluated on its Pods. That is slower, and
+   * matters only once a baseline suppresses the refusal, so `baseline` implies it.
+   */
+  isForBaseline?: boolean | undefined
+  isStrict?: boolean | undefined
+  failsOnWarnings?: boolean | undefined
+  /** Errors from gathering the input. The report includes them. */
+  errors?: readonly InputError[] | undefined
+  notices?: readonly ScanNotice[] | undefined
+}

@@ -1,0 +1,83 @@
+import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
+import type { JsonObject, JsonValue } from '../../../json.ts'
+import { fieldAt, getName, objectAt, stringAt } from '../../apiserver/fields.ts'
+import type { ScanManifest } from '../input.ts'
+import type { FieldSteps, ScanFinding, ScannedObject } from '../report.ts'
+import type { FollowedFinding } from './verdicts.ts'
+
+/** Anything shorter turns up in a message by chance. */
+const MIN_HIDDEN_CHARS = 6
+
+/** The shape of an image reference. A URL with credentials does not have it. */
+const IMAGE = /^\w[\w.:/-]*(@sha\d+:[\da-f]+)?$/
+
+/** Returns a manifest's name and location for the report. */
+export function identify(
+  manifest: ScanManifest,
+  namespace: string,
+): Pick<ScannedObject, 'apiVersion' | 'kind' | 'name' | 'namespace' | 'place'> {
+  const { object } = manifest
+  return {
+    apiVersion: stringAt(object, 'apiVersion'),
+    kind: stringAt(object, 'kind'),
+    name: getName(object) || `${stringAt(object, 'metadata', 'generateName')}*`,
+    namespace,
+    place: manifest.locate([]),
+  }
+}
+
+export function placeFindings(
+  all: readonly FollowedFinding[],
+  manifest: ScanManifest,
+  stored: JsonObject | undefined,
+): ScanFinding[] {
+  const { object } = manifest
+  const mask =
+    object.kind === 'Secret' && all.length > 0 ? createSecretMask(object, stored) : undefined
+  return all.map(({ finding, via }) => {
+    const { verdict, policy, binding, param, check, checkPlace } = finding
+    const message = mask ? mask(finding.message) : finding.message
+    const fields = finding.fields.map(({ path, fix }) => {
+      const value = getValue(object, path)
+      const isAbsent = value === undefined || undefined
+      return { path, fix, place: manifest.locate(path), isAbsent, image: asImage(path, value) }
+    })
+    const place = fields[0]?.place ?? manifest.locate([])
+    return { verdict, policy, binding, param, check, checkPlace, message, via, place, fields }
+  })
+}
+
+/** Undefined if the object, as it was written, does not have this field. */
+function getValue(object: JsonObject, path: FieldSteps): JsonValue | undefined {
+  let value: JsonValue | undefined = object
+  for (const step of path) {
+    value = Array.isArray(value) ? value[Number(step)] : fieldAt(value, String(step))
+  }
+  return value
+}
+
+/** Only the `image` of a list item counts, because in a map such as `data` it may be anything. */
+function asImage(path: FieldSteps, value: JsonValue | undefined): string | undefined {
+  const at = path.length - (path.at(-1) === 'reference' ? 2 : 1)
+  const isImage = path[at] === 'image' && typeof path[at - 1] === 'number'
+  return isImage && typeof value === 'string' && IMAGE.test(value) ? value : undefined
+}
+
+/** Takes a Secret's values out of the messages about it: a `messageExpression` can quote them. */
+function createSecretMask(
+  ...versions: readonly (JsonObject | undefined)[]
+): (message: string) => string {
+  const textsAt = (field: string) =>
+    versions
+      .flatMap((each) => Object.values(objectAt(each, field)))
+      .filter((each) => typeof each === 'string')
+  // CEL sees base64 alone, in its canonical form.
+  const encoded = [
+    ...textsAt('data').flatMap((each) => fromBase64(each.replace(/\s/g, '')) ?? []),
+    ...textsAt('stringData').map(utf8),
+  ]
+    .map(toBase64)
+    .filter(({ length }) => length >= MIN_HIDDEN_CHARS)
+    .sort((a, b) => b.length - a.length)
+  return (message) => encoded.reduce((rest, value) => rest.replaceAll(value, '(hidden)'), message)
+}

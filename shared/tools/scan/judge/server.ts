@@ -1,0 +1,213 @@
+import type { JsonObject } from '../../../json.ts'
+import { createScriptedClient } from '../../apiserver/answers/scripted.ts'
+import type { Catalog } from '../../apiserver/catalog.ts'
+import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
+import { getName, stringAt } from '../../apiserver/fields.ts'
+import { fixedRandom } from '../../apiserver/generated.ts'
+import { mergeObjectList } from '../../apiserver/input/cluster.ts'
+import { splitFieldPath } from '../../apiserver/input/objects.ts'
+import type { QuotaLedger } from '../../apiserver/input/quota-ledger.ts'
+import { NAMESPACES } from '../../apiserver/match.ts'
+import {
+  getStorageKey,
+  namespaceAssumption,
+  SYSTEM_NAMESPACES,
+} from '../../apiserver/server/cluster.ts'
+import { type GroupResource, resourceText } from '../../apiserver/status.ts'
+import type {
+  AdmissionChain,
+  ChainObserver,
+  ChainRequest,
+  ChainResult,
+} from '../../apiserver/types.ts'
+import type { ClusterView } from '../cluster/views.ts'
+import type { ScanDiagnostics } from '../diagnostics.ts'
+import type { UnplacedFinding } from '../ports.ts'
+import type { Placeholder } from '../read/placeholders.ts'
+import { createFinding, describeAssumption, SERVER_LABEL } from './context.ts'
+import { withWatches } from './guesses.ts'
+import type { Placeholders } from './placeholders.ts'
+
+/** A request, and how much of it the input has given. */
+export interface ScanRequest {
+  sent: ChainRequest
+  /** The manifest as a new object, if it is unknown which stored fields its UPDATE removes. */
+  afresh?: ChainRequest | undefined
+  /** For a custom resource without a CRD: the cluster's catalog with a guessed one. */
+  assumed?: Catalog | undefined
+  /** The manifest, with stand-ins for its placeholders. */
+  written: JsonObject
+  placeholders?: Placeholders | undefined
+  isUserKnown: boolean
+  /** False for an UPDATE in which the manifest stands in for the stored object. */
+  isOldKnown: boolean
+}
+
+/** A request as it is just before the validating policies run. */
+export interface ServedRequest extends ScanRequest {
+  /** Undefined if the request never reaches the policies. */
+  seen: RequestAttributes | undefined
+  findings: UnplacedFinding[]
+}
+
+/** The API server's own part in a scan: decoding, defaults, mutation, validation, in-tree plugins. */
+export class ScanServer {
+  /** What the apply has used of the quotas so far. */
+  readonly ledger: QuotaLedger
+  readonly #view: ClusterView
+  readonly #chain: AdmissionChain
+  readonly #now: number
+  readonly #diagnostics: ScanDiagnostics
+  readonly #answer = createScriptedClient({})
+  /** The apply's Services that hold node ports, by storage key. */
+  readonly #services = new Map<string, JsonObject>()
+
+  constructor(view: ClusterView, ledger: QuotaLedger, now: number, diagnostics: ScanDiagnostics) {
+    this.ledger = ledger
+    this.#view = view
+    this.#chain = view.chain
+    this.#now = now
+    this.#diagnostics = diagnostics
+  }
+
+  async serve(request: ScanRequest): Promise<ServedRequest> {
+    const { sent, afresh, written, assumed, placeholders, isUserKnown, isOldKnown } = request
+    const served: ServedRequest = {
+      sent,
+      afresh,
+      written,
+      assumed,
+      placeholders,
+      isUserKnown,
+      isOldKnown,
+      seen: undefined,
+      findings: [],
+    }
+    const unknownReasons = new Set<string>()
+    const unchecked: string[] = []
+    const excused: Placeholder[] = []
+    const observer: ChainObserver = {
+      mutating: (request) =>
+        withWatches(request, served, {
+          cluster: this.#chain.cluster,
+          markUnknown: (text) => unknownReasons.add(text),
+        }),
+      validating(request) {
+        served.seen = request
+      },
+      excuses(path, message) {
+        const cause = placeholders?.findCause(path, message, written)
+        if (cause) excused.push(cause)
+        return cause !== undefined
+      },
+      invalid(path, message) {
+        const fields = path === '' ? [] : [{ path: splitFieldPath(path, written) }]
+        served.findings.push({
+          ...createFinding(SERVER_LABEL, 'fail', 'validation', message),
+          fields,
+        })
+      },
+      assumed: (text, stage) => {
+        if (stage === 'mutating-policy') unknownReasons.add(describeAssumption(text))
+        else this.#diagnostics.notice('assumed', text)
+      },
+      notModelled: (text) => unchecked.push(text),
+    }
+    const ports = { answer: this.#answer, startedAt: this.#now, random: fixedRandom(), observer }
+    const result = await this.#chain.admit(sent, ports, withCatalog(this.#without(sent), assumed))
+    this.#assumeNamespace(sent)
+    const [unknownReason] = unknownReasons
+    if (
+      unknownReason !== undefined &&
+      result.steps.some(({ stage }) => stage === 'mutating-policy')
+    ) {
+      const message = `a MutatingAdmissionPolicy may change the object: ${unknownReason}`
+      return {
+        ...served,
+        seen: undefined,
+        findings: [createFinding(SERVER_LABEL, 'unknown', 'mutation', message)],
+      }
+    }
+    if (served.findings.length === 0) served.findings = findObjections(result)
+    if (placeholders) served.findings = placeholders.reviseServer(served.findings, excused)
+    if (result.verdict === 'admitted' && this.#chain.cluster.isComplete)
+      served.findings.push(...unchecked.map(notModelled))
+    const disputed =
+      result.verdict === 'admitted' &&
+      sent.operation !== 'DELETE' &&
+      this.#view.findUnknownReason(sent.namespace ?? '', resourceText(sent.resource))
+    if (disputed)
+      served.findings.push(createFinding(SERVER_LABEL, 'unknown', 'namespace', disputed))
+    return served
+  }
+
+  /** Keeps an object that counts against a quota or holds a node port. */
+  keep(served: ServedRequest): void {
+    const object = getAdmitted(served)
+    if (!object || !served.seen) return
+    const { resource, namespace, oldObject } = served.seen
+    const name = resourceText(resource.gvr)
+    if (name === 'services' && stringAt(object, 'spec', 'type') !== 'ClusterIP')
+      this.#services.set(getStorageKey(object), object)
+    if (this.ledger.hasQuota(namespace)) this.ledger.chargeWrite(name, object, oldObject)
+  }
+
+  #assumeNamespace({ namespace }: ChainRequest): void {
+    const { isComplete, get } = this.#chain.cluster
+    if (!namespace || isComplete || SYSTEM_NAMESPACES.has(namespace)) return
+    if (!get(NAMESPACES, '', namespace))
+      this.#diagnostics.notice('assumed', namespaceAssumption(namespace))
+  }
+
+  /** The cluster may already contain the scanned object, which must not conflict with itself. */
+  #without({ resource: own, namespace = '', name, object }: ChainRequest): ClusterState {
+    const { cluster } = this.#chain
+    const key = `${namespace}/${name ?? getName(object)}`
+    const isOwn = ({ group, resource }: GroupResource) =>
+      resource === own.resource && group === own.group
+    return {
+      // A new member after a spread would give each copy a hidden class of its own.
+      getQuotaUse: this.ledger.getUse,
+      ...cluster,
+      get: (resource, within, named) =>
+        isOwn(resource) && `${within}/${named}` === key
+          ? undefined
+          : cluster.get(resource, within, named),
+      list: (resource, within) => {
+        const held = cluster.list(resource, within)
+        if (!isOwn(resource)) return held
+        const kept = resourceText(own) === 'services' ? this.#services : undefined
+        return mergeObjectList(held, kept, within).filter((each) => getStorageKey(each) !== key)
+      },
+    }
+  }
+}
+
+function notModelled(text: string): UnplacedFinding {
+  const message = `${describeAssumption(text)}; ask a cluster with "kubectl apply --dry-run=server"`
+  return createFinding(SERVER_LABEL, 'unknown', 'validation', message)
+}
+
+export function withCatalog(cluster: ClusterState, catalog: Catalog | undefined): ClusterState {
+  return catalog ? { ...cluster, catalog } : cluster
+}
+
+/** The object, unless the API server itself refuses it. */
+export function getAdmitted({ seen, findings }: ServedRequest): JsonObject | undefined {
+  return findings.some(({ verdict }) => verdict === 'fail')
+    ? undefined
+    : (seen?.object ?? undefined)
+}
+
+function findObjections({
+  status,
+  steps,
+  refusedAt,
+  warnings,
+  verdict,
+}: ChainResult): UnplacedFinding[] {
+  const findings = warnings.map((text) => createFinding(SERVER_LABEL, 'warn', 'warning', text))
+  if (verdict === 'admitted') return findings
+  const stage = steps[refusedAt ?? -1]?.name ?? 'request'
+  return [createFinding(SERVER_LABEL, 'fail', stage, status.message), ...findings]
+}

@@ -1,0 +1,67 @@
+import type { JsonObject } from '../../json.ts'
+import type { ChainContext, RequestAttributes } from '../apiserver/context.ts'
+import type { InputError, InputObject } from '../apiserver/source.ts'
+import type { FailingField, ScanFinding, ScanNotice, ScanPolicy } from './report.ts'
+
+/** A finding whose fields have no location in the file yet. */
+export interface UnplacedFinding extends Omit<ScanFinding, 'place' | 'fields' | 'via' | 'waiver'> {
+  fields: readonly FailingField[]
+}
+
+/** One result of a policy for a request. A policy may have several. */
+export type PolicyJudgement =
+  | UnplacedFinding
+  | { verdict: 'pass'; policy: string }
+  | { verdict: 'skip'; policy: string; reason: string }
+
+/** A request for the policies to evaluate. */
+export interface JudgedRequest {
+  /** As validating admission sees it. */
+  request: RequestAttributes
+  context: ChainContext
+  /** False if `request.user` is a placeholder. */
+  isUserKnown: boolean
+  /** False if `request.oldObject` is a placeholder. */
+  isOldKnown?: boolean
+  /** Wraps the request so that reading a placeholder or a guessed field calls `markUnknown`. */
+  watch?(request: RequestAttributes, markUnknown: (text: string) => void): RequestAttributes
+  /** Returns false for a policy that is not evaluated this time. */
+  asks(policy: string): boolean
+}
+
+/** Countersign's own webhooks. */
+export interface ImageJudge {
+  policies: readonly ScanPolicy[]
+  errors: readonly InputError[]
+  notices: readonly ScanNotice[]
+  /** `pinned` is the object with the digests that mutate adds, if it adds any. Calls may overlap. */
+  judge(asked: JudgedRequest): Promise<{ judgements: PolicyJudgement[]; pinned?: JsonObject }>
+}
+
+/** What the rest of the scan means for its ValidatingPolicies. */
+export interface PolicyChoice {
+  /** The names of the ValidatingAdmissionPolicies. */
+  takenNames: readonly string[]
+  /** False for a policy that the user leaves out. It is not compiled, so it may have errors. */
+  isChosen(policy: ScanPolicy): boolean
+}
+
+/** What a scan needs from outside. */
+export interface ScanPorts {
+  /** Epoch milliseconds. */
+  now: number
+  /**
+   * Called once, with the input's image policies, ValidatingPolicies and PolicyExceptions, if any.
+   * `namespace` is for those that name none. Returns undefined if there is no policy. The default
+   * calls no registry.
+   */
+  images?:
+    | ((
+        documents: readonly InputObject[],
+        namespace?: string,
+        choice?: PolicyChoice,
+      ) => Promise<ImageJudge | undefined>)
+    | undefined
+  /** Awaited between objects, so it can let other work run, or end the scan by throwing. */
+  progress?: ((done: { objects: number; files: number }) => void | Promise<void>) | undefined
+}

@@ -1,0 +1,313 @@
+import type { Node } from '../../cel/ast.ts'
+import { findChains } from '../../cel/chains.ts'
+import { compile } from '../../cel/compile/compile.ts'
+import { ADMISSION_VARIABLES } from '../../cel/compile/declare/admission.ts'
+import { createEnvironment, type Environment } from '../../cel/compile/environment.ts'
+import type { MacroTable } from '../../cel/compile/parse/parse.ts'
+import { OLDEST_MINOR } from '../../cel/compile/profiles.ts'
+import { walk } from '../../cel/tree.ts'
+import type { CheckedExpression, RegexEngine } from '../../cel/types.ts'
+import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
+import { type AutogenTarget, autogenVariants } from '../../policy/compile/autogen.ts'
+import { isQualifiedName } from '../../policy/document/names.ts'
+import type { CompiledCondition, CompiledPolicy } from '../../policy/types.ts'
+import { neverFails } from './never-fails.ts'
+import { checksImages, type PolicySource } from './sources.ts'
+import type { WebhookCondition } from './types.ts'
+import { mayConvert } from './versions.ts'
+
+/**
+ * The API server's CEL environment for new match conditions. `minor` defaults to the oldest
+ * supported version.
+ */
+export function webhookEnvironment(minor: number | undefined, regex: RegexEngine): Environment {
+  return createEnvironment({
+    profile: 'kubernetes',
+    minor: minor ?? OLDEST_MINOR,
+    isNew: true,
+    variables: ADMISSION_VARIABLES,
+    regex,
+  })
+}
+
+/** The conditions of a policy that the API server evaluates before it calls. */
+export interface Offloaded {
+  /** The policy has conditions and all of them compile in the API server: it gets a webhook of its own. */
+  isFineGrained: boolean
+  conditions: WebhookCondition[]
+  /** Why conditions are evaluated by the function alone. */
+  notes: string[]
+}
+
+/**
+ * The match conditions to copy from a policy to its webhook. They are only a pre-filter: the
+ * function evaluates all of them again, so omitting one only causes more calls. As in Kyverno, none
+ * is copied if one fails to compile in the API server. One that reads `namespaceObject`, which
+ * webhooks lack, is omitted on its own. `reserved` names the webhook's other conditions.
+ */
+export function selectConditions(
+  source: PolicySource,
+  environment: Environment,
+  reserved: readonly string[] = [],
+): Offloaded {
+  const { base } = source
+  const notes: string[] = []
+  if (base.matchConditions.length === 0) return { isFineGrained: false, conditions: [], notes }
+  const forms = [base, ...source.variants]
+  const foreign = base.matchConditions.flatMap(({ name }, index) => {
+    const error = forms
+      .map((form) => getError(form, index, environment))
+      .find((each) => each !== undefined)
+    return error === undefined
+      ? []
+      : [`match condition ${JSON.stringify(name)} cannot be evaluated by the API server (${error})`]
+  })
+  if (foreign.length > 0) {
+    notes.push(
+      ...foreign.map(
+        (text) =>
+          `${text}: the function evaluates all conditions of the policy, so it is also called for requests that they exclude`,
+      ),
+    )
+    return { isFineGrained: false, conditions: [], notes }
+  }
+  const conditions = selectOffloaded(
+    base.matchConditions.map((_, index) => {
+      return autogenForms(source, index)
+    }),
+    {
+      base,
+      environment,
+      reserved,
+      notes,
+      reach: getReach(source),
+      isLenient: !checksImages(source),
+    },
+  )
+  return { isFineGrained: true, conditions, notes }
+}
+
+interface OffloadContext {
+  base: CompiledPolicy
+  environment: Environment
+  reserved: readonly string[]
+  notes: string[]
+  reach: Reach
+  /** The function lets `orValue` pass on a value that is not optional. */
+  isLenient: boolean
+}
+
+/** How the requests that a webhook receives differ from those that its policy matches. */
+interface Reach {
+  /** The API server may convert the object to another version before sending it. */
+  converts: boolean
+  /**
+   * The settings of a fail-closed policy that admit requests which the API server would reject if a
+   * condition raised an error.
+   */
+  admitting: string | undefined
+}
+
+function getReach({ base, variants }: PolicySource): Reach {
+  const { namespace, matchConstraints, failurePolicy, validationActions } = base
+  const { excludeResourceRules, resourceRules, namespaceSelector } = matchConstraints
+  const parts: [string, boolean][] = [
+    ['excludeResourceRules', excludeResourceRules.length > 0],
+    ['resourceNames', resourceRules.some(({ resourceNames = [] }) => resourceNames.length > 0)],
+    ['namespaceSelector', namespace !== undefined && namespaceSelector !== undefined],
+    ['validationActions without Deny', !validationActions.includes('Deny')],
+  ]
+  const names = parts.flatMap(([name, isThere]) => (isThere ? [name] : []))
+  const isOpen = failurePolicy === 'Ignore' || names.length === 0
+  return {
+    converts: mayConvert([base, ...variants]),
+    admitting: isOpen ? undefined : names.join(' and '),
+  }
+}
+
+/**
+ * Selects the conditions to offload, each with all of its autogen forms or not at all. The Pod
+ * forms come first, then those of each controller group.
+ */
+function selectOffloaded(
+  all: readonly WebhookCondition[][],
+  context: OffloadContext,
+): WebhookCondition[] {
+  const { base, notes } = context
+  const taken = new Set(context.reserved)
+  const candidates = base.matchConditions.map((condition, index): Candidate => {
+    const forms = all[index] ?? []
+    const stays = whyNotOffloaded(condition, forms, taken, context)
+    if (stays === undefined) for (const form of forms) taken.add(form.name)
+    return { ...condition, forms, stays }
+  })
+  const isPartial = candidates.some(({ stays }) => stays !== undefined && stays !== NO_NAMESPACE)
+  const chosen: WebhookCondition[][] = []
+  for (const { name, expression, forms, ...each } of candidates) {
+    const mayRefuse = isPartial && deniesErrors(base) && !neverFails(expression.ast)
+    const stays = each.stays ?? (mayRefuse ? NOT_ALONE : undefined)
+    if (stays === undefined) chosen.push(forms)
+    else
+      notes.push(
+        `match condition ${JSON.stringify(name)} is evaluated by the function only: ${stays}`,
+      )
+  }
+  const width = Math.max(0, ...chosen.map((forms) => forms.length))
+  return Array.from({ length: width }, (_, at) => chosen.flatMap((forms) => forms[at] ?? [])).flat()
+}
+
+interface Candidate extends CompiledCondition {
+  forms: WebhookCondition[]
+  /** Why the function alone evaluates it. */
+  stays: string | undefined
+}
+
+const NO_NAMESPACE =
+  'it reads namespaceObject, which the API server does not provide to webhooks: if another condition fails, requests that this one excludes are denied too'
+
+const NOT_ALONE =
+  'if it failed, the API server would also deny requests that another condition, evaluated by the function, excludes'
+
+function whyNotOffloaded(
+  { expression }: CompiledCondition,
+  forms: readonly WebhookCondition[],
+  taken: ReadonlySet<string>,
+  { environment, reach, isLenient }: OffloadContext,
+): string | undefined {
+  if (readsNamespaceObject(expression.source, environment)) return NO_NAMESPACE
+  if (reach.converts && readsResource(expression)) {
+    return 'it reads request.resource, which is the requested version in the API server, but the converted version in the function'
+  }
+  if (isLenient && hasPlainOrValue(expression)) {
+    return 'it calls orValue on a value that may not be optional, which fails in the API server from Kubernetes 1.37 on'
+  }
+  if (reach.admitting !== undefined && !neverFails(expression.ast)) {
+    return `if it failed, the API server would also deny requests admitted by ${reach.admitting}`
+  }
+  if (forms.some((form) => !isQualifiedName(form.name))) {
+    return 'its name is too long with the controller prefix added'
+  }
+  if (forms.some((form) => taken.has(form.name))) {
+    return 'another condition of the webhook has the same name, with the controller prefix added'
+  }
+  return taken.size + forms.length > MAX_MATCH_CONDITIONS
+    ? `a webhook has at most ${MAX_MATCH_CONDITIONS} conditions`
+    : undefined
+}
+
+/**
+ * True if the policy denies on a condition error, as the API server does. In both, a false
+ * condition takes precedence over an error.
+ */
+function deniesErrors({ failurePolicy, validationActions }: CompiledPolicy): boolean {
+  return failurePolicy === 'Fail' && validationActions.includes('Deny')
+}
+
+/** The first compile error of a condition in the API server's environment, if any. */
+function getError(
+  form: CompiledPolicy,
+  index: number,
+  environment: Environment,
+): string | undefined {
+  const condition = form.matchConditions[index]
+  if (condition === undefined) return undefined
+  const compiled = compile(condition.expression.source, environment, { allowedTypes: ['bool'] })
+  return compiled.ok ? undefined : compiled.issues[0]?.message
+}
+
+/** Inspects the syntax tree, so that the word inside a string literal does not match. */
+function readsNamespaceObject(source: string, environment: Environment): boolean {
+  const compiled = compile(source, environment)
+  return !compiled.ok || mentions(compiled.checked, 'namespaceObject')
+}
+
+function readsResource({ ast }: CheckedExpression): boolean {
+  return findChains(ast, 'request').some(
+    ({ steps: [first] }) => (first?.key ?? 'resource') === 'resource',
+  )
+}
+
+function hasPlainOrValue({ ast }: CheckedExpression): boolean {
+  let found = false
+  walk(ast, (node) => {
+    if (node.k === 'call' && node.fn === 'orValue' && !isOptional(node.target)) found = true
+  })
+  return found
+}
+
+/** True for a path with `.?` or `[?…]` in it. */
+function isOptional(node: Node | undefined): boolean {
+  if (node?.k === 'select') return isOptional(node.operand)
+  if (node?.k !== 'call') return false
+  return ['_?._', '_[?_]'].includes(node.fn) || (node.fn === '_[_]' && isOptional(node.args[0]))
+}
+
+function mentions({ ast }: CheckedExpression, name: string): boolean {
+  let found = false
+  walk(ast, (node) => {
+    if (node.k === 'ident' && (node.name === name || node.name === `.${name}`)) found = true
+  })
+  return found
+}
+
+/** Nothing is parsed for a spec without expressions. */
+const NO_MACROS: MacroTable = new Map()
+
+/**
+ * The forms of a condition for Pods and each controller group, each guarded by the object's kind.
+ */
+function autogenForms({ base, variants }: PolicySource, index: number): WebhookCondition[] {
+  const condition = base.matchConditions[index]
+  if (condition === undefined) return []
+  const { name, expression } = condition
+  const groups = autogenVariants({ matchConstraints: base.matchConstraints }, NO_MACROS)
+  if (groups.length === 0) return [{ name, expression: expression.source }]
+  const hasDelete = mayDelete(base)
+  const pods = {
+    name: `autogen-${name}`,
+    expression: guardedByKind([POD], expression.source, hasDelete),
+  }
+  const controllers = variants.flatMap((variant): WebhookCondition[] => {
+    const source = variant.matchConditions[index]?.expression.source
+    const wanted = new Set(
+      variant.matchConstraints.resourceRules.flatMap(({ resources }) => resources),
+    )
+    const targets = groups
+      .filter(({ config }) => config === variant.autogen)
+      .flatMap((group) => group.targets.filter(({ resource }) => wanted.has(resource)))
+    if (source === undefined || targets.length === 0) return []
+    return [
+      {
+        name: `autogen-${variant.autogen}-${name}`,
+        expression: guardedByKind(targets, source, hasDelete),
+      },
+    ]
+  })
+  // Sorted by controller group name, as in Kyverno.
+  return [pods, ...controllers.sort((a, b) => (a.name < b.name ? -1 : 1))]
+}
+
+const POD: AutogenTarget = { group: '', version: 'v1', kind: 'Pod', resource: 'pods' }
+
+function mayDelete({ matchConstraints }: CompiledPolicy): boolean {
+  return matchConstraints.resourceRules.some(({ operations }) =>
+    operations.some((operation) => operation === 'DELETE' || operation === '*'),
+  )
+}
+
+/**
+ * Builds `!(kind is one of targets) || (condition)`. Policies that match DELETE test
+ * `request.kind`: Kyverno's form reads `object`, which is null there, and would always fail.
+ */
+function guardedByKind(
+  targets: readonly AutogenTarget[],
+  source: string,
+  hasDelete: boolean,
+): string {
+  const kinds = targets.map(({ group, version, kind }) =>
+    hasDelete
+      ? `(request.kind.group == '${group}' && request.kind.version == '${version}' && request.kind.kind == '${kind}')`
+      : `(object.apiVersion == '${group === '' ? version : `${group}/${version}`}' && object.kind =='${kind}')`,
+  )
+  return `!(${[...new Set(kinds)].sort().join(' || ')}) || (${source})`
+}

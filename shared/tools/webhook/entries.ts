@@ -1,0 +1,182 @@
+import { sha256, toHex, utf8 } from '../../bytes.ts'
+import type { Environment } from '../../cel/compile/environment.ts'
+import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
+import { bootstrapCondition } from './bootstrap.ts'
+import { selectConditions } from './conditions.ts'
+import type { EntryIdentity } from './names.ts'
+import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
+import { ownedCondition } from './owned.ts'
+import { toWebhookRules } from './rules.ts'
+import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
+import { checksImages, describePolicy, getForms, type PolicySource } from './sources.ts'
+import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
+import { isShadowed, mayConvert } from './versions.ts'
+
+/** A webhook of either phase, before it has a name and an address. */
+export interface Entry {
+  identity: EntryIdentity
+  /** The policy names that go into its path. */
+  policies: string[]
+  sources: PolicySource[]
+  rules: WebhookRule[]
+  selectors: Selectors
+  matchPolicy: 'Exact' | 'Equivalent'
+  conditions: WebhookCondition[]
+  /** The policy's own timeout, if it sets one. */
+  timeoutSeconds?: number
+}
+
+/** A policy and what its webhook needs to know. */
+export interface Prepared {
+  source: PolicySource
+  failure: 'fail' | 'ignore'
+  isFineGrained: boolean
+  conditions: WebhookCondition[]
+  selectors: Selectors
+  /** SHA-256 hex of the selectors. */
+  hash: string
+}
+
+/** Resolves each policy's selectors and match conditions, appending to `notes` and `errors`. */
+export async function preparePolicies(
+  sources: readonly PolicySource[],
+  environment: Environment,
+  options: WebhookOptions,
+  { notes, errors }: { notes: WebhookNote[]; errors: WebhookNote[] },
+): Promise<Prepared[]> {
+  return Promise.all(
+    sources.map(async (source): Promise<Prepared> => {
+      const { base } = source
+      const path = describePolicy(source)
+      const selectors = resolveSelectors(base, options)
+      const nothing = selectsNothing(selectors)
+      if (nothing !== undefined) {
+        const message = `${nothing}, so the policy would never be enforced in this cluster: change the selectors of the policy or of the cluster, or remove the policy from the cluster`
+        errors.push({ path, message })
+      }
+      const rules = toWebhookRules(getForms(source))
+      if (rules.length === 0) {
+        const kind = checksImages(source) ? 'an ImageValidatingPolicy' : 'a ValidatingPolicy'
+        const message = `its rules match no namespaced resources, so the policy would never be enforced: write it as ${kind}`
+        errors.push({ path, message })
+      }
+      const reserved = [
+        bootstrapCondition(options),
+        ownRequestsCondition(rules, selectors.namespaceSelector),
+        ownedCondition([source], 'mutate'),
+      ].flatMap((each) => each?.name ?? [])
+      const offloaded = selectConditions(source, environment, reserved)
+      const skipped = describeOwnRequests(rules, selectors.namespaceSelector)
+      for (const message of [...offloaded.notes, ...skipped]) notes.push({ path, message })
+      return {
+        source,
+        failure: options.forceIgnore || base.failurePolicy === 'Ignore' ? 'ignore' : 'fail',
+        isFineGrained:
+          offloaded.isFineGrained ||
+          isExact(base) ||
+          base.timeoutSeconds !== undefined ||
+          // In a shared webhook, the wildcards of other policies would get IPAddresses too.
+          namesIpAddresses(rules),
+        conditions: offloaded.conditions,
+        selectors,
+        hash: await selectorHash(selectors),
+      }
+    }),
+  )
+}
+
+function isExact({ matchConstraints }: CompiledPolicy): boolean {
+  return matchConstraints.matchPolicy === 'Exact'
+}
+
+/**
+ * Groups policies into webhooks: one per fine-grained policy, and one for all others with the same
+ * kind, selectors and failure policy. A path names only its own entry's policies, whereas Kyverno
+ * lists those of both failure policies in both paths and evaluates them twice. A shadowed policy
+ * (see `isShadowed`) shares an entry only with policies that have the same rules.
+ */
+export async function groupIntoEntries(policies: readonly Prepared[]): Promise<Entry[]> {
+  const entries = [...new Set(policies.map(({ source }) => source.route))]
+    .sort()
+    .map(async (route) => {
+      const ofRoute = policies.filter(({ source }) => source.route === route)
+      const fine = ofRoute.filter(({ isFineGrained }) => isFineGrained)
+      const basic = ofRoute.filter(({ isFineGrained }) => !isFineGrained)
+      const shadowed = basic.filter((policy) => isShadowedInGroup(policy, basic))
+      const shared = basic.filter((policy) => !shadowed.includes(policy))
+      return [...fine.map(fineEntry), ...basicEntries(shared), ...(await shadowedEntries(shadowed))]
+    })
+  return (await Promise.all(entries)).flat()
+}
+
+/** True if the policy is shadowed by another that would share its webhook. */
+function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean {
+  const { hash, failure, source } = policy
+  const forms = getForms(source)
+  if (!mayConvert(forms)) return false
+  return all.some(
+    (other) =>
+      other !== policy &&
+      other.hash === hash &&
+      other.failure === failure &&
+      isShadowed(forms, getForms(other.source)),
+  )
+}
+
+function fineEntry({ source, failure, conditions, selectors }: Prepared): Entry {
+  const { base, route } = source
+  return {
+    identity: { route, failure, of: { policy: source } },
+    policies: [base.name],
+    sources: [source],
+    rules: toWebhookRules(getForms(source)),
+    selectors,
+    matchPolicy: isExact(base) ? 'Exact' : 'Equivalent',
+    conditions,
+    ...(base.timeoutSeconds === undefined ? {} : { timeoutSeconds: base.timeoutSeconds }),
+  }
+}
+
+function basicEntries(policies: readonly Prepared[]): Entry[] {
+  const hashes = [...new Set(policies.map(({ hash }) => hash))].sort()
+  return hashes.flatMap((hash) => {
+    const ofHash = policies.filter((each) => each.hash === hash)
+    return sharedEntries(ofHash, { selectors: hash, isOnly: hashes.length === 1 })
+  })
+}
+
+/** Groups shadowed policies by selectors and rules. */
+async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> {
+  const byHash = new Map<string, Prepared[]>()
+  for (const policy of policies) {
+    const text = JSON.stringify([policy.hash, toWebhookRules(getForms(policy.source))])
+    const hash = toHex(await sha256(utf8(text)))
+    byHash.set(hash, [...(byHash.get(hash) ?? []), policy])
+  }
+  return [...byHash].flatMap(([hash, group]) =>
+    sharedEntries(group, { selectors: hash, isOnly: false }),
+  )
+}
+
+/** One entry per failure policy in use. */
+function sharedEntries(
+  policies: readonly Prepared[],
+  of: { selectors: string; isOnly: boolean },
+): Entry[] {
+  return (['fail', 'ignore'] as const).flatMap((failure): Entry[] => {
+    const group = policies.filter((each) => each.failure === failure)
+    const [first] = group
+    if (first === undefined) return []
+    return [
+      {
+        identity: { route: first.source.route, failure, of },
+        policies: group.map(({ source }) => source.base.name).sort(compareTexts),
+        sources: group.map(({ source }) => source),
+        rules: toWebhookRules(group.flatMap(({ source }) => getForms(source))),
+        selectors: first.selectors,
+        matchPolicy: 'Equivalent',
+        conditions: [],
+      },
+    ]
+  })
+}

@@ -1,0 +1,254 @@
+import { loadRegex } from '../../cel/regex/load.ts'
+import { DEFAULT_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS } from '../../limits/review.ts'
+import { MAX_WEBHOOK_URL_CHARS } from '../../limits/webhook.ts'
+import { type CompiledPolicy, compareTexts } from '../../policy/types.ts'
+import { bootstrapCondition } from './bootstrap.ts'
+import { webhookEnvironment } from './conditions.ts'
+import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
+import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
+import { findLockoutRisks } from './lockout.ts'
+import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
+import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
+import { ownRequestsCondition } from './own-requests.ts'
+import { ownedCondition } from './owned.ts'
+import { mutatingRules, toWebhookRules } from './rules.ts'
+import { checksImages, getForms, groupPolicySources, type PolicySource } from './sources.ts'
+import type {
+  ByPhase,
+  ClientConfig,
+  GeneratedWebhooks,
+  Webhook,
+  WebhookCondition,
+  WebhookConfiguration,
+  WebhookNote,
+  WebhookOptions,
+  WebhookPhase,
+} from './types.ts'
+import { createUrlSegments } from './url-segment.ts'
+import { validateWebhookConfiguration } from './validate.ts'
+
+/**
+ * Webhook clients that an API server caches per kind of configuration; past that the least recently
+ * used reconnect.
+ */
+const WEBHOOK_CLIENTS = 200
+
+/**
+ * Generates a cluster's webhook configurations, following Kyverno's webhook controller. The output
+ * is byte-identical for any order of `policies`. `errors` reports duplicate policy names,
+ * unsatisfiable selectors, and anything the API server would reject.
+ */
+export async function generateWebhooks(
+  policies: readonly CompiledPolicy[],
+  options: WebhookOptions,
+): Promise<GeneratedWebhooks> {
+  const { sources, errors } = groupPolicySources(policies)
+  const notes: WebhookNote[] = []
+  const environment = webhookEnvironment(options.minor, await loadRegex())
+  const prepared = await preparePolicies(sources, environment, options, { notes, errors })
+  const hashes = await hashUrls(sources, options)
+  const mutating = await buildConfiguration('mutate', inMutate(prepared, options), options, hashes)
+  const validating = await buildConfiguration('validate', prepared, options, hashes)
+  for (const configuration of [mutating, validating]) {
+    errors.push(...validateWebhookConfiguration(configuration, options))
+    errors.push(...longUrls(configuration))
+    notes.push(...manyClients(configuration))
+  }
+  const others = prepared.filter(({ source }) => !checksImages(source))
+  const risks = others.flatMap((policy) => [
+    ...findLockoutRisks(policy, options),
+    ...findUnselected(policy.source, options),
+  ])
+  // An API server reads only the folders that it was started with, so manifests keep both.
+  const hasMutating = others.length === 0 || others.length < prepared.length || options.isStatic
+  const configurations = hasMutating ? [mutating, validating] : [validating]
+  return { mutating, validating, configurations, notes, risks, errors }
+}
+
+/** What one policy needs an API server to send in one phase. */
+export interface NeededWebhook {
+  source: PolicySource
+  phase: WebhookPhase
+  webhook: Webhook
+}
+
+/** The webhooks that each policy would get if it shared none with another. */
+export async function listNeededWebhooks(
+  policies: readonly CompiledPolicy[],
+  options: WebhookOptions,
+): Promise<NeededWebhook[]> {
+  const { sources } = groupPolicySources(policies)
+  const environment = webhookEnvironment(options.minor, await loadRegex())
+  const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
+  const needed: NeededWebhook[] = []
+  for (const phase of ['validate', 'mutate'] as const) {
+    for (const policy of phase === 'mutate' ? inMutate(prepared, options) : prepared) {
+      for (const webhook of (await buildConfiguration(phase, [policy], options)).webhooks)
+        if (!keepsDigestsOnly(webhook)) needed.push({ source: policy.source, phase, webhook })
+    }
+  }
+  return needed
+}
+
+/** The last segment of the URLs that name each policy. Empty without `policySet`. */
+async function hashUrls(
+  sources: readonly PolicySource[],
+  { policySet }: WebhookOptions,
+): Promise<Map<PolicySource, string>> {
+  const segments = new Map<PolicySource, string>()
+  if (policySet === undefined) return segments
+  const forms = sources.flatMap(getForms)
+  const getSegment = await createUrlSegments(policySet, forms)
+  for (const source of sources) segments.set(source, await getSegment(source.base))
+  return segments
+}
+
+function inMutate(policies: readonly Prepared[], { onMissing }: WebhookOptions): Prepared[] {
+  const sources = policies.map(({ source }) => source).filter(checksImages)
+  const needing = onMissing === 'deny' ? sources : ivpolsNeedingMutation(sources)
+  return policies.filter(({ source }) => needing.includes(source))
+}
+
+/** The policies that need the mutate phase. As in Kyverno, those with `mutateDigest`. */
+export function ivpolsNeedingMutation(sources: readonly PolicySource[]): PolicySource[] {
+  return sources.filter(({ base }) => base.mutateDigest)
+}
+
+async function buildConfiguration(
+  phase: WebhookPhase,
+  policies: readonly Prepared[],
+  options: WebhookOptions,
+  hashes?: ReadonlyMap<PolicySource, string>,
+): Promise<WebhookConfiguration> {
+  const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
+  const grouped = await groupIntoEntries(policies)
+  // Mutate has nothing to pin or seal in an object without labels.
+  const entries =
+    phase === 'mutate'
+      ? grouped
+      : (await Promise.all(grouped.map((entry) => splitOffUnlabelled(entry, options)))).flat()
+  const names = await entryNames(
+    entries.map(({ identity }) => identity),
+    phase,
+    baseName,
+  )
+  const webhooks = entries
+    .map((entry, index) => {
+      // The policies of one entry have the same selector, and so the same segment.
+      const segment = entry.sources[0] && hashes?.get(entry.sources[0])
+      return buildWebhook(entry, { name: names[index] ?? '', segment }, phase, options)
+    })
+    .filter(({ rules }) => rules.length > 0)
+    .sort((a, b) => compareTexts(a.name, b.name))
+  const hasExtractors = policies.some(({ source }) => source.base.images.length > 0)
+  const keeping = await Promise.all(
+    (phase === 'mutate' ? webhooks : []).map((each) =>
+      keepDigestsWebhooks(each, baseName, { hasExtractors }),
+    ),
+  )
+  return {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: phase === 'mutate' ? 'MutatingWebhookConfiguration' : 'ValidatingWebhookConfiguration',
+    metadata: {
+      name: withStaticSuffix(configurationName(phase, baseName), options),
+      labels: { ...sortedByKey(labels ?? {}) },
+      ...(annotations === undefined ? {} : { annotations: sortedByKey(annotations) }),
+    },
+    webhooks: [...webhooks, ...keeping.flat()],
+  }
+}
+
+/** Custom workloads are neither pinned nor sealed, so they need no mutating webhook. */
+function listMutatedForms({ base, variants }: PolicySource): CompiledPolicy[] {
+  return [base, ...variants.filter(({ autogen }) => autogen !== 'extract')]
+}
+
+function sortedByKey(map: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareTexts(a, b)))
+}
+
+function buildWebhook(
+  entry: Entry,
+  { name, segment }: { name: string; segment: string | undefined },
+  phase: WebhookPhase,
+  options: WebhookOptions,
+): Webhook {
+  const { identity, matchPolicy, selectors } = entry
+  const rules =
+    phase === 'mutate'
+      ? mutatingRules(toWebhookRules(entry.sources.flatMap(listMutatedForms)))
+      : entry.rules
+  const conditions = getConditions({ ...entry, rules }, phase, options)
+  return {
+    name,
+    clientConfig: getClientConfig(entry, segment, phase, options),
+    rules,
+    failurePolicy: identity.failure === 'fail' ? 'Fail' : 'Ignore',
+    matchPolicy,
+    namespaceSelector: selectors.namespaceSelector ?? {},
+    objectSelector: selectors.objectSelector ?? {},
+    ...(conditions.length === 0 ? {} : { matchConditions: conditions }),
+    // The seal covers the object as this phase leaves it, so a later mutation must reinvoke it.
+    ...(phase === 'mutate' ? { reinvocationPolicy: 'IfNeeded' as const } : {}),
+    // A call stores nothing. With `Some` or `Unknown` the API server would refuse every dry run.
+    sideEffects: 'NoneOnDryRun',
+    timeoutSeconds: getTimeout(entry, phase, options),
+    admissionReviewVersions: ['v1'],
+  }
+}
+
+function getTimeout(
+  { timeoutSeconds }: Entry,
+  phase: WebhookPhase,
+  { timeouts }: WebhookOptions,
+): number {
+  const seconds = timeoutSeconds ?? timeouts?.[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
+  return Math.min(MAX_TIMEOUT_SECONDS, Math.max(1, seconds))
+}
+
+function getClientConfig(
+  { identity, policies }: Entry,
+  segment: string | undefined,
+  phase: WebhookPhase,
+  { target, caBundle }: WebhookOptions,
+): ClientConfig {
+  const path = `/${identity.route}/${phase}/${policies.concat(segment ?? []).join('/')}`
+  const ca = caBundle === undefined ? {} : { caBundle }
+  const below = (base: ByPhase) => {
+    const start = typeof base === 'string' ? base : base[phase]
+    return `${start.replace(/\/+$/, '')}${path}`
+  }
+  if (target.kind === 'url') return { url: below(target.base), ...ca }
+  const { namespace, name, port = 443 } = target
+  return { service: { namespace, name, path: below(target.path ?? ''), port }, ...ca }
+}
+
+function getConditions(
+  { conditions, identity, sources, rules, selectors }: Entry,
+  phase: WebhookPhase,
+  options: WebhookOptions,
+): WebhookCondition[] {
+  const bootstrap = identity.failure === 'fail' ? bootstrapCondition(options) : undefined
+  const ownRequests = ownRequestsCondition(rules, selectors.namespaceSelector)
+  return [...conditions, bootstrap, ownRequests, ownedCondition(sources, phase)].filter(
+    (each) => each !== undefined,
+  )
+}
+
+/** URLs that gateways in front of functions would refuse. */
+function longUrls({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
+  return webhooks.flatMap(({ name, clientConfig }, index) => {
+    const { length } = clientConfig.url ?? clientConfig.service?.path ?? ''
+    if (length <= MAX_WEBHOOK_URL_CHARS) return []
+    const message = `the URL of ${name} has ${length} characters, and gateways allow about ${MAX_WEBHOOK_URL_CHARS}: give some of its policies a selector or a timeout of their own`
+    return [{ path: `${kind} webhooks[${index}].clientConfig`, message }]
+  })
+}
+
+/** Warns if there are more distinct client configs than the API server caches clients for. */
+function manyClients({ kind, webhooks }: WebhookConfiguration): WebhookNote[] {
+  const called = new Set(webhooks.map(({ clientConfig }) => JSON.stringify(clientConfig)))
+  if (called.size <= WEBHOOK_CLIENTS) return []
+  const message = `${called.size} webhooks are more than the ${WEBHOOK_CLIENTS} that an API server keeps connections for: policies without timeouts, match conditions and matchPolicy of their own share one`
+  return [{ path: kind, message }]
+}

@@ -1,0 +1,100 @@
+import type { Node } from '../../cel/ast.ts'
+import { findAllChains } from '../../cel/chains.ts'
+import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
+import { selectsObjects } from '../../policy/update/affected.ts'
+import { checksImages, type PolicySource } from './sources.ts'
+import type { WebhookCondition, WebhookPhase } from './types.ts'
+import { CONTROLLERS, matchesWorkload, PODS, type Workload } from './workloads.ts'
+
+/** The name of the match condition that skips workloads owned by a controller. */
+export const NOT_OWNED = 'countersign.dev/not-owned'
+
+/** CEL: an owner of the object is its controller. */
+export const HAS_CONTROLLER =
+  'object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))'
+
+/**
+ * The match condition that skips owned workloads on which these policies have no effect, so that
+ * rollouts do not wait for the functions. Mutate never patches an owned workload, and validate
+ * skips it if the policy checks its Pods. Undefined if no workload qualifies. A ValidatingPolicy
+ * judges owned workloads too, as in Kyverno.
+ */
+export function ownedCondition(
+  sources: readonly PolicySource[],
+  phase: WebhookPhase,
+): WebhookCondition | undefined {
+  if (!sources.every(checksImages)) return undefined
+  return notOwned(
+    CONTROLLERS.filter((workload) => {
+      const about = sources.filter(({ base, variants }) =>
+        [base, ...variants].some((form) =>
+          matchesWorkload(form.matchConstraints.resourceRules, workload),
+        ),
+      )
+      return about.length > 0 && (phase === 'mutate' || about.every(alsoMatchesPods))
+    }),
+  )
+}
+
+/** The condition that leaves out these workloads where a controller owns them. */
+export function notOwned(workloads: readonly Workload[]): WebhookCondition | undefined {
+  if (workloads.length === 0) return undefined
+  const listed = workloads.map(({ group, resource }) => `'${group}/${resource}'`).join(', ')
+  const isOther = `!(request.resource.group + '/' + request.resource.resource in [${listed}])`
+  return {
+    name: NOT_OWNED,
+    expression: `${isOther} || object == null || request.?subResource.orValue('') != '' || !${HAS_CONTROLLER}`,
+  }
+}
+
+/** The workloads that a condition of `notOwned` leaves out; undefined for any other expression. */
+export function ownedWorkloads({ expression }: WebhookCondition): Workload[] | undefined {
+  const listed = CONTROLLERS.filter(({ group, resource }) =>
+    expression.includes(`'${group}/${resource}'`),
+  )
+  return notOwned(listed)?.expression === expression ? listed : undefined
+}
+
+/**
+ * True if the document alone proves that a policy matching a workload also matches its Pods.
+ * Otherwise the function determines that at request time.
+ */
+function alsoMatchesPods({ base, variants }: PolicySource): boolean {
+  const { resourceRules, excludeResourceRules } = base.matchConstraints
+  const unnamed = resourceRules.filter(({ resourceNames = [] }) => resourceNames.length === 0)
+  return (
+    matchesWorkload(unnamed, PODS, ['CREATE']) &&
+    !matchesWorkload(excludeResourceRules, PODS, ['CREATE']) &&
+    !selectsObjects(base) &&
+    !mayTrustControllers(base) &&
+    exceptionsByCreator(base).length === 0 &&
+    base.matchConditions.every(({ expression }) =>
+      holdsForPods(expression.ast, variants.length > 0),
+    )
+  )
+}
+
+const SHARED = ['request.namespace.', 'object.metadata.namespace.']
+/** Autogen rewrites these paths to the Pod template. */
+const FROM_TEMPLATE = ['object.spec.', 'object.metadata.labels.', 'object.metadata.annotations.']
+
+/** True for a condition that reads only what a workload and its Pods have in common, or holds on every creation. */
+function holdsForPods(ast: Node, isGenerated: boolean): boolean {
+  if (holdsOnCreation(ast)) return true
+  const common = isGenerated ? [...SHARED, ...FROM_TEMPLATE] : SHARED
+  return ['object', 'oldObject', 'request', 'authorizer']
+    .flatMap((root) => findAllChains(ast, root))
+    .map(({ root, steps }) => `${[root, ...steps.map(({ key }) => key)].join('.')}.`)
+    .every((path) => common.some((start) => path.startsWith(start)))
+}
+
+/** `oldObject == null || …` */
+function holdsOnCreation(node: Node): boolean {
+  if (node.k !== 'call') return false
+  if (node.fn === '_||_') return node.args.some(holdsOnCreation)
+  return (
+    node.fn === '_==_' &&
+    node.args.some((arg) => arg.k === 'ident' && arg.name === 'oldObject') &&
+    node.args.some((arg) => arg.k === 'const' && 'null' in arg.value)
+  )
+}

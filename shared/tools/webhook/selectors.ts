@@ -1,0 +1,124 @@
+import { sha256, toHex, utf8 } from '../../bytes.ts'
+import { contradiction } from '../../policy/document/unmatchable.ts'
+import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import { type CompiledPolicy, compareTexts, type LabelSelector } from '../../policy/types.ts'
+
+/**
+ * This label exempts a namespace from verification, so anyone who can label namespaces can opt out.
+ */
+export const BREAK_GLASS_LABEL = 'countersign.dev/break-glass'
+export const UNVERIFIED_NAMESPACES = ['kube-node-lease', 'kube-system']
+
+/** Excludes the namespaces that must keep working while the functions are down. */
+export const SAFE_NAMESPACES: LabelSelector = {
+  matchExpressions: [
+    { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: UNVERIFIED_NAMESPACES },
+    { key: BREAK_GLASS_LABEL, operator: 'DoesNotExist' },
+  ],
+}
+
+/** One exclusion is enough: removing the other by hand must not look like `--no-safe-selectors`. */
+export function hasSafeSelector({ matchExpressions = [] }: LabelSelector = {}): boolean {
+  return matchExpressions.some(
+    ({ key, operator, values = [] }) =>
+      key === BREAK_GLASS_LABEL ||
+      (operator === 'NotIn' && UNVERIFIED_NAMESPACES.every((name) => values.includes(name))),
+  )
+}
+
+/** The selectors of one webhook; undefined is none at all. */
+export interface Selectors {
+  namespaceSelector: LabelSelector | undefined
+  objectSelector: LabelSelector | undefined
+}
+
+/**
+ * Merges a policy's selectors with the configured ones. As in Kyverno, a namespaced policy's
+ * webhook selects only its namespace. The function applies that policy's own namespace selector.
+ */
+export function resolveSelectors(
+  { namespace, matchConstraints }: CompiledPolicy,
+  configured: Partial<Selectors>,
+): Selectors {
+  const own =
+    namespace === undefined
+      ? matchConstraints.namespaceSelector
+      : {
+          matchExpressions: [
+            { key: NAMESPACE_NAME_LABEL, operator: 'In' as const, values: [namespace] },
+          ],
+        }
+  return {
+    namespaceSelector: mergeSelectors(own, configured.namespaceSelector),
+    objectSelector: mergeSelectors(matchConstraints.objectSelector, configured.objectSelector),
+  }
+}
+
+/**
+ * The conjunction of two selectors, without empty parts. Conflicting values for a label are both
+ * kept, so nothing matches. Kyverno drops one, which widens the policy.
+ */
+export function mergeSelectors(
+  a: LabelSelector | undefined,
+  b: LabelSelector | undefined,
+): LabelSelector | undefined {
+  if (a === undefined || b === undefined) return withoutEmptyParts(a ?? b)
+  const contradictory = Object.entries(a.matchLabels ?? {}).filter(
+    ([key, value]) =>
+      b.matchLabels !== undefined &&
+      Object.hasOwn(b.matchLabels, key) &&
+      b.matchLabels[key] !== value,
+  )
+  return withoutEmptyParts({
+    matchLabels: { ...a.matchLabels, ...b.matchLabels },
+    matchExpressions: [
+      ...(a.matchExpressions ?? []),
+      ...(b.matchExpressions ?? []),
+      ...contradictory.map(([key, value]) => ({ key, operator: 'In' as const, values: [value] })),
+    ],
+  })
+}
+
+function withoutEmptyParts(selector: LabelSelector | undefined): LabelSelector | undefined {
+  if (selector === undefined) return undefined
+  const { matchLabels = {}, matchExpressions = [] } = selector
+  const labels = Object.entries(matchLabels).sort(([left], [right]) => compareTexts(left, right))
+  return {
+    ...(labels.length === 0 ? {} : { matchLabels: Object.fromEntries(labels) }),
+    ...(matchExpressions.length === 0
+      ? {}
+      : {
+          matchExpressions: matchExpressions.map(({ key, operator, values = [] }) => ({
+            key,
+            operator,
+            ...(values.length === 0 ? {} : { values: [...values] }),
+          })),
+        }),
+  }
+}
+
+/** Why no object can match both selectors; undefined when some can. */
+export function selectsNothing({
+  namespaceSelector,
+  objectSelector,
+}: Selectors): string | undefined {
+  const namespaces = contradiction(namespaceSelector)
+  if (namespaces !== undefined) return `namespaceSelector: ${namespaces}`
+  const objects = contradiction(objectSelector)
+  return objects === undefined ? undefined : `objectSelector: ${objects}`
+}
+
+/**
+ * The key that groups policies by selectors: SHA-256 hex of both as JSON, with fields in the order
+ * of the Go structs that Kyverno hashes.
+ */
+export async function selectorHash({
+  namespaceSelector,
+  objectSelector,
+}: Selectors): Promise<string> {
+  const text = JSON.stringify([
+    withoutEmptyParts(namespaceSelector) ?? null,
+    withoutEmptyParts(objectSelector) ?? null,
+  ])
+  return toHex(await sha256(utf8(text)))
+}

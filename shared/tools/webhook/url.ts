@@ -1,0 +1,42 @@
+import type { JsonObject } from '../../json.ts'
+import { POLICY_SCOPES, type PolicyScope } from '../../policy/types.ts'
+import { stringAt } from '../apiserver/fields.ts'
+import type { WebhookPhase } from './types.ts'
+
+/** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
+const ROUTE = /\/v1\/([^/]+)\/([^/]+)\/(n?i?vpol)\/(mutate|validate)(?:\/.*)?$/
+
+/** What the URL or Service path of one of our webhooks says. */
+export interface WebhookUrl {
+  /** From `/v1/` on, as the functions see it. It contains the token. */
+  path: string
+  cluster: string
+  token: string
+  scope: PolicyScope
+  phase: WebhookPhase
+}
+
+/** Undefined for a webhook that does not call Countersign. */
+export function parseWebhookUrl(webhook: JsonObject): WebhookUrl | undefined {
+  const called =
+    stringAt(webhook, 'clientConfig', 'url') || stringAt(webhook, 'clientConfig', 'service', 'path')
+  const [path, cluster = '', token = '', segment, phase] = ROUTE.exec(called) ?? []
+  const scope = toScope(segment)
+  if (path === undefined || scope === undefined) return undefined
+  return {
+    path,
+    cluster,
+    token,
+    scope,
+    phase: phase === 'validate' ? 'validate' : 'mutate',
+  }
+}
+
+export function toScope(segment: string | undefined): PolicyScope | undefined {
+  return Object.values(POLICY_SCOPES).find((scope) => scope === segment)
+}
+
+/** True for a path segment that needs no escaping. */
+export function isUrlToken(text: string): boolean {
+  return /^(?!\.{1,2}$)[A-Za-z0-9._~-]+$/.test(text)
+}

@@ -1,0 +1,68 @@
+import { fromBase64, fromUtf8 } from '../../bytes.ts'
+import { OLDEST_MINOR } from '../../cel/compile/profiles.ts'
+import type { Diagnostic } from '../../errors.ts'
+import { parseJson } from '../../json.ts'
+import { checkWebhookConfiguration } from '../apiserver/configuration/webhooks.ts'
+import { checkUrl } from '../apiserver/kinds/validation/client-config.ts'
+import { ObjectField } from '../apiserver/kinds/validation/field.ts'
+import { checkObjectMeta } from '../apiserver/kinds/validation/metadata.ts'
+import { dnsSubdomainErrors } from '../apiserver/kinds/validation/names.ts'
+import { causeText, type FieldError } from '../apiserver/status.ts'
+import { STATIC_SUFFIX } from './names.ts'
+import type { WebhookConfiguration, WebhookOptions } from './types.ts'
+
+/**
+ * Lists every reason why the API server would reject a generated configuration, or could not call
+ * its webhooks. Paths begin with the kind.
+ */
+export function validateWebhookConfiguration(
+  configuration: WebhookConfiguration,
+  { minor = OLDEST_MINOR, isStatic = false }: Pick<WebhookOptions, 'minor' | 'isStatic'> = {},
+): Diagnostic[] {
+  const root = new ObjectField(parseJson(JSON.stringify(configuration)))
+  checkObjectMeta(root.at('metadata'), dnsSubdomainErrors)
+  checkSuffix(root.at('metadata').at('name'), isStatic)
+  checkWebhookConfiguration(root, minor)
+  for (const webhook of root.at('webhooks').items) checkClient(webhook.at('clientConfig'), isStatic)
+  return root.errors.map((error) => ({
+    path: `${root.at('kind').text} ${error.path}`,
+    message: causeWithoutToken(error),
+  }))
+}
+
+function checkSuffix(name: ObjectField, isStatic: boolean): void {
+  if (name.text.endsWith(STATIC_SUFFIX) === isStatic) return
+  name.invalid(
+    isStatic
+      ? `names in manifest-based admission end in ${STATIC_SUFFIX}`
+      : `${STATIC_SUFFIX} is reserved for manifest-based admission`,
+  )
+}
+
+function checkClient(client: ObjectField, isStatic: boolean): void {
+  if (isStatic)
+    client.at('service').ifSet?.forbidden('manifest-based webhooks are called by url only')
+  const caBundle = client.at('caBundle')
+  // The API server would store it, and then fail on every call.
+  if (caBundle.isSet && !isPem(caBundle.text)) {
+    caBundle.report('Invalid value', 'must be the base64 of PEM certificates')
+  }
+}
+
+function isPem(base64: string): boolean {
+  const bytes = fromBase64(base64)
+  return bytes !== undefined && fromUtf8(bytes).includes('-----BEGIN CERTIFICATE-----')
+}
+
+/** All errors that the API server's validation reports for a webhook URL. */
+export function findUrlErrors(url: string): string[] {
+  const field = new ObjectField(url, 'clientConfig.url')
+  checkUrl(field)
+  return field.errors.map(causeWithoutToken)
+}
+
+/** The API server's text, but without what it quotes of a URL or path: that holds the cluster's token. */
+function causeWithoutToken(error: FieldError): string {
+  if (!/clientConfig\.(url|service\.path)$/.test(error.path)) return causeText(error)
+  return `${error.type}: ${error.detail?.replace(/: parse .*;/s, ';')}`
+}

@@ -1,0 +1,313 @@
+import { describe, expect, test } from 'vitest'
+import type { JsonObject } from '#shared/json.ts'
+import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
+import { objectAt } from '#shared/tools/apiserver/fields.ts'
+import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
+import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
+import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
+import {
+  boundPolicy,
+  DEPLOYMENT,
+  manifest,
+  POD,
+  TEMPLATE,
+  webhooks,
+  workload,
+  yamlOf,
+} from './manifests.ts'
+
+type Settings = Partial<SimulationInput>
+const read = (...objects: object[]) => readObjects('f', yamlOf(...objects)).objects
+
+/** Submits to a cluster whose one webhook allows everything, and keeps what it was asked. */
+async function submit(manifests: object[], { cluster = [], ...settings }: Settings = {}) {
+  const seen: JsonObject[] = []
+  const allow = createScriptedClient({ '*': [{}] })
+  const spy = read(webhooks('Validating', { name: 'spy.example.com', resources: ['*/*'] }))
+  const { simulations, errors } = await simulate(
+    { manifests: read(...manifests), cluster: [...spy, ...cluster], ...settings },
+    {
+      startedAt: 60_000,
+      random: () => 0,
+      answer: (call) => {
+        seen.push(objectAt(call.review, 'request'))
+        return allow(call)
+      },
+    },
+  )
+  const outcomes = simulations.map(({ title, result }) => result.status.message || title)
+  return { simulations, errors, seen, outcomes }
+}
+
+const settings = (data: object) => manifest('v1', 'ConfigMap', 'settings', { data })
+const DEBUGGED = {
+  ...POD,
+  spec: { ...TEMPLATE.spec, ephemeralContainers: [{ name: 'debug', image: 'sh' }] },
+}
+
+describe('the request of a manifest', () => {
+  test.each<[string, object, Settings, object]>([
+    [
+      'a new object is created',
+      POD,
+      { namespace: 'shop' },
+      { operation: 'CREATE', namespace: 'shop', options: { fieldValidation: 'Strict' } },
+    ],
+    [
+      'a dump can be created again',
+      { ...POD, metadata: { name: 'web', resourceVersion: '7' } },
+      {},
+      { operation: 'CREATE' },
+    ],
+    ['a stored object is updated', POD, { cluster: read(POD) }, { operation: 'UPDATE' }],
+    [
+      'the old object replaces that of the cluster',
+      settings({ a: '3' }),
+      { cluster: read(settings({ a: '1' })), old: read(settings({ a: '2' })) },
+      { oldObject: { data: { a: '2' } } },
+    ],
+    [
+      'a patch applies to the manifest',
+      settings({ a: '1' }),
+      { patch: { type: 'merge', body: { data: { b: '2' } } } },
+      { object: { data: { a: '1', b: '2' } } },
+    ],
+    ['server-side apply creates', POD, { isServerSide: true }, { operation: 'CREATE' }],
+    [
+      'scale takes its replicas',
+      workload('Deployment', { replicas: 5 }),
+      { subresource: 'scale', old: read(DEPLOYMENT) },
+      { object: { kind: 'Scale', spec: { replicas: 5 } } },
+    ],
+    [
+      'ephemeral containers are new',
+      DEBUGGED,
+      { subresource: 'ephemeralcontainers' },
+      {
+        object: DEBUGGED,
+        oldObject: {
+          spec: expect.not.objectContaining({ ephemeralContainers: expect.anything() }),
+        },
+      },
+    ],
+    [
+      'an eviction is created',
+      POD,
+      { subresource: 'eviction' },
+      { operation: 'CREATE', object: { kind: 'Eviction' } },
+    ],
+    [
+      'exec connects',
+      POD,
+      { subresource: 'exec', body: { command: ['sh'] } },
+      { operation: 'CONNECT', object: { command: ['sh'] } },
+    ],
+    [
+      'a DELETE has its options',
+      POD,
+      { operation: 'DELETE', body: { gracePeriodSeconds: 0 } },
+      { oldObject: POD, options: { gracePeriodSeconds: 0 } },
+    ],
+  ])('%s', async (_, object, input, expected) => {
+    const { seen, errors, simulations } = await submit([object], input)
+    expect([errors, simulations[0]?.result.status.message]).toEqual([[], ''])
+    expect(seen[0]).toMatchObject(expected)
+  })
+
+  test('an update removes what only the old manifest had', async () => {
+    const { simulations } = await submit([settings({ a: '1' })], {
+      old: read(settings({ a: '1', b: '2' })),
+    })
+    expect(simulations[0]?.result.object?.data).toEqual({ a: '1' })
+  })
+
+  test('a collection is deleted once, with what the cluster holds of it', async () => {
+    const named = (name: string) => manifest('v1', 'ConfigMap', name)
+    const { outcomes, seen } = await submit([named('a'), named('b')], {
+      cluster: read(named('c')),
+      isCollection: true,
+    })
+    expect(outcomes).toEqual(['DELETE ConfigMap default/*'])
+    expect(seen).toMatchObject(['a', 'b', 'c'].map((name) => ({ oldObject: named(name) })))
+  })
+
+  test.each<[string, object, Settings]>([
+    ['add its CustomResourceDefinition', manifest('example.com/v1', 'Widget', 'a'), {}],
+    ['pods has no subresource "scale"', POD, { subresource: 'scale' }],
+    ['pods/exec does not support delete', POD, { subresource: 'exec', operation: 'DELETE' }],
+    ['resource name may not be empty', { ...POD, metadata: {} }, { operation: 'DELETE' }],
+    ['needs the old version of web', POD, { operation: 'UPDATE' }],
+    ['of the old ConfigMap "settings"', POD, { old: read(settings({})) }],
+    [
+      'does not match the namespace "b"',
+      { ...POD, metadata: { name: 'web', namespace: 'a' } },
+      { namespace: 'b' },
+    ],
+  ])('is not sent: %s', async (message, object, input) => {
+    expect(await submit([object], input)).toMatchObject({
+      simulations: [],
+      errors: [{ message: expect.stringContaining(message), place: { file: 'f' } }],
+    })
+  })
+})
+
+describe('earlier manifests', () => {
+  const namespace = manifest('v1', 'Namespace', 'shop')
+  const definition = manifest(
+    'apiextensions.k8s.io/v1',
+    'CustomResourceDefinition',
+    'widgets.example.com',
+    {
+      spec: {
+        group: 'example.com',
+        scope: 'Cluster',
+        names: { kind: 'Widget', plural: 'widgets' },
+        versions: [
+          {
+            name: 'v1',
+            served: true,
+            storage: true,
+            schema: { openAPIV3Schema: { type: 'object' } },
+          },
+        ],
+      },
+    },
+  )
+  const limits = manifest('v1', 'LimitRange', 'small', {
+    spec: { limits: [{ type: 'Pod', max: { cpu: '1' } }] },
+  })
+
+  test.each<[string, object[], Settings, string]>([
+    ['a Namespace counts, with its ServiceAccount', [namespace, POD], {}, 'CREATE Pod shop/web'],
+    ['nothing counts in a dry run', [namespace, POD], { dryRun: true }, '"shop" not found'],
+    ['what is refused does not count', [{ ...namespace, typo: 1 }, POD], {}, '"shop" not found'],
+    [
+      'a CRD counts',
+      [definition, manifest('example.com/v1', 'Widget', 'a')],
+      {},
+      'CREATE Widget a',
+    ],
+    ['a policy counts', [namespace, ...boundPolicy('pods', 'false'), POD], {}, 'failed expression'],
+    ['a LimitRange counts', [namespace, limits, POD], {}, 'maximum cpu usage per Pod'],
+    ['an object that comes twice is updated', [namespace, namespace], {}, 'UPDATE Namespace shop'],
+  ])('%s', async (_, manifests, input, last) => {
+    const { outcomes, errors } = await submit(manifests, {
+      isComplete: true,
+      namespace: 'shop',
+      ...input,
+    })
+    expect([errors, outcomes.at(-1)]).toEqual([[], expect.stringContaining(last)])
+  })
+})
+
+describe('controllers', () => {
+  const job = { template: { spec: { ...TEMPLATE.spec, restartPolicy: 'Never' } } }
+  const batch = (kind: string, spec: object) => manifest('batch/v1', kind, 'web', { spec })
+  const claim = {
+    metadata: { name: 'data' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  }
+
+  test.each<[string, object, string[], Settings?]>([
+    [
+      'a Deployment',
+      DEPLOYMENT,
+      ['ReplicaSet default/web-bbbbbbbbbb', 'Pod default/web-bbbbbbbbbb-*'],
+    ],
+    [
+      'a Deployment without replicas',
+      workload('Deployment', { replicas: 0 }),
+      ['ReplicaSet default/web-bbbbbbbbbb'],
+    ],
+    [
+      'a StatefulSet',
+      workload('StatefulSet', { volumeClaimTemplates: [claim] }),
+      ['PersistentVolumeClaim default/data-web-0', 'Pod default/web-0'],
+    ],
+    [
+      'a StatefulSet that has a Pod',
+      workload('StatefulSet'),
+      ['Pod default/web-1'],
+      { cluster: read({ ...POD, metadata: { name: 'web-0' } }) },
+    ],
+    ['a DaemonSet', workload('DaemonSet'), ['Pod default/web-*']],
+    [
+      'a ReplicationController',
+      manifest('v1', 'ReplicationController', 'web', { spec: { template: TEMPLATE } }),
+      ['Pod default/web-*'],
+    ],
+    [
+      'a CronJob',
+      batch('CronJob', { schedule: '@daily', jobTemplate: { spec: job } }),
+      ['Job default/web-1', 'Pod default/web-1-*'],
+    ],
+    [
+      'an indexed Job',
+      batch('Job', { ...job, completionMode: 'Indexed', completions: 2 }),
+      ['Pod default/web-0-*'],
+    ],
+    ['a suspended Job', batch('Job', { ...job, suspend: true }), []],
+    ['a dry run', DEPLOYMENT, [], { dryRun: true }],
+    ['a run without them', DEPLOYMENT, [], { hasControllers: false }],
+  ])('create what belongs to %s', async (_, object, created, input) => {
+    const { outcomes } = await submit([object], input)
+    expect(outcomes).toEqual([
+      expect.stringMatching(/^CREATE/),
+      ...created.map((each) => `CREATE ${each}`),
+    ])
+  })
+
+  test('act as their ServiceAccount, and name the owner', async () => {
+    expect((await submit([DEPLOYMENT])).seen.at(-1)).toMatchObject({
+      userInfo: {
+        username: 'system:serviceaccount:kube-system:replicaset-controller',
+        groups: [
+          'system:serviceaccounts',
+          'system:serviceaccounts:kube-system',
+          'system:authenticated',
+        ],
+      },
+      object: {
+        metadata: {
+          labels: { app: 'web', 'pod-template-hash': 'bbbbbbbbbb' },
+          ownerReferences: [{ kind: 'ReplicaSet', name: 'web-bbbbbbbbbb', controller: true }],
+        },
+      },
+    })
+  })
+
+  test('tell the containers of an indexed Job their index', async () => {
+    const { seen } = await submit([
+      batch('Job', { ...job, completionMode: 'Indexed', completions: 2 }),
+    ])
+    expect(seen.at(-1)?.object).toMatchObject({
+      spec: { containers: [{ env: [{ name: 'JOB_COMPLETION_INDEX' }] }] },
+    })
+  })
+
+  test('find a ServiceAccount that stands after the workload', async () => {
+    const template = { ...TEMPLATE, spec: { ...TEMPLATE.spec, serviceAccountName: 'late' } }
+    const podAfter = async (...more: object[]) =>
+      (await submit([workload('DaemonSet', { template }), ...more], { isComplete: true }))
+        .outcomes[1]
+    expect(await podAfter()).toContain('serviceaccount "late" not found')
+    expect(await podAfter(manifest('v1', 'ServiceAccount', 'late'))).toBe(
+      'CREATE Pod default/web-*',
+    )
+  })
+})
+
+describe('scaling', () => {
+  test.each([
+    ['Deployment', 3, true],
+    ['StatefulSet', 3, true],
+    ['Deployment', 2, false],
+    ['Deployment', 1, false],
+  ])('a %s from 2 to %i is followed by a Pod: %s', async (kind, replicas, hasPod) => {
+    const { outcomes } = await submit([workload(kind, { replicas: 2 })], {
+      subresource: 'scale',
+      patch: { type: 'merge', body: { spec: { replicas } } },
+    })
+    expect(outcomes.slice(1)).toEqual(hasPod ? [expect.stringMatching(/^CREATE Pod default/)] : [])
+  })
+})

@@ -1,0 +1,250 @@
+import { describe, expect, test } from 'vitest'
+import type { JsonObject } from '#shared/json.ts'
+import { getName } from '#shared/tools/apiserver/fields.ts'
+import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
+import { findInstallation } from '#shared/tools/fleet/sync/installation.ts'
+import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
+import {
+  BINDING,
+  getContent,
+  getWebhooks,
+  MUTATING,
+  POLICY,
+  VALIDATING,
+} from '#shared/tools/fleet/sync/objects.ts'
+import { planWrites, type Write } from '#shared/tools/fleet/sync/plan.ts'
+
+const SAFE = { key: 'countersign.dev/break-glass', operator: 'DoesNotExist' }
+const OURS = { 'countersign.dev/cluster': 'prod' }
+
+/** A webhook named `name`, whose URL ends in `path`. */
+const hook = (name: string, path = name, more: JsonObject = {}): JsonObject => ({
+  name,
+  clientConfig: { url: `https://host/v1/prod/token/ivpol/mutate/${path}` },
+  namespaceSelector: { matchExpressions: [SAFE] },
+  failurePolicy: 'Fail',
+  ...more,
+})
+
+function pair(webhooks: JsonObject[], base = 'countersign.dev', labels: JsonObject = OURS) {
+  return [
+    { kind: MUTATING, metadata: { name: `mutate.${base}`, labels }, webhooks },
+    { kind: VALIDATING, metadata: { name: `validate.${base}`, labels }, webhooks },
+  ]
+}
+
+function companion(name: string, version = 1, labels: JsonObject = OURS) {
+  const metadata = { name, labels }
+  return [
+    { kind: POLICY, metadata, spec: { version } },
+    { kind: BINDING, metadata, spec: { policyName: name } },
+  ]
+}
+
+function summarize({ action, object }: Write): string {
+  const short = { [MUTATING]: 'M', [VALIDATING]: 'V', [POLICY]: 'policy', [BINDING]: 'binding' }
+  const kind = short[object.kind as keyof typeof short]
+  if (action === 'delete') return `-${kind}`
+  return [kind, ...getWebhooks(object).map(({ name }) => `${name}`.split('.')[0])].join(' ')
+}
+
+const [a, b] = [hook('a'), hook('b')]
+const narrowed = hook('a', 'a', { rules: [{ resources: ['pods'] }] })
+
+describe('the plan of writes', () => {
+  test.each<[string, JsonObject[], JsonObject[], string]>([
+    ['nothing is written if nothing differs', pair([a, b]), pair([b, a]), ''],
+    [
+      'a first sync starts with mutate',
+      [],
+      [...pair([a]), ...companion('c')],
+      'M a | V a | policy, binding',
+    ],
+    [
+      'a removal ends with mutate',
+      [...pair([a]), ...companion('c')],
+      [],
+      '-binding, -policy | -V | -M',
+    ],
+    ['an added policy is pinned before it is validated', pair([a]), pair([a, b]), 'M a b | V a b'],
+    ['a removed policy is pinned while it is validated', pair([a, b]), pair([a]), 'V a | M a'],
+    ['a renamed webhook is pinned under both names', pair([a]), pair([b]), 'M b a | V b | M b'],
+    [
+      'other rules are pinned beside the old ones',
+      pair([a]),
+      pair([narrowed]),
+      'M a previous-1 | V a | M a',
+    ],
+    [
+      'a URL that loses a policy is kept meanwhile',
+      pair([hook('a', 'a/b')]),
+      pair([a]),
+      'M a previous-1 | V a | M a',
+    ],
+    [
+      'a URL that gains a policy replaces the old',
+      pair([a]),
+      pair([hook('a', 'a/b')]),
+      'M a | V a',
+    ],
+    [
+      'a new hash in the URL replaces the old',
+      pair([hook('a', 'a/1.hash.countersign.dev')]),
+      pair([hook('a', 'a/2.hash.countersign.dev')]),
+      'M a | V a',
+    ],
+    ['mutate alone changes in one write', [pair([a])[0]!, pair([b])[1]!], pair([b]), 'M b'],
+    ['an interrupted plan goes on', [pair([b, a])[0]!, pair([a])[1]!], pair([b]), 'V b | M b'],
+    [
+      'a new base name is in place before the old goes',
+      pair([a], 'old'),
+      pair([a]),
+      'M a | V a, -V | -M',
+    ],
+    [
+      'a companion is unbound while it changes',
+      [...pair([a]), ...companion('c')],
+      [...pair([a, b]), ...companion('c', 2)],
+      '-binding | M a b | V a b | policy, binding',
+    ],
+  ])('%s', (_, applied, wanted, expected) => {
+    const stages = planWrites(applied, wanted)
+    expect(stages.map((stage) => stage.map(summarize).join(', ')).join(' | ')).toBe(expected)
+  })
+})
+
+describe('a term that was added to a namespace selector', () => {
+  const aks = { key: 'control-plane', operator: 'DoesNotExist' }
+  const selecting = (term: JsonObject) =>
+    hook('a', 'a', { namespaceSelector: { matchExpressions: [SAFE, term] } })
+
+  test.each<[string, JsonObject, boolean, boolean]>([
+    ["is no drift if it is a platform's exclusion", aks, false, false],
+    ['is drift if it was applied by us', aks, true, true],
+    ['is drift if it requires the label', { ...aks, operator: 'Exists' }, false, true],
+    ['is drift under any other label', { ...aks, key: 'not-azure.com/x' }, false, true],
+  ])('%s', (_, term, wasApplied, isDrift) => {
+    const record = JSON.stringify({ webhooks: [wasApplied ? selecting(term) : a] })
+    const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': record }
+    const stored = pair([selecting(term)]).map((each) => ({
+      ...each,
+      metadata: { ...each.metadata, annotations },
+    }))
+    expect(planWrites(stored.map(getContent), pair([a]).map(getContent)).length > 0).toBe(isDrift)
+  })
+})
+
+describe('whose objects they are', () => {
+  const foreign = hook('x', '', { clientConfig: { url: 'https://other/check' } })
+  const staging = hook('x', '', { clientConfig: { url: 'https://staging/v1/prod/t/ivpol/mutate' } })
+  const of = (cluster: string) => ({ 'countersign.dev/cluster': cluster })
+  const find = (objects: JsonObject[], hasCompanion = false) =>
+    findInstallation(objects, {
+      cluster: 'prod',
+      clusters: ['prod', 'lab'],
+      names: ['mutate.countersign.dev', 'validate.countersign.dev'],
+      hasCompanion,
+      isOwnDeployment: (webhook) => webhook === a,
+    }).own.map(getName)
+
+  test.each<[string, JsonObject[], string[]]>([
+    ['another base name is ours', pair([a], 'b'), ['mutate.b', 'validate.b']],
+    [
+      'without a label, the URLs and the partner tell',
+      [pair([], 'b', {})[0]!, pair([a], 'b', {})[1]!],
+      ['mutate.b', 'validate.b'],
+    ],
+    ["other people's webhooks are not", pair([foreign], 'b', {}), []],
+    ['a mix of ours and theirs is not', pair([a, foreign], 'b', {}), []],
+    [
+      "another deployment's are not",
+      [...pair([staging], 'b'), ...companion('failed-open.x.mutate.b')],
+      [],
+    ],
+    [
+      'a Service with a revoked token is ours',
+      pair([hook('x', '', { clientConfig: { service: { path: '/v1/prod/t/ivpol/mutate' } } })]),
+      ['mutate.countersign.dev', 'validate.countersign.dev'],
+    ],
+    ["a cluster's that the config lacks are not", pair([a], 'b', of('else')), []],
+    ["a user's policy with our label is not", companion('require-labels'), []],
+  ])('%s', (_, objects, names) => expect(find(objects)).toEqual(names))
+
+  test.each<[string, JsonObject[], RegExp]>([
+    [
+      "our name on other people's webhooks",
+      pair([foreign], undefined, {}),
+      /not made by Countersign/,
+    ],
+    ["our name and label on another deployment's webhooks", pair([staging]), /another deployment/],
+    ['our name without a label or webhooks', pair([], undefined, {}), /not made by Countersign/],
+    [
+      'our name with the label of another cluster',
+      pair([a], undefined, of('else')),
+      /belongs to cluster else/,
+    ],
+    [
+      'another cluster of the config under any name',
+      pair([a], 'b', of('lab')),
+      /belongs to cluster lab/,
+    ],
+  ])('%s is refused', (_, objects, error) => expect(() => find(objects)).toThrow(error))
+
+  test('beside another deployment, a companion without a base name is ours only by the config', () => {
+    const guard = companion('annotations.countersign.dev')
+    const objects = [...pair([staging], 'b'), ...guard]
+    expect(find(objects)).toEqual([])
+    expect(find(objects, true)).toEqual(guard.map(getName))
+    expect(find(guard)).toEqual(guard.map(getName))
+  })
+})
+
+describe('a choice that was made with a flag', () => {
+  const service = { namespace: 'edge', name: 'proxy', port: 8443 }
+  const bySync = (object: JsonObject) => ({
+    ...object,
+    metadata: {
+      name: getName(object),
+      managedFields: [{ manager: 'countersign', operation: 'Apply' }],
+    },
+  })
+
+  test.each<[string, string, JsonObject[]]>([
+    ['forceIgnore', 'true', pair([{ ...a, failurePolicy: 'Ignore' }])],
+    ['service', 'edge/proxy:8443', pair([{ ...a, clientConfig: { service } }])],
+    ['caFile', 'its file', pair([{ ...a, clientConfig: { caBundle: 'AA==' } }])],
+    ['safeSelectors', 'false', pair([{ ...a, namespaceSelector: {} }])],
+    ['baseName', 'example.org', pair([a], 'example.org')],
+    ['companion', 'true', [...pair([a]), ...companion('c')]],
+  ])('needs %s in the config, unless a sync wrote it', (key, value, stored) => {
+    expect(findUnstatedChoices(stored, pair([a]), {})).toEqual([
+      expect.stringContaining(`webhooks.${key} to ${value} to keep`),
+    ])
+    expect(findUnstatedChoices(stored, pair([a]), { [key]: false })).toEqual([])
+    expect(findUnstatedChoices(stored.map(bySync), pair([a]), {})).toEqual([])
+  })
+
+  test('is not assumed where the policies fail open themselves', () => {
+    const open = pair([{ ...a, failurePolicy: 'Ignore' }])
+    expect(findUnstatedChoices(open, open, {})).toEqual([])
+  })
+})
+
+test.each([
+  [
+    'the current one in a URL',
+    'Post "https://h/v1/c/0123456789abcdef/ivpol/mutate"',
+    'Post "https://h/v1/c/<token>/ivpol/mutate"',
+  ],
+  [
+    'an unknown one in a URL',
+    '/v1/c/short/nivpol/validate/p',
+    '/v1/c/<old-token>/nivpol/validate/p',
+  ],
+  ['a known one anywhere', 'segment[3]: 0123456789abcdef', 'segment[3]: <token>'],
+])('a token is hidden: %s', (_, text, expected) => {
+  const mask = new TokenMask()
+  mask.current = '0123456789abcdef'
+  mask.add(mask.current)
+  expect(mask.apply(text)).toBe(expected)
+})
