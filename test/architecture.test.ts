@@ -167,9 +167,17 @@ describe('architecture', () => {
   })
 
   test('only demo, dev and the measurement of a first answer use the emulators', () => {
-    const allowed = /^cli\/(emulators|commands\/(demo|dev|build))\//
+    const allowed = /^cli\/(emulators\/|commands\/(demo|dev|build)\/|common\/sample-policies\/demo)/
     const users = imports.filter(({ to }) => to.startsWith('cli/emulators/'))
     expect(users.map(({ from }) => from).filter((file) => !allowed.test(file))).toEqual([])
+  })
+
+  test('no command imports from the folder of another', () => {
+    const commandOf = (file: string) => /^cli\/commands\/([\w-]+)/.exec(file)?.[1]
+    const across = imports.filter(
+      ({ from, to }) => commandOf(from) && commandOf(to) && commandOf(from) !== commandOf(to),
+    )
+    expect(across.map(({ from, to }) => `${from} → ${to}`)).toEqual([])
   })
 
   test('tests of the product are imported by nobody', () => {

@@ -1,4 +1,4 @@
-// Reads the output of `countersign build`. cli/commands/build/requirements/types.ts has its format.
+// Reads the output of `countersign build`. cli/common/build/requirements/types.ts has its format.
 const { existsSync, readFileSync } = require('node:fs')
 const path = require('node:path')
 const { parse } = require('yaml')

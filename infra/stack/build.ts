@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import type { Requirements } from '../../cli/commands/build/requirements/types.ts'
+import type { Requirements } from '../../cli/common/build/requirements/types.ts'
 
 /** The optional keys: the setting that creates each, and the middle of its alias. */
 const OPTIONAL_KEYS = { signingKey: 'release', policyKey: 'policies' }

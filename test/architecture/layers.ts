@@ -14,7 +14,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/tools/scan': '* < read attribution images suppressions < cluster < judge < fix reports',
   functions: 'deployment < adapters < events < middleware < policy-bundle fleet < * < runtimes',
-  cli: 'files crypto http < config < signing < emulators < pages module < common commands < *',
+  cli: 'files crypto http < config < signing < emulators < pages module < common < commands < *',
 }
 
 /** Folders that only the command line and the controller run: no admission function imports them, not even their types. */

@@ -1,6 +1,6 @@
 import { chmodSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { renderPolicy } from '#cli/commands/init/policy.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { writeAuditProject } from '#test/fakes/running.ts'

@@ -1,6 +1,6 @@
 import { link, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { type BundleName, bundleFunctions } from '#cli/commands/build/functions.ts'
+import { type BundleName, bundleFunctions } from '#cli/common/build/functions.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { renderPolicy } from '#cli/commands/init/policy.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {

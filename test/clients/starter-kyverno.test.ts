@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { renderPolicy } from '#cli/commands/init/policy.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { pem, type Workload } from '#test/cli/commands/migrate/world.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'

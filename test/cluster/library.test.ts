@@ -1,6 +1,6 @@
 import pLimit from 'p-limit'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { findLibrary } from '#cli/commands/library/libraries.ts'
+import { findLibrary } from '#cli/common/library/libraries.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { renderPolicy } from '#cli/commands/init/policy.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { type KubeObject, pod, type Spec, type Workload, workload } from './parts/objects.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Requirements } from '#cli/commands/build/requirements/types.ts'
+import type { Requirements } from '#cli/common/build/requirements/types.ts'
 import {
   API_FLAGS,
   CERTIFICATE,

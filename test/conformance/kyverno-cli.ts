@@ -9,9 +9,9 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { createTestClients } from '#cli/commands/test/live.ts'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { runTest, type TestRun } from '#cli/commands/test/run.ts'
+import { createTestClients } from '#cli/common/local/clients.ts'
 import { type SuiteResult, Tally } from '#test/conformance/cel.ts'
 import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import {

@@ -1,8 +1,8 @@
 import path from 'node:path'
-import { findTests, TEST_FILE } from '#cli/commands/test/document.ts'
-import { createTestClients, NO_FETCH } from '#cli/commands/test/live.ts'
 import { getCluster } from '#cli/commands/test/requests.ts'
 import { runTest } from '#cli/commands/test/run.ts'
+import { createTestClients, NO_FETCH } from '#cli/common/local/clients.ts'
+import { findTests, TEST_FILE } from '#cli/common/test-file.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 
 /** Runs the tests of the ValidatingPolicies in Kyverno's library as `countersign test` does. */

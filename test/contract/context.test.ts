@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { explainMissingWorker } from '#cli/commands/build/functions.ts'
+import { explainMissingWorker } from '#cli/common/build/functions.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { createApp } from '#functions/app.ts'

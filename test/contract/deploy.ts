@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { type BundleName, bundleFunctions } from '#cli/commands/build/functions.ts'
+import { type BundleName, bundleFunctions } from '#cli/common/build/functions.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'

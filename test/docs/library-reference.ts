@@ -1,5 +1,5 @@
-import { LIBRARIES } from '#cli/commands/library/libraries.ts'
-import { listParams } from '#cli/commands/library/manifests.ts'
+import { LIBRARIES } from '#cli/common/library/libraries.ts'
+import { listParams } from '#cli/common/library/manifests.ts'
 import { markdownTable } from './pages.ts'
 
 /** A table for each library, with the controls that no earlier one has, and a table of its params. */

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { WorkerMetrics } from '#cli/commands/serve/metrics.ts'
-import { formatSamples } from '#cli/commands/serve/samples.ts'
+import { formatSamples } from '#cli/common/metrics/samples.ts'
 import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'

@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { POLICY_FILE, POLICY_TEXT } from '#cli/commands/demo/policies.ts'
+import { POLICY_FILE, POLICY_TEXT } from '#cli/common/sample-policies/demo.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'

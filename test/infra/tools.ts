@@ -5,12 +5,12 @@ import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { parse, stringify } from 'yaml'
-import { describeRequirements } from '#cli/commands/build/requirements/describe.ts'
-import { REQUIREMENTS_FILE } from '#cli/commands/build/requirements/types.ts'
-import { toReviewPolicy } from '#cli/commands/demo/policies.ts'
-import { renderPolicy } from '#cli/commands/init/policy.ts'
 import { STACK_KEYS } from '#cli/commands/init/targets/aws.ts'
+import { describeRequirements } from '#cli/common/build/requirements/describe.ts'
+import { REQUIREMENTS_FILE } from '#cli/common/build/requirements/types.ts'
 import { loadDeployment } from '#cli/common/deployment.ts'
+import { toReviewPolicy } from '#cli/common/sample-policies/demo.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 

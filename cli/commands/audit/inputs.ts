@@ -3,6 +3,8 @@ import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { createProjectClients } from '#cli/common/local/clients.ts'
+import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployment.ts'
 import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
@@ -23,8 +25,6 @@ import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
 import { listNeeds, needsPods } from '#shared/tools/fleet/needs.ts'
-import { getLocalVariables, toLocalDeployment } from '../simulate/own/local.ts'
-import { createProjectClients } from '../test/live.ts'
 
 export interface InputOptions {
   config: string

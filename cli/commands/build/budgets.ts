@@ -1,4 +1,4 @@
-import type { BundleName, BundleReport } from './functions.ts'
+import type { BundleName, BundleReport } from '#cli/common/build/functions.ts'
 
 const KB = 1000
 

@@ -1,5 +1,12 @@
 import path from 'node:path'
 import { Command, Option } from 'commander'
+import {
+  type BundleReport,
+  bundleFunctions,
+  explainMissingControllerWorker,
+  explainMissingWorker,
+} from '#cli/common/build/functions.ts'
+import { checkTarget, TARGETS, type TargetName } from '#cli/common/build/targets/check.ts'
 import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { configOption } from '#cli/common/config-option.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
@@ -21,13 +28,6 @@ import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import { BUDGETS, compare, kilobytes, type Measured } from './budgets.ts'
 import { CEL_BUDGETS, type CelBundle, measureCelBundles } from './cel-sizes.ts'
 import { coldStartMs } from './cold-start.ts'
-import {
-  type BundleReport,
-  bundleFunctions,
-  explainMissingControllerWorker,
-  explainMissingWorker,
-} from './functions.ts'
-import { checkTarget, TARGETS, type TargetName } from './targets/check.ts'
 
 interface BuildCommandOptions {
   config: string

@@ -1,13 +1,13 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { type BundleName, bundleFunctions, REVIEW_LAMBDAS } from '#cli/common/build/functions.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import type { HttpResult } from '#functions/runtimes/lambda/handler.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonPatchOperation } from '#shared/admission/types.ts'
 import { BUDGETS } from './budgets.ts'
 import { type ColdStart, coldRun, coldStartMs } from './cold-start.ts'
-import { type BundleName, bundleFunctions, REVIEW_LAMBDAS } from './functions.ts'
 import { createReference } from './reference.ts'
 
 type LambdaName = (typeof REVIEW_LAMBDAS)[number]

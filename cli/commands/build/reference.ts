@@ -1,4 +1,10 @@
 import { generateKeyPairSync, randomBytes, randomUUID } from 'node:crypto'
+import {
+  POLICY_FILE,
+  POLICY_TEXT,
+  REVIEWED_POLICY,
+  toReviewPolicy,
+} from '#cli/common/sample-policies/demo.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
@@ -12,7 +18,6 @@ import { podRequest } from '#shared/admission/image-review.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
-import { POLICY_FILE, POLICY_TEXT, REVIEWED_POLICY, toReviewPolicy } from '../demo/policies.ts'
 
 /**
  * The deployment that cold starts are timed with: the shipped policy with a PEM key, a secret as

@@ -1,5 +1,5 @@
+import { Metrics, type Samples } from '#cli/common/metrics/samples.ts'
 import type { ControllerRun } from '#functions/fleet/run-record.ts'
-import { Metrics, type Samples } from '../serve/samples.ts'
 
 /** The metrics of the runs, by cluster. A task that failed keeps its last values. */
 export class ControllerMetrics {

@@ -1,3 +1,10 @@
+import {
+  createPolicyFiles,
+  MIRROR,
+  POLICY_FILE,
+  RELEASE_KEY,
+  REVIEWED_POLICY,
+} from '#cli/common/sample-policies/demo.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
@@ -17,7 +24,6 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { kmsKeyRing } from '#shared/seal/keyring.ts'
 import { buildFunctions, type RunningFunctions } from './functions.ts'
 import { createImages } from './images.ts'
-import { createPolicyFiles, MIRROR, POLICY_FILE, RELEASE_KEY, REVIEWED_POLICY } from './policies.ts'
 
 type Tokens = Readonly<Record<'prod-eu' | 'prod-us', string>>
 

@@ -4,13 +4,13 @@ import { cp, mkdtemp, readdir } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { type BundleName, bundleFunctions } from '#cli/common/build/functions.ts'
+import { functionUrl } from '#cli/common/local/function-url.ts'
+import { type LambdaProcess, patchProcess } from '#cli/common/local/lambda-process.ts'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
-import { type BundleName, bundleFunctions } from '../build/functions.ts'
-import { functionUrl } from './function-url.ts'
-import { type LambdaProcess, patchProcess } from './lambda-process.ts'
 
 /** The Lambda functions of a deployment, as `countersign build` writes them. */
 export interface BuiltFunctions {

@@ -1,4 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
+import { PROVENANCE } from '#cli/common/sample-policies/demo.ts'
 import { keylessSigner, localSigner, type Signer } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
@@ -6,7 +7,6 @@ import type { LocalRegistry } from '#cli/emulators/registry/server.ts'
 import type { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { signatureTag } from '#shared/signature/layouts/cosign.ts'
-import { PROVENANCE } from './policies.ts'
 
 /** An image in the demo's registry. */
 export interface DemoImage {

@@ -1,3 +1,4 @@
+import { getDefaultNeeds } from '#cli/common/webhooks/setup.ts'
 import { readText } from '#cli/files/read.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -11,7 +12,6 @@ import { readReach } from '#shared/tools/webhook/reach.ts'
 import { hasSafeSelector } from '#shared/tools/webhook/selectors.ts'
 import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
-import { getDefaultNeeds } from '../webhooks/setup.ts'
 import type { AppliedWebhook, AppliedWebhooks } from './types.ts'
 
 const PHASES = new Map([

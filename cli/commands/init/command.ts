@@ -4,6 +4,7 @@ import path from 'node:path'
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
+import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
 import { isThere } from '#cli/files/write.ts'
 import {
@@ -21,7 +22,6 @@ import {
   STEPS_FILE,
 } from './files.ts'
 import { checkOptions, type InitOptions, isOnAws, resolveRegion, TARGET_NAMES } from './options.ts'
-import { renderPolicy, SIGNING_KEY } from './policy.ts'
 import { planDeployment } from './steps.ts'
 import { STACK_KEYS } from './targets/aws.ts'
 import type { NextStep } from './targets/types.ts'

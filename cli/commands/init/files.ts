@@ -1,4 +1,4 @@
-import { SIGNING_KEY } from './policy.ts'
+import { SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 
 /** The values substituted into the templates of a new project. */
 export interface Project {

@@ -2,13 +2,13 @@ import { Command } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import { repeatable } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import type { Control } from '#cli/common/library/control.ts'
+import { type BuiltinLibrary, findLibrary, LIBRARIES } from '#cli/common/library/libraries.ts'
+import { getPolicyName, listParams, renderLibrary } from '#cli/common/library/manifests.ts'
+import { BUILTIN_PREFIX } from '#cli/common/library/source.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
 import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
-import { BUILTIN_PREFIX } from '../scan/library/source.ts'
-import type { Control } from './control.ts'
-import { type BuiltinLibrary, findLibrary, LIBRARIES } from './libraries.ts'
-import { getPolicyName, listParams, renderLibrary } from './manifests.ts'
 
 interface LibraryFlags {
   action?: string[]

@@ -1,18 +1,18 @@
 import { stat } from 'node:fs/promises'
 import path from 'node:path'
+import { readTests } from '#cli/common/test-file.ts'
 import { readPolicySettings } from '#cli/config/files.ts'
 import { fileNote, POLICY_NAME, warnAboutSkippedFiles } from '#cli/config/left-out.ts'
+import { isWithin } from '#cli/files/paths.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
+import { isToolFile } from '#cli/files/tool-files.ts'
 import { listFiles } from '#cli/files/walk.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { isTypo } from '#shared/policy/document/kinds.ts'
 import { readDocuments } from '#shared/policy/document/read.ts'
 import { own } from '#shared/policy/document/shape.ts'
-import { isToolFile } from '../scan/sources/known.ts'
-import { isWithin } from '../scan/sources/paths.ts'
-import { readTests } from '../test/document.ts'
 import {
   inOrder,
   type LintDiagnostic,

@@ -3,12 +3,12 @@ import { pathToFileURL } from 'node:url'
 import { Command } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import { PathReader } from '#cli/common/path-reader.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
 import { MAX_PLAYGROUND_BYTES } from '#shared/limits/pages.ts'
 import { MIB } from '#shared/limits/units.ts'
-import { PathReader } from '../simulate/paths.ts'
 
 /** Each flag, and the editor that it fills. */
 const PANES = [

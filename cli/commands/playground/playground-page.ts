@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
+import { renderDocument } from '#cli/common/html/document.ts'
 import { packageRoot } from '#cli/common/package.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { TOUR } from '#cli/pages/playground/examples/webhooks.ts'
 import { renderLayout } from '#cli/pages/playground/layout.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
-import { renderDocument } from './document.ts'
 
 /** The playground with these texts in its editors, or with an example if there are none. */
 export async function renderPlaygroundPage(given: PlaygroundState): Promise<string> {

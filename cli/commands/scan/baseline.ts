@@ -1,10 +1,10 @@
 import type { Io } from '#cli/common/io.ts'
+import { toDiskPath } from '#cli/files/paths.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { formatBaseline } from '#shared/tools/scan/suppressions/baseline.ts'
 import type { ScanDelivery } from './job.ts'
 import { writeChunks } from './output/deliver.ts'
-import { toDiskPath } from './sources/paths.ts'
 
 /** Writes the baseline, and returns the report that a scan with it would give. */
 export async function withNewBaseline(

@@ -3,6 +3,7 @@ import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { decodeText, detectEncoding, encodeLike } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
+import { resolveRealPath, toDiskPath } from '#cli/files/paths.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
@@ -11,7 +12,6 @@ import { fixFiles } from '#shared/tools/scan/fix/files.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanNotice, ScanReport } from '#shared/tools/scan/report.ts'
 import type { GatheredInput, ScanDelivery, ScanJob } from './job.ts'
-import { resolveRealPath, toDiskPath } from './sources/paths.ts'
 
 type Change = Awaited<ReturnType<typeof fixFiles>>['changes'][number]
 

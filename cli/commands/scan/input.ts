@@ -1,19 +1,19 @@
 import path from 'node:path'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import { MANIFEST_NAME, readInput } from '#cli/common/input.ts'
+import { getLibraryPaths } from '#cli/common/library/source.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
+import { isStream, resolveRealPath, statIfThere, toDiskPath } from '#cli/files/paths.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { listSources } from '#shared/tools/scan/rendered.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
-import { getLibraryPaths } from './library/source.ts'
 import type { OpenedImages } from './options.ts'
 import { renderSources } from './render/sources.ts'
 import { parseValuesOption } from './sources/charts.ts'
 import { IGNORE_FILE } from './sources/exclusions.ts'
 import { SourceGatherer } from './sources/gather.ts'
-import { isStream, resolveRealPath, statIfThere, toDiskPath } from './sources/paths.ts'
 
 /** Reads all that a scan needs. Throws `CONFIG_INVALID` if an output would replace any of it. */
 export async function readScanInput(

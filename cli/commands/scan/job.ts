@@ -1,12 +1,12 @@
 import { badInput } from '#cli/common/errors.ts'
 import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
+import { isStream, statIfThere } from '#cli/files/paths.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { REPORT_FORMATS, type ReportFormat } from '#shared/tools/scan/reports/formats.ts'
 import { type ScanFlags, toScanSettings } from './options.ts'
 import type { SourceFile } from './sources/gather.ts'
-import { isStream, statIfThere } from './sources/paths.ts'
 import { isStdin } from './sources/walk.ts'
 
 /** How long a scan without a path waits for a pipe, in milliseconds. Most charts render faster. */

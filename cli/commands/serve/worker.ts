@@ -1,13 +1,13 @@
 import cluster from 'node:cluster'
 import type { Socket } from 'node:net'
 import type { ExitCode, Io } from '#cli/common/io.ts'
+import type { Samples } from '#cli/common/metrics/samples.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import type { ServerTls } from '#functions/runtimes/node.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { type BundleQuery, type BundleReply, PrimaryBundles } from './bundles.ts'
 import { startWorkerInstance, type WorkerInstance } from './instance.ts'
 import { ServerLog } from './log.ts'
-import type { Samples } from './samples.ts'
 import type { ServeSettings } from './settings.ts'
 
 /** Distinguishes our workers from those of a process manager, which are cluster workers too. */

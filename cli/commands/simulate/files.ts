@@ -1,5 +1,6 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { PathReader } from '#cli/common/path-reader.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { CONFIGURING_GROUPS } from '#shared/tools/apiserver/api-version.ts'
 import { getName, stringAt } from '#shared/tools/apiserver/fields.ts'
@@ -7,7 +8,6 @@ import { isImagePolicy, readObjects } from '#shared/tools/apiserver/input/object
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
-import { PathReader } from './paths.ts'
 
 const MAX_NAMED = 3
 

@@ -1,11 +1,11 @@
 import { badInput } from '#cli/common/errors.ts'
+import { readCaBundle } from '#cli/common/webhooks/ca.ts'
 import { createHttpsClient } from '#cli/http/webhook-client.ts'
 import { didYouMean } from '#shared/edit-distance.ts'
 import { isJsonObject } from '#shared/json.ts'
 import type { ClusterState } from '#shared/tools/apiserver/context.ts'
 import { objectAt } from '#shared/tools/apiserver/fields.ts'
 import type { HookCall, HookReply, WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
-import { readCaBundle } from '../webhooks/ca.ts'
 import { type GivenHook, parseServiceUrl } from './hooks.ts'
 import type { SimulateOptions } from './options.ts'
 

@@ -1,3 +1,4 @@
+import { RECORDING_HEADER } from '#cli/common/path-reader.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 import { isJsonObject, type JsonObject } from '#shared/json.ts'
 import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
@@ -6,7 +7,6 @@ import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { HookCall, HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 import { parseLeniently, withoutByteOrderMark } from '#shared/tools/apiserver/webhooks/go-json.ts'
 import { formatYaml } from './data.ts'
-import { RECORDING_HEADER } from './paths.ts'
 import type { SecretMasker } from './secret-masker.ts'
 
 type Answered = Extract<HookReply, { type: 'response' }>

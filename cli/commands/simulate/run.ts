@@ -161,7 +161,7 @@ async function renderPage(
   simulations: readonly Simulation[],
   notes: readonly string[],
 ): Promise<string> {
-  const { renderTracePage } = await import('../playground/page.ts')
+  const { renderTracePage } = await import('#cli/common/html/trace-page.ts')
   return renderTracePage(
     simulations.map(({ result, ...rest }) => ({
       ...rest,

@@ -2,12 +2,12 @@ import { readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { readToken } from '#cli/common/webhooks/token.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { chooseToken } from '#functions/fleet/sync-wanted.ts'
-import { readToken } from '../webhooks/token.ts'
 
 /** The tokens that the flags give. All are checked here, so that a wrong one stops no rollout half-way. */
 export async function readTokens(

@@ -1,3 +1,4 @@
+import type { TestOperation } from '#cli/common/test-file.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { createEngine } from '#shared/engine/engine.ts'
@@ -14,7 +15,6 @@ import {
   policyKey,
   policyKeys,
 } from '#shared/policy/types.ts'
-import type { TestOperation } from './document.ts'
 import type { Inputs } from './inputs.ts'
 import type { JudgedResource, Verdicts } from './judge.ts'
 import { getNamespaceObject, toPayloadRequest, toTestRequest } from './requests.ts'

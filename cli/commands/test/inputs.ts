@@ -1,5 +1,12 @@
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
+import {
+  OPERATIONS,
+  readShaped,
+  type TestDocument,
+  type TestOperation,
+  valuesFields,
+} from '#cli/common/test-file.ts'
 import { readPolicyFiles } from '#cli/config/policy-files.ts'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
@@ -16,13 +23,6 @@ import {
   text,
 } from '#shared/policy/document/shape.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
-import {
-  OPERATIONS,
-  readShaped,
-  type TestDocument,
-  type TestOperation,
-  valuesFields,
-} from './document.ts'
 
 export interface Inputs {
   policies: readonly { name: string; text: string }[]

@@ -1,7 +1,7 @@
 import path from 'node:path'
+import type { ExpectedResult, ExpectedStatus } from '#cli/common/test-file.ts'
 import type { AppliedPolicy } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
-import type { ExpectedResult, ExpectedStatus } from './document.ts'
 import { getMetadata, pluralize, textAt } from './requests.ts'
 
 /** The result of each policy that applies to an object. */

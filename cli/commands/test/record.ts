@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { type LayoutEntry, layoutRoot, parseManifest, REF_NAME } from '#cli/common/local/layouts.ts'
 import { readStart } from '#shared/http/body.ts'
 import { getRedirect } from '#shared/http/fetch.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { OCI_INDEX } from '#shared/registry/manifest.ts'
-import { type LayoutEntry, layoutRoot, parseManifest, REF_NAME } from './layouts.ts'
 
 const ROUTE = /^\/v2\/(.+)\/(manifests|blobs)\/([^/]+)$/
 const DIGEST = /^sha256:[0-9a-f]{64}$/

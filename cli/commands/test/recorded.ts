@@ -1,8 +1,8 @@
+import type { TestDocument } from '#cli/common/test-file.ts'
 import { withDoubles } from '#shared/cel/doubles.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
-import type { TestDocument } from './document.ts'
 import type { TestEngineOptions } from './evaluate.ts'
 import type { Inputs } from './inputs.ts'
 

@@ -1,3 +1,4 @@
+import { ADMIN, type TestOperation } from '#cli/common/test-file.ts'
 import { toAdmissionRequest } from '#cli/http/submission.ts'
 import type { AdmissionRequest, UserInfo } from '#shared/admission/types.ts'
 import { toListItem } from '#shared/cluster/list.ts'
@@ -9,13 +10,6 @@ import type {
 } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import type { TestOperation } from './document.ts'
-
-/** The requesting user of tests without `userinfo`. */
-export const ADMIN: UserInfo = {
-  username: 'kubernetes-admin',
-  groups: ['system:masters', 'system:authenticated'],
-}
 
 /** Cluster-scoped kinds; any other object without a namespace is created in `default`. */
 const CLUSTER_KINDS: ReadonlySet<string> = new Set([

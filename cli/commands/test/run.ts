@@ -1,3 +1,10 @@
+import {
+  type ExpectedResult,
+  OTHER_FLAGS,
+  readTests,
+  type TestDocument,
+  type TestOperation,
+} from '#cli/common/test-file.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import { countErrors } from '#cli/files/read.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
@@ -8,13 +15,6 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
 import { type CompiledPolicy, isImagePolicy, policyKeys } from '#shared/policy/types.ts'
-import {
-  type ExpectedResult,
-  OTHER_FLAGS,
-  readTests,
-  type TestDocument,
-  type TestOperation,
-} from './document.ts'
 import { judgeAll, type TestEngineOptions } from './evaluate.ts'
 import { type Inputs, readInputs } from './inputs.ts'
 import { compareResult, type JudgedResource, keysNamed, type Row } from './judge.ts'

@@ -3,6 +3,9 @@ import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import { type Cli, type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output.ts'
+import type { SetupOptions } from '#cli/common/webhooks/options.ts'
+import { type ClusterSetup, FLAVOURS, setUpCluster } from '#cli/common/webhooks/setup.ts'
+import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
 import { unreachable } from '#shared/errors.ts'
 import { DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '#shared/tools/webhook/names.ts'
 import {
@@ -13,10 +16,7 @@ import {
   toYaml,
   writeFiles,
 } from './files.ts'
-import type { SetupOptions } from './options.ts'
-import { type ClusterSetup, FLAVOURS, setUpCluster } from './setup.ts'
 import { formatSetup } from './text.ts'
-import { TOKEN_VARIABLE } from './token.ts'
 
 interface WebhooksOptions extends SetupOptions {
   output?: Format

@@ -1,4 +1,6 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
+import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { unreachable } from '#shared/errors.ts'
@@ -10,8 +12,6 @@ import {
   IMAGE_POLICY_KUBECONFIG,
   IMAGE_POLICY_WEBHOOK,
 } from '#shared/tools/webhook/image-policy-webhook.ts'
-import type { ImagePolicyWebhookSetup } from './image-review.ts'
-import type { ClusterSetup } from './setup.ts'
 
 export interface OutputFile {
   /** Relative, with `/`. */

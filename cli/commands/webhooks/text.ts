@@ -1,11 +1,11 @@
 import type { Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output.ts'
+import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
+import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
 import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import { IMAGE_POLICY_WEBHOOK } from '#shared/tools/webhook/image-policy-webhook.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import type { OutputFile } from './files.ts'
-import type { ImagePolicyWebhookSetup } from './image-review.ts'
-import type { ClusterSetup } from './setup.ts'
 
 /** A text summary of the webhooks, their rules, the notes and the files. Omits the token. */
 export function formatSetup(

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { packTar } from 'modern-tar'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { parseLibrarySource } from '#cli/commands/scan/library/source.ts'
+import { parseLibrarySource } from '#cli/common/library/source.ts'
 import {
   OCI_MANIFEST,
   type PushedLayer,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { renderPolicy } from '#cli/commands/init/policy.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { keyPair, pemOf } from '#test/shared/signature/setup.ts'

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { patchProcess } from '#cli/commands/demo/lambda-process.ts'
+import { patchProcess } from '#cli/common/local/lambda-process.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { createProjectClients } from '#cli/commands/test/live.ts'
+import { createProjectClients } from '#cli/common/local/clients.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
 import { createWorld } from '#test/fakes/world.ts'

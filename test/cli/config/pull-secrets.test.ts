@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { listVariables } from '#cli/commands/build/requirements/variables.ts'
+import { listVariables } from '#cli/common/build/requirements/variables.ts'
 import { getConfigWarnings } from '#cli/config/notes.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { hashOf } from '#test/fakes/review.ts'

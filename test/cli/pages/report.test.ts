@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { renderTracePage } from '#cli/commands/playground/page.ts'
+import { renderTracePage } from '#cli/common/html/trace-page.ts'
 import {
   labels,
   MAP,

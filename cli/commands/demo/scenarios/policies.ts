@@ -1,6 +1,6 @@
+import { BUILDER, REVIEWED_POLICY } from '#cli/common/sample-policies/demo.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { createPod, listImages, withMetadata } from '../pod.ts'
-import { BUILDER, REVIEWED_POLICY } from '../policies.ts'
 import {
   admitted,
   check,

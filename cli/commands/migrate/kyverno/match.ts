@@ -1,4 +1,4 @@
-import { ADMIN as TESTER } from '../../test/requests.ts'
+import { ADMIN as TESTER } from '#cli/common/test-file.ts'
 import { or } from '../expression.ts'
 import { type Origin, stringAt, toText, valueAt } from '../notes.ts'
 import {

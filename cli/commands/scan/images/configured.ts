@@ -1,6 +1,7 @@
 import path from 'node:path'
 import { findCluster } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
+import { createBareConfig, withGrants } from '#cli/common/local/given-policies.ts'
 import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
@@ -14,7 +15,6 @@ import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import { getKind } from '#shared/tools/scan/cluster/kinds.ts'
 import { createImageJudge } from '#shared/tools/scan/images/judge.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
-import { createBareConfig, withGrants } from '../../simulate/own/project.ts'
 import type { OpenedImages, ScanImageOptions } from '../options.ts'
 
 /** Loads the image policies and ValidatingPolicies of a scan that has a config, registries or both. */

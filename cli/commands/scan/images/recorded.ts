@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises'
 import { badInput } from '#cli/common/errors.ts'
+import { createLayoutFetch } from '#cli/common/local/layouts.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { createLayoutFetch } from '../../test/layouts.ts'
 
 /** Matches the tags that hold signatures. The recording of an unsigned image has none. */
 const SIGNATURE_TAG = /\/manifests\/sha256-[^/]+$/

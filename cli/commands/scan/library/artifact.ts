@@ -4,6 +4,7 @@ import { getCacheFolder } from '#cli/common/cache-folder.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { type LibraryContents, namesRegistry, TOO_LARGE } from '#cli/common/library/source.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { type Bytes, sha256Digest } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
@@ -18,7 +19,6 @@ import type { Descriptor, RegistrySession } from '#shared/registry/types.ts'
 import { createRecordedFetch } from '../images/recorded.ts'
 import type { ScanImageOptions } from '../options.ts'
 import { unpackLayers } from './layers.ts'
-import { type LibraryContents, namesRegistry, TOO_LARGE } from './source.ts'
 
 /** The timeout of one request, in milliseconds: enough for the largest layer on a slow link. */
 const LIBRARY_CALL_TIMEOUT_MS = 30_000

@@ -1,7 +1,7 @@
+import { findLibrary } from '#cli/common/library/libraries.ts'
+import { renderLibrary, SCAN_SETTINGS } from '#cli/common/library/manifests.ts'
+import { BUILTIN_PREFIX } from '#cli/common/library/source.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
-import { findLibrary } from '../../library/libraries.ts'
-import { renderLibrary, SCAN_SETTINGS } from '../../library/manifests.ts'
-import { BUILTIN_PREFIX } from './source.ts'
 
 /** Renders built-in libraries. A control that two of them share is kept once, and so is its finding. */
 export function readBuiltinLibraries(names: readonly string[]): ScanFile[] {

@@ -2,10 +2,15 @@ import path from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { unpackTar } from 'modern-tar'
 import { badInput } from '#cli/common/errors.ts'
+import {
+  isLibraryFile,
+  type LibraryContents,
+  TOO_LARGE,
+  toLibraryFile,
+} from '#cli/common/library/source.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
-import { isLibraryFile, type LibraryContents, TOO_LARGE, toLibraryFile } from './source.ts'
 
 const TITLE = 'org.opencontainers.image.title'
 const KYVERNO_NAME = 'io.kyverno.image.name'

@@ -4,15 +4,6 @@ import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
 import { readBoundedBytes, STDIN } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
-import { fileReason } from '#cli/files/file-reason.ts'
-import { isDigest, sha256Digest } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
-import type { ScanFile } from '#shared/tools/scan/input.ts'
-import type { ScanNotice } from '#shared/tools/scan/report.ts'
-import type { ScanImageOptions } from '../options.ts'
-import { isStrayFile, isToolFile } from '../sources/known.ts'
-import { PassedOver } from '../sources/omissions.ts'
 import {
   isLibraryFile,
   type LibraryContents,
@@ -20,7 +11,16 @@ import {
   parseLibrarySource,
   TOO_LARGE,
   toLibraryFile,
-} from './source.ts'
+} from '#cli/common/library/source.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { isStrayFile, isToolFile } from '#cli/files/tool-files.ts'
+import { isDigest, sha256Digest } from '#shared/bytes.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
+import type { ScanNotice } from '#shared/tools/scan/report.ts'
+import type { ScanImageOptions } from '../options.ts'
+import { PassedOver } from '../sources/omissions.ts'
 
 type Options = Pick<ScanImageOptions, 'registry' | 'images'> & { verbose?: boolean | undefined }
 

@@ -5,13 +5,13 @@ import type { ExitCode, Io } from '#cli/common/io.ts'
 import { printError } from '#cli/common/output.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
+import { isStream, statIfThere } from '#cli/files/paths.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { KIB } from '#shared/limits/units.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { type ReportSettings, renderReport } from '#shared/tools/scan/reports/formats.ts'
 import type { ScanDelivery, ScanJob } from '../job.ts'
 import { IGNORE_FILE } from '../sources/exclusions.ts'
-import { isStream, statIfThere } from '../sources/paths.ts'
 
 /** Each write is a system call, so small chunks are joined up to what a pipe holds. */
 const BATCH_CHARS = 64 * KIB

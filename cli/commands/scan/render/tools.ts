@@ -4,8 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import path from 'node:path'
 import { fileReason } from '#cli/files/file-reason.ts'
+import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { KIB, MIB } from '#shared/limits/units.ts'
-import { isWithin, resolveRealPath, statIfThere } from '../sources/paths.ts'
 
 /** One run of a tool, milliseconds. The largest public charts render in a few seconds. */
 const MAX_TOOL_MS = 120_000

@@ -1,8 +1,6 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
-import type { RenderSource } from '#shared/tools/scan/report.ts'
-import type { Exclusions } from './exclusions.ts'
 import {
   type DiskPath,
   isWithin,
@@ -10,7 +8,9 @@ import {
   resolveRealPath,
   toDiskPath,
   withSlashes,
-} from './paths.ts'
+} from '#cli/files/paths.ts'
+import type { RenderSource } from '#shared/tools/scan/report.ts'
+import type { Exclusions } from './exclusions.ts'
 import { findRepository } from './repository.ts'
 
 const VALUES = String.raw`(?:ci/)?(?:[^/]*[-_.])?values(?:[-_.][^/]*)?\.ya?ml$`

@@ -4,7 +4,7 @@ import ignore, { type Ignore } from 'ignore'
 import { badInput } from '#cli/common/errors.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
-import { statIfThere, toDiskPath, withSlashes } from './paths.ts'
+import { statIfThere, toDiskPath, withSlashes } from '#cli/files/paths.ts'
 
 export const IGNORE_FILE = '.countersignignore'
 

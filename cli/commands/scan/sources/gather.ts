@@ -2,17 +2,17 @@ import path from 'node:path'
 import type { Io } from '#cli/common/io.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { isNoPolicyByName } from '#cli/config/left-out.ts'
+import { type DiskPath, isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
+import { hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from '#cli/files/tool-files.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { ChartFinder, type ChartOption } from './charts.ts'
 import { Exclusions, IGNORE_FILE } from './exclusions.ts'
-import { hasManifests, isStrayFile, isToolFile, KUSTOMIZATION } from './known.ts'
 import {
   findKustomizationsAbove,
   isKustomization,
   isLinkedKustomization,
 } from './kustomizations.ts'
 import { PassedOver } from './omissions.ts'
-import { type DiskPath, isWithin, resolveRealPath, statIfThere } from './paths.ts'
 import { SourceReader } from './reader.ts'
 import { findRepository, isInRepository } from './repository.ts'
 import { findSourceFiles, getPrecision, parseRoot, type SourceRoot } from './walk.ts'

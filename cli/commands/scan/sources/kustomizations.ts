@@ -1,8 +1,8 @@
 import { lstatSync } from 'node:fs'
 import path from 'node:path'
+import { type DiskPath, isWithin, statIfThere, toDiskPath } from '#cli/files/paths.ts'
 import { stringAt } from '#shared/tools/apiserver/fields.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
-import { type DiskPath, isWithin, statIfThere, toDiskPath } from './paths.ts'
 
 /** The names that kustomize looks for. */
 const KUSTOMIZATION_NAMES = ['kustomization.yaml', 'kustomization.yml', 'Kustomization']

@@ -2,10 +2,10 @@ import { closeSync, createReadStream, fstatSync, openSync, readFileSync, readSyn
 import { readBoundedBytes } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { decodeText } from '#cli/files/encoding.ts'
+import type { DiskPath } from '#cli/files/paths.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { PassedOver } from './omissions.ts'
-import type { DiskPath } from './paths.ts'
 
 /** Reads files within one total size limit. An unreadable file gives an error and undefined. */
 export class SourceReader {

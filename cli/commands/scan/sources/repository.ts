@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
-import { isWithin, resolveRealPath, statIfThere } from './paths.ts'
+import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 
 /**
  * The real path of the folder that rendering must not leave, for a path of the command line: its

@@ -1,7 +1,6 @@
 import { type Dirent, readdirSync, type Stats } from 'node:fs'
 import path from 'node:path'
 import { MANIFEST_NAME, STDIN } from '#cli/common/input.ts'
-import type { PassedOver } from './omissions.ts'
 import {
   type DiskPath,
   isStream,
@@ -11,7 +10,8 @@ import {
   statIfThere,
   toDiskPath,
   withSlashes,
-} from './paths.ts'
+} from '#cli/files/paths.ts'
+import type { PassedOver } from './omissions.ts'
 
 /** One path of the command line. For a glob, the folder before its first wildcard. */
 export interface SourceRoot extends DiskPath {

@@ -5,6 +5,8 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { runInNewContext } from 'node:vm'
 import { badInput } from '#cli/common/errors.ts'
+import { functionUrl } from '#cli/common/local/function-url.ts'
+import { patchProcess } from '#cli/common/local/lambda-process.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { overrideFetch } from '#functions/adapters/network-node.ts'
 import {
@@ -16,8 +18,6 @@ import type { App } from '#functions/middleware/http.ts'
 import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { FetchPort } from '#shared/ports.ts'
-import { functionUrl } from '../../demo/function-url.ts'
-import { patchProcess } from '../../demo/lambda-process.ts'
 
 export type PhaseApps = Record<Phase, App> & { close(): void }
 

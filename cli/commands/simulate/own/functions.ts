@@ -1,5 +1,13 @@
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { createProjectClients, NO_FETCH, OFFLINE_ERROR } from '#cli/common/local/clients.ts'
+import {
+  getLocalVariables,
+  LOCAL_SERVER,
+  LOCAL_TOKEN,
+  toLocalDeployment,
+} from '#cli/common/local/deployment.ts'
+import { createLayoutFetch } from '#cli/common/local/layouts.ts'
 import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
 import { isThere } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -14,12 +22,9 @@ import type { FetchPort } from '#shared/ports.ts'
 import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import { parseLeniently } from '#shared/tools/apiserver/webhooks/go-json.ts'
-import { createLayoutFetch } from '../../test/layouts.ts'
-import { createProjectClients, NO_FETCH, OFFLINE_ERROR } from '../../test/live.ts'
 import { parseOwnRoute } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { type PhaseApps, startBundles } from './bundles.ts'
-import { getLocalVariables, LOCAL_SERVER, LOCAL_TOKEN, toLocalDeployment } from './local.ts'
 import { ClusterLookups } from './lookups.ts'
 import type { SimulatedProject } from './project.ts'
 

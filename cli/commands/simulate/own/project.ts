@@ -1,12 +1,11 @@
 import { findCluster, loadDeployment } from '#cli/common/deployment.ts'
 import { badInput, CommandError } from '#cli/common/errors.ts'
-import type { Io } from '#cli/common/io.ts'
+import { LOCAL_TOKEN } from '#cli/common/local/deployment.ts'
+import { createBareConfig, withGrants } from '#cli/common/local/given-policies.ts'
 import { hashToken, isGeneratedToken } from '#cli/common/token.ts'
-import { type ConfigFiles, readConfig } from '#cli/config/files.ts'
-import { parseConfig } from '#cli/config/parse.ts'
+import { generateDefaultWebhooks } from '#cli/common/webhooks/setup.ts'
+import { readConfig } from '#cli/config/files.ts'
 import { type ReportNote, readPolicyFiles } from '#cli/config/policy-files.ts'
-import { getPolicyOptions, STAND_IN } from '#cli/config/policy-settings.ts'
-import { loadTrust } from '#cli/config/trust/store.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { hashDeployment } from '#functions/deployment/create.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -14,16 +13,12 @@ import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoi
 import { resolveTarget } from '#functions/fleet/target.ts'
 import { parseJson } from '#shared/json.ts'
 import { objectAt } from '#shared/tools/apiserver/fields.ts'
-import { imagePolicyKey, isException } from '#shared/tools/apiserver/input/image-policies.ts'
 import { isImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
-import { readKmsSettings } from '../../test/live.ts'
-import { generateDefaultWebhooks } from '../../webhooks/setup.ts'
 import { findHooks } from '../hooks.ts'
 import type { SimulateSession } from '../options.ts'
 import { loadBuiltDeployment } from './bundles.ts'
-import { LOCAL_TOKEN } from './local.ts'
 import { compileTogether } from './policies.ts'
 
 /** Countersign's part in a simulation. */
@@ -145,33 +140,4 @@ async function generated(
   return configurations.map((configuration) => ({
     object: objectAt(parseJson(JSON.stringify(configuration))),
   }))
-}
-
-/** Without a config, keys come from the environment, and policies may name any credentials. */
-export async function createBareConfig(
-  env: Io['env'],
-): Promise<Pick<ConfigFiles, 'config' | 'policyOptions'>> {
-  const { region } = readKmsSettings(env)
-  const config = parseConfig({ ...STAND_IN, policies: '.', ...(region && { kms: { region } }) })
-  const trust = await loadTrust([], '.', Date.now())
-  const { registries: _, ...policyOptions } = getPolicyOptions(config, trust, Date.now())
-  return { config, policyOptions }
-}
-
-/** A cluster that lists its policies or exceptions gets the given ones too. */
-export function withGrants(
-  given: readonly InputObject[],
-  cluster: ClusterConfig,
-  namespace?: string,
-): ClusterConfig {
-  const keysOf = (ofExceptions: boolean) =>
-    given
-      .filter((each) => isException(each) === ofExceptions)
-      .map((each) => imagePolicyKey(each, namespace))
-  const { policies, exceptions } = cluster
-  return {
-    ...cluster,
-    ...(policies && { policies: [...policies, ...keysOf(false)] }),
-    ...(exceptions && { exceptions: [...exceptions, ...keysOf(true)] }),
-  }
 }

@@ -1,5 +1,5 @@
-import { describeRequirements } from '#cli/commands/build/requirements/describe.ts'
-import type { FunctionName } from '#cli/commands/build/requirements/types.ts'
+import { describeRequirements } from '#cli/common/build/requirements/describe.ts'
+import type { FunctionName } from '#cli/common/build/requirements/types.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
 import { type Project, writeProject } from './project.ts'
 

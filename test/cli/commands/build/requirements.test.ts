@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { describeRequirements } from '#cli/commands/build/requirements/describe.ts'
-import type { FunctionName, Purpose } from '#cli/commands/build/requirements/types.ts'
+import { describeRequirements } from '#cli/common/build/requirements/describe.ts'
+import type { FunctionName, Purpose } from '#cli/common/build/requirements/types.ts'
 import { notaryPolicy } from '#test/fakes/aws-signer.ts'
 import { describeProject, listGrants, load } from './grants.ts'
 import { ACCOUNT, ECR, KEY_ID, type Project } from './project.ts'

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { functionUrl } from '#cli/commands/demo/function-url.ts'
+import { functionUrl } from '#cli/common/local/function-url.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 import { POD, webhooks } from '#test/shared/tools/apiserver/input/manifests.ts'

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { onTestFinished } from 'vitest'
-import { renderPolicy } from '#cli/commands/init/policy.ts'
+import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { hashToken } from '#cli/common/token.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'

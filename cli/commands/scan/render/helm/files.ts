@@ -10,8 +10,8 @@ import path from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { packTar, unpackTar } from 'modern-tar'
 import { fileReason } from '#cli/files/file-reason.ts'
+import { type DiskPath, isWithin, joinChild } from '#cli/files/paths.ts'
 import { MIB } from '#shared/limits/units.ts'
-import { type DiskPath, isWithin, joinChild } from '../../sources/paths.ts'
 import { isInGitFolder } from '../../sources/repository.ts'
 
 /** Helm's own limit for an unpacked chart. */

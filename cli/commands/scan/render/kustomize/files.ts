@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
+import { isWithin, resolveRealPath, statIfThere } from '#cli/files/paths.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
-import { isWithin, resolveRealPath, statIfThere } from '../../sources/paths.ts'
 import { isInGitFolder } from '../../sources/repository.ts'
 
 /** One file that a kustomization names, bytes. A bundle of an operator's CRDs has about 15 MiB. */

@@ -1,8 +1,8 @@
 import path from 'node:path'
+import { withSlashes } from '#cli/files/paths.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { fieldAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { findKustomizationFiles } from '../../sources/kustomizations.ts'
-import { withSlashes } from '../../sources/paths.ts'
 import {
   BUILTIN_FIELDS,
   type Fields,

@@ -1,15 +1,15 @@
 import path from 'node:path'
-import { canonicalJson } from '#shared/json.ts'
-import type { RenderSource } from '#shared/tools/scan/report.ts'
-import type { SourceFile } from '../../sources/gather.ts'
-import { findKustomizationFiles } from '../../sources/kustomizations.ts'
 import {
   type DiskPath,
   isWithin,
   resolveRealPath,
   toDiskPath,
   withSlashes,
-} from '../../sources/paths.ts'
+} from '#cli/files/paths.ts'
+import { canonicalJson } from '#shared/json.ts'
+import type { RenderSource } from '#shared/tools/scan/report.ts'
+import type { SourceFile } from '../../sources/gather.ts'
+import { findKustomizationFiles } from '../../sources/kustomizations.ts'
 import type { ArgoPath } from './argo.ts'
 import { applyChanges, type FluxKustomization, OWN_SOURCE } from './flux.ts'
 import { checkKustomization, type Kustomization } from './guard.ts'

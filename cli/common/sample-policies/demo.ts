@@ -1,5 +1,5 @@
 import { ISSUER, SUBJECT } from '#cli/emulators/sigstore/authority.ts'
-import { renderPolicy } from '../init/policy.ts'
+import { renderPolicy } from './init.ts'
 
 /** A placeholder TUF URL. It is never contacted: the trusted root is compiled into the policy. */
 export const MIRROR = 'https://tuf.example.com'

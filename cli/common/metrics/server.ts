@@ -3,13 +3,12 @@ import { listen } from '#cli/common/listen.ts'
 import { type Env, INTERNAL_ERROR, respond, textReply, toApp } from '#functions/middleware/http.ts'
 import type { NodeServer } from '#functions/runtimes/node.ts'
 import { formatSamples, type Samples } from './samples.ts'
-import type { ServeSettings } from './settings.ts'
 
 const EXPOSITION = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' }
 
 /** Serves `/metrics`, if there is an address. `hostFlag` is for the message if it cannot listen. */
 export async function serveMetrics(
-  metrics: ServeSettings['metrics'],
+  metrics: { host: string | undefined; port: number } | undefined,
   samples: () => Promise<Samples[]>,
   hostFlag = '--metrics-host or --host',
 ): Promise<NodeServer | undefined> {
