@@ -15,7 +15,7 @@ import {
   type AcceptedResponse,
   readAcceptedResponse,
 } from '#shared/tools/apiserver/webhooks/accepted.ts'
-import { createDryRunReview, createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import {
   describeMissingRoute,
   findUndeployed,
