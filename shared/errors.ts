@@ -76,25 +76,80 @@ export interface Diagnostic {
   message: string
 }
 
+/** Why an outside call failed, where an HTTP status does not say it. */
+export type CallFailure =
+  | 'connection-failed'
+  /** The call's own time ran out. */
+  | 'timeout'
+  /** The request's time ran out during the call. */
+  | 'deadline'
+  /** The circuit breaker did not let the call through. */
+  | 'skipped'
+  | 'forbidden-address'
+  | 'redirect'
+  | 'too-large'
+  | 'no-credential'
+  | 'untrusted-token-service'
+
+/** What is known about a failed outside call. Code decides by these fields, never by a message. */
+export interface FailedCall {
+  /** The `host` or `host:port` that was called, before any redirect. */
+  readonly host?: string | undefined
+  /** The HTTP status of its response. */
+  readonly status?: number | undefined
+  readonly reason?: CallFailure | undefined
+  /** The platform's code for a failed connection, such as `ECONNREFUSED`. */
+  readonly networkCode?: string | undefined
+  /** The host of the mirror that the call was made for, if its failure decides the result. */
+  readonly mirror?: string | undefined
+  /** The errors of other sources that were asked the same, which the message reports too. */
+  readonly others?: readonly AdmissionError[] | undefined
+}
+
+const CALL_FIELDS = ['host', 'status', 'reason', 'networkCode', 'mirror', 'others'] as const
+
+/** How the errors of a call are named. */
+export interface CallName {
+  /** The start of the message, such as `GET ghcr.io/v2/`. */
+  what: string
+  code: ErrorCode
+  host?: string | undefined
+}
+
 /**
  * An error with a code from one closed union. A verdict is never an AdmissionError: "we know: no"
  * is a value, "we could not tell" carries one of these. Only `policy/decide.ts` turns either into
  * allow or deny. Messages hold no token, no credential, no object body and no URL query.
+ *
+ * An error takes the fields of `FailedCall` from its cause, unless it is given its own. So they
+ * outlast every rewording on the way up.
  */
 export class AdmissionError extends Error {
   override readonly name = 'AdmissionError'
   readonly code: ErrorCode
   /** Every bad path, when the error is in a document or a request. */
   readonly errors: readonly Diagnostic[]
+  declare readonly host: FailedCall['host']
+  declare readonly status: FailedCall['status']
+  declare readonly reason: FailedCall['reason']
+  declare readonly networkCode: FailedCall['networkCode']
+  declare readonly mirror: FailedCall['mirror']
+  declare readonly others: FailedCall['others']
 
   constructor(
     code: ErrorCode,
     message: string,
-    options: { cause?: unknown; errors?: readonly Diagnostic[] } = {},
+    options: FailedCall & { cause?: unknown; errors?: readonly Diagnostic[] } = {},
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.code = code
     this.errors = options.errors ?? []
+    const inherited: FailedCall = options.cause instanceof AdmissionError ? options.cause : {}
+    for (const name of CALL_FIELDS) {
+      const value = options[name] ?? inherited[name]
+      // The property is not enumerable, so that no printed or stored error gains a member.
+      if (value !== undefined) Object.defineProperty(this, name, { value })
+    }
   }
 
   /** True when the same call may succeed a moment later (throttling, 5xx, timeout). */
@@ -108,6 +163,11 @@ export function toAdmissionError(thrown: unknown, doing: string): AdmissionError
   if (thrown instanceof AdmissionError) return thrown
   const text = thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : String(thrown)
   return new AdmissionError('INTERNAL', `${doing}: ${text}`, { cause: thrown })
+}
+
+/** True if the error, or that of another source that it reports, passes the test. */
+export function hasFailedCall(error: FailedCall, test: (call: FailedCall) => boolean): boolean {
+  return [error, ...(error.others ?? [])].some(test)
 }
 
 /** Ends a `switch` over a union: a member without a case does not compile. */

@@ -1,29 +1,31 @@
-import { AdmissionError } from './errors.ts'
+import { AdmissionError, type CallName } from './errors.ts'
 
 /** The abort reason of a finished review: its calls are no longer needed, not timed out. */
 export const ANSWERED = 'the review is answered'
 
 /**
- * The result of `run`. Throws `DEADLINE_EXCEEDED` when the request ends first, and what `timedOut`
- * makes when `timeoutMs` passes first. Does not rely on `run` to honour its signal: credential
+ * The result of `run`. Throws `DEADLINE_EXCEEDED` when the request ends first. When
+ * `timeoutMs` passes first, it throws what `timedOut` makes, or else the call's code, which is
+ * `DEADLINE_EXCEEDED` for a bare name. Does not rely on `run` to honour its signal: credential
  * providers, for one, take none.
  */
 export async function withTimeout<T>(
   outer: AbortSignal,
   timeoutMs: number,
-  what: string,
+  name: CallName | string,
   run: (signal: AbortSignal) => Promise<T>,
-  timedOut: (what: string, timeoutMs: number) => Error = noAnswer,
+  timedOut?: () => Error,
 ): Promise<T> {
-  if (outer.aborted) throw deadlineExceeded(what)
+  const call: CallName = typeof name === 'string' ? { what: name, code: 'DEADLINE_EXCEEDED' } : name
+  if (outer.aborted) throw deadlineExceeded(call)
   const controller = new AbortController()
   let fail: (reason: Error) => void
   const stop = (reason: Error): void => {
     fail(reason)
     controller.abort(reason)
   }
-  const end = (): void => stop(deadlineExceeded(what))
-  const timer = setTimeout(() => stop(timedOut(what, timeoutMs)), timeoutMs)
+  const end = (): void => stop(deadlineExceeded(call))
+  const timer = setTimeout(() => stop(timedOut?.() ?? noAnswer(call, timeoutMs)), timeoutMs)
   outer.addEventListener('abort', end)
   try {
     return await new Promise<T>((resolve, reject) => {
@@ -58,10 +60,12 @@ export async function wait(ms: number, signal: AbortSignal): Promise<void> {
   }
 }
 
-function deadlineExceeded(what: string): AdmissionError {
-  return new AdmissionError('DEADLINE_EXCEEDED', `${what}: not answered before the deadline`)
+function deadlineExceeded({ what, host }: CallName): AdmissionError {
+  const message = `${what}: not answered before the deadline`
+  return new AdmissionError('DEADLINE_EXCEEDED', message, { host, reason: 'deadline' })
 }
 
-function noAnswer(what: string, timeoutMs: number): AdmissionError {
-  return new AdmissionError('REGISTRY_UNREACHABLE', `${what}: no answer in ${timeoutMs} ms`)
+function noAnswer({ what, code, host }: CallName, timeoutMs: number): AdmissionError {
+  const message = `${what}: no answer in ${timeoutMs} ms`
+  return new AdmissionError(code, message, { host, reason: 'timeout' })
 }

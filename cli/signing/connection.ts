@@ -1,7 +1,7 @@
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
-import type { CallContext } from '#shared/http/context.ts'
+import { type CallContext, withoutLimits } from '#shared/http/context.ts'
 import {
   createGuardedFetch,
   type GuardedFetchOptions,
@@ -11,7 +11,7 @@ import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import { SIGNING_TRIES } from '#shared/limits/signing.ts'
 import type { CredentialsPort, FetchPort } from '#shared/ports.ts'
 import { createAuth } from '#shared/registry/auth.ts'
-import { describeErrorCode } from '#shared/registry/error-code.ts'
+import { describeErrorCode, REGISTRY_CODES } from '#shared/registry/errors.ts'
 
 /** One registry request of a signer, milliseconds: enough to upload a large SBOM over a slow line. */
 const PUSH_TIMEOUT_MS = 120_000
@@ -68,16 +68,20 @@ function connect(target: PushTarget): Connection {
   const { host, origin, protocol } = new URL(base)
   const hosts = [host, ...tokenHosts]
   const plainHttpHosts = protocol === 'http:' ? hosts : []
-  const addresses = createAddressPolicy({ allowedHosts: hosts, plainHttpHosts })
+  const addresses = createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', {
+    allowedHosts: hosts,
+    plainHttpHosts,
+  })
   const guards: GuardedFetchOptions = {
     fetch: target.fetch ?? ((url, init) => fetch(url, init)),
     now: Date.now,
     random: Math.random,
+    codes: REGISTRY_CODES,
     addresses,
     tries: SIGNING_TRIES,
     callTimeoutMs: PUSH_TIMEOUT_MS,
   }
-  const context: CallContext = { signal, limit: (run) => run(), onRequest() {}, onBytes() {} }
+  const context = withoutLimits(signal)
   const auth = createAuth({
     fetch: createGuardedFetch(guards),
     addresses,
@@ -100,7 +104,7 @@ function connect(target: PushTarget): Connection {
 }
 
 /** The guarded fetch supports only GET, so the method and body are set in the fetch below it. */
-async function guarded(
+function guarded(
   { method, headers = {}, body, staysOnOrigin = false }: PushRequest,
   url: URL,
   authorization: string | undefined,
@@ -110,15 +114,11 @@ async function guarded(
   // The cast is needed because the DOM type rejects buffers that may be shared.
   const written = { method, ...(body !== undefined && { body: body as Bytes }) }
   const fetch: FetchPort = (address, init) => guards.fetch(address, { ...init, ...written })
-  const request = { url, headers, authorization, staysOnOrigin, maxBytes: MAX_MANIFEST_BYTES }
+  const what = `${method} ${url.host}${url.pathname}`
+  const request = { url, what, headers, authorization, staysOnOrigin, maxBytes: MAX_MANIFEST_BYTES }
   // A signal of its own: Node warns past ten listeners on one, and layers are pushed at once.
   const signal = AbortSignal.any([context.signal])
-  try {
-    return await createGuardedFetch({ ...guards, fetch })(request, { ...context, signal })
-  } catch (cause) {
-    if (!(cause instanceof AdmissionError)) throw cause
-    throw new AdmissionError(cause.code, cause.message.replace(/^GET /, `${method} `), { cause })
-  }
+  return createGuardedFetch({ ...guards, fetch })(request, { ...context, signal })
 }
 
 function getCredentials({ login }: PushTarget): CredentialsPort {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { AdmissionError } from '#shared/errors.ts'
 import type { GuardedResponse } from '#shared/http/fetch.ts'
 import { SIGNING_TRIES } from '#shared/limits/signing.ts'
-import { describeErrorCode } from '#shared/registry/error-code.ts'
+import { readErrorCode } from '#shared/registry/errors.ts'
 import type { Descriptor } from '#shared/registry/types.ts'
 import { wait } from '#shared/timeout.ts'
 import { expectSuccess, type PushTarget, send } from './connection.ts'
@@ -71,7 +71,7 @@ export async function pushManifest(
 function missesBlob(response: GuardedResponse): boolean {
   return (
     response.status === 400 &&
-    /DIGEST_INVALID|MANIFEST_BLOB_UNKNOWN/.test(describeErrorCode(response))
+    /DIGEST_INVALID|MANIFEST_BLOB_UNKNOWN/.test(readErrorCode(response) ?? '')
   )
 }
 

@@ -166,7 +166,10 @@ async function review(
       signal,
     })
     const reader = { signal, onBytes: () => undefined }
-    const bytes = await readResponseBody(response, MAX_WEBHOOK_REPLY_BYTES, reader, what)
+    const bytes = await readResponseBody(response, MAX_WEBHOOK_REPLY_BYTES, reader, {
+      what,
+      code: 'HTTP_UNAVAILABLE',
+    })
     if (response.status !== 200) throw new HttpStatusError(response.status)
     return readAcceptedResponse(new TextDecoder().decode(bytes), uid, phase)
   }

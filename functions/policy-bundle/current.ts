@@ -1,10 +1,8 @@
 import type { Platform } from '#functions/adapters/ports.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { POLICY_BUNDLE_TIMEOUT_MS } from '#shared/limits/policy-bundle.ts'
-import { withTimeout } from '#shared/timeout.ts'
 import { type Accepted, acceptPayload, isNewer } from './accept.ts'
 import { openBundle } from './envelope.ts'
-import { asBundleError, unavailable } from './errors.ts'
+import { readInTime, unavailable } from './errors.ts'
 import { createBundleKey } from './key.ts'
 import { describeSource, fetchBundle } from './source/fetch.ts'
 
@@ -32,8 +30,5 @@ export function createPolicyReader(deployment: Deployment, platform: Platform): 
     if (isNewer(accepted, newest)) newest = accepted
     return { deployment: accepted.deployment, sequence: accepted.payload.sequence }
   }
-  return (signal) =>
-    withTimeout(signal, POLICY_BUNDLE_TIMEOUT_MS, where, read).catch((thrown) => {
-      throw asBundleError(thrown, where)
-    })
+  return (signal) => readInTime(signal, where, read)
 }

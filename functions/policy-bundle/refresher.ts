@@ -5,12 +5,11 @@ import { timeLeftMs } from '#functions/middleware/deadline.ts'
 import type { App, Bindings, Reply, RequestLike } from '#functions/middleware/http.ts'
 import { fromUtf8, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { POLICY_BUNDLE_RETRY_MS, POLICY_BUNDLE_TIMEOUT_MS } from '#shared/limits/policy-bundle.ts'
-import { withTimeout } from '#shared/timeout.ts'
+import { POLICY_BUNDLE_RETRY_MS } from '#shared/limits/policy-bundle.ts'
 import { type Accepted, acceptPayload, adoptPayload, checkExpiry, isNewer } from './accept.ts'
 import { CatchUp } from './catch-up.ts'
 import { openBundle } from './envelope.ts'
-import { asBundleError } from './errors.ts'
+import { asBundleError, readInTime } from './errors.ts'
 import { type BundleKey, createBundleKey } from './key.ts'
 import { type RefreshResult, toBundleRecord, toRefreshResult } from './report.ts'
 import { atMost, getWaitMs, RefreshSchedule, readTimeout } from './schedule.ts'
@@ -181,12 +180,7 @@ class PolicyRefresher implements RefreshableApp {
     find: (signal: AbortSignal) => Promise<InUse | undefined>,
   ): Promise<RefreshResult> {
     try {
-      const found = await withTimeout(
-        new AbortController().signal,
-        POLICY_BUNDLE_TIMEOUT_MS,
-        where,
-        find,
-      )
+      const found = await readInTime(new AbortController().signal, where, find)
       const isSwapped = found !== undefined && this.#swap(found)
       return { kind: isSwapped ? 'swapped' : 'current', accepted: this.#inUse?.accepted }
     } catch (thrown) {

@@ -1,5 +1,6 @@
 import { Cache } from '../cache.ts'
 import { AdmissionError } from '../errors.ts'
+import { sameCode } from '../http/errors.ts'
 import { createGuardedFetch } from '../http/fetch.ts'
 import { withoutRedirects } from '../http/redirects.ts'
 import { getOwn, isJsonObject } from '../json.ts'
@@ -56,7 +57,8 @@ export function createClusterClient(options: ClusterOptions): ClusterClient {
     resources: new Cache(MAX_CACHED_NAMESPACES),
   }
   const fetch = createGuardedFetch({
-    fetch: withoutRedirects(options.fetch),
+    fetch: withoutRedirects(options.fetch, 'CLUSTER_RESPONSE_INVALID'),
+    codes: { ...sameCode('CLUSTER_UNAVAILABLE'), tooLarge: 'CLUSTER_RESPONSE_INVALID' },
     now,
     random,
     // No address check is needed: URLs are built here, and redirects are refused.

@@ -1,34 +1,4 @@
-import { AdmissionError, type ErrorCode } from '../errors.ts'
-
-/** The guarded fetch throws registry codes; these tables map them to cluster and HTTP codes. */
-const CLUSTER_CODES: Partial<Record<ErrorCode, ErrorCode>> = {
-  REGISTRY_UNREACHABLE: 'CLUSTER_UNAVAILABLE',
-  REGISTRY_THROTTLED: 'CLUSTER_UNAVAILABLE',
-  REGISTRY_TOO_LARGE: 'CLUSTER_RESPONSE_INVALID',
-  REGISTRY_RESPONSE_INVALID: 'CLUSTER_RESPONSE_INVALID',
-}
-const HTTP_CODES: Partial<Record<ErrorCode, ErrorCode>> = {
-  REGISTRY_UNREACHABLE: 'HTTP_UNAVAILABLE',
-  REGISTRY_THROTTLED: 'HTTP_UNAVAILABLE',
-  REGISTRY_TOO_LARGE: 'HTTP_REFUSED',
-  REGISTRY_RESPONSE_INVALID: 'HTTP_REFUSED',
-}
-
-/** Gives an error of the guarded fetch its `CLUSTER_*` code. Other errors pass through. */
-export function asClusterError(thrown: unknown): unknown {
-  return recoded(thrown, CLUSTER_CODES)
-}
-
-/** Gives an error of the guarded fetch its `HTTP_*` code. Other errors pass through. */
-export function asHttpError(thrown: unknown): unknown {
-  return recoded(thrown, HTTP_CODES)
-}
-
-function recoded(thrown: unknown, codes: Partial<Record<ErrorCode, ErrorCode>>): unknown {
-  if (!(thrown instanceof AdmissionError)) return thrown
-  const code = codes[thrown.code]
-  return code === undefined ? thrown : new AdmissionError(code, thrown.message, { cause: thrown })
-}
+import { AdmissionError } from '../errors.ts'
 
 /** The error for an unexpected HTTP status. It omits the body, which may name the token's user. */
 export function refusal(path: string, status: number): AdmissionError {
@@ -38,7 +8,7 @@ export function refusal(path: string, status: number): AdmissionError {
     403: 'the token has no RBAC permission to read this',
   }
   const reason = reasons[status] ?? 'unexpected response'
-  return new AdmissionError('CLUSTER_REFUSED', `GET ${path}: ${reason} (${status})`)
+  return new AdmissionError('CLUSTER_REFUSED', `GET ${path}: ${reason} (${status})`, { status })
 }
 
 /** The error for a response that no API server would send. */
@@ -53,6 +23,5 @@ export function unknownResource(path: string): AdmissionError {
 
 /** True for the error of a response that is larger than one may be. */
 export function isTooLarge(thrown: unknown): boolean {
-  const cause = thrown instanceof AdmissionError ? thrown.cause : undefined
-  return cause instanceof AdmissionError && cause.code === 'REGISTRY_TOO_LARGE'
+  return thrown instanceof AdmissionError && thrown.reason === 'too-large'
 }

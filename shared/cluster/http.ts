@@ -2,6 +2,7 @@ import { fromUtf8 } from '../bytes.ts'
 import { withDoubles } from '../cel/doubles.ts'
 import { AdmissionError } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
+import { sameCode } from '../http/errors.ts'
 import { createGuardedFetch, type GuardedRequest } from '../http/fetch.ts'
 import { withoutRedirects } from '../http/redirects.ts'
 import { measureMemory } from '../json/measure.ts'
@@ -20,7 +21,6 @@ import {
 } from '../limits/cluster.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchPort, TrustingFetch } from '../ports.ts'
-import { asHttpError } from './errors.ts'
 import type { HttpCall, HttpClient, JsonRecord } from './types.ts'
 
 /** One request of a policy without an answer, milliseconds. */
@@ -59,13 +59,7 @@ export function createHttpClient(options: HttpOptions): HttpClient {
   ])
   return {
     inNamespaces: options.inNamespaces,
-    async send(call, context) {
-      try {
-        return await send(call, context, { ...options, origins })
-      } catch (thrown) {
-        throw asHttpError(thrown)
-      }
-    },
+    send: (call, context) => send(call, context, { ...options, origins }),
   }
 }
 
@@ -77,7 +71,8 @@ async function send(
   const url = checkedUrl(call.url, options.origins)
   const fetch = await fetchFor(call, options)
   const guarded = createGuardedFetch({
-    fetch: call.method === 'POST' ? withoutRedirects(fetch) : fetch,
+    fetch: call.method === 'POST' ? withoutRedirects(fetch, 'HTTP_REFUSED') : fetch,
+    codes: { ...sameCode('HTTP_UNAVAILABLE'), tooLarge: 'HTTP_REFUSED' },
     now: options.now,
     random: options.random ?? Math.random,
     addresses: {

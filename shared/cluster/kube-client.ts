@@ -1,10 +1,10 @@
+
 import { AdmissionError } from '../errors.ts'
 import { readResponseBody } from '../http/body.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchInit, FetchResponse } from '../ports.ts'
 import { wait, withTimeout } from '../timeout.ts'
-import { asClusterError } from './errors.ts'
 import { collectionPath, objectPath } from './path.ts'
 import type { Collection } from './types.ts'
 
@@ -29,13 +29,14 @@ export type KubeTransport = (path: string, init: FetchInit) => Promise<FetchResp
 
 /** An API server answered with an error. `status` is the HTTP status code. */
 export class KubeStatusError extends AdmissionError {
-  readonly status: number
+  declare readonly status: number
   /** The `Warning` headers, as one text. */
   readonly warnings: string
 
   constructor(status: number, message: string, warnings = '') {
-    super(status === 429 || status >= 500 ? 'CLUSTER_UNAVAILABLE' : 'CLUSTER_REFUSED', message)
-    this.status = status
+    super(status === 429 || status >= 500 ? 'CLUSTER_UNAVAILABLE' : 'CLUSTER_REFUSED', message, {
+      status,
+    })
     this.warnings = warnings
   }
 }
@@ -155,7 +156,7 @@ export class KubeClient {
           warnings,
         )
       const code = status >= 500 ? 'CLUSTER_UNAVAILABLE' : 'CLUSTER_RESPONSE_INVALID'
-      throw new AdmissionError(code, `${what}: unexpected response (${status})`)
+      throw new AdmissionError(code, `${what}: unexpected response (${status})`, { status })
     }
   }
 
@@ -194,11 +195,19 @@ export class KubeClient {
         signal,
       })
       const reader = { signal, onBytes: () => undefined }
-      const bytes = await readResponseBody(response, MAX_RESPONSE_BYTES, reader, what)
+      const bytes = await readResponseBody(response, MAX_RESPONSE_BYTES, reader, {
+        what,
+        code: 'CLUSTER_RESPONSE_INVALID',
+      })
       return { response, text: new TextDecoder().decode(bytes) }
     }
     try {
-      return await withTimeout(this.#signal, REQUEST_TIMEOUT_MS, what, run)
+      return await withTimeout(
+        this.#signal,
+        REQUEST_TIMEOUT_MS,
+        { what, code: 'CLUSTER_UNAVAILABLE' },
+        run,
+      )
     } catch (thrown) {
       throw toClusterError(thrown, what)
     }
@@ -223,7 +232,7 @@ function parseObject(text: string): JsonObject | undefined {
 }
 
 function toClusterError(thrown: unknown, what: string): unknown {
-  if (thrown instanceof AdmissionError) return asClusterError(thrown)
+  if (thrown instanceof AdmissionError) return thrown
   const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown
   const reason = cause instanceof Error ? cause.message : String(cause)
   return new AdmissionError('CLUSTER_UNAVAILABLE', `${what}: ${reason}`, { cause: thrown })

@@ -6,7 +6,7 @@ import { measureMemory } from '../json/measure.ts'
 import { estimateMemory, getOwn, isJsonObject, parseJson } from '../json.ts'
 import { MAX_CLUSTER_ANSWER_BYTES } from '../limits/cluster.ts'
 import { MIB } from '../limits/units.ts'
-import { asClusterError, refusal, unusable } from './errors.ts'
+import { refusal, unusable } from './errors.ts'
 import type { JsonRecord } from './types.ts'
 
 export interface Api {
@@ -45,11 +45,7 @@ export class ApiReader {
 
   /** Throws as `ClusterSession` does. */
   async read(path: string, options: ReadOptions = {}): Promise<Answer> {
-    try {
-      return await this.#toAnswer(await this.#send(path, options), path, options)
-    } catch (thrown) {
-      throw asClusterError(thrown)
-    }
+    return this.#toAnswer(await this.#send(path, options), path, options)
   }
 
   async #send(path: string, { query, context }: ReadOptions): Promise<GuardedResponse> {
@@ -91,8 +87,9 @@ export class ApiReader {
     const mostBytes = estimateMemory(text)
     if (mostBytes > maxMemoryBytes) {
       throw new AdmissionError(
-        'REGISTRY_TOO_LARGE',
+        'CLUSTER_RESPONSE_INVALID',
         `GET ${path}: parsing the response would exceed ${limit}`,
+        { reason: 'too-large' },
       )
     }
     const reservation = await this.context.memory?.reserve(mostBytes)

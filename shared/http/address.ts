@@ -1,10 +1,10 @@
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, type ErrorCode } from '../errors.ts'
 
-/** Which hosts the registry client may talk to, and how. */
+/** Which hosts a client may talk to, and how. */
 export interface AddressPolicy {
-  /** `https://host/`, or `http://host/` for a plain-HTTP host. Throws `REGISTRY_FORBIDDEN_ADDRESS`. */
+  /** `https://host/`, or `http://host/` for a plain-HTTP host. Throws as `check` does. */
   baseUrl(host: string): URL
-  /** Throws `REGISTRY_FORBIDDEN_ADDRESS` unless this URL may be fetched. Called for every hop and every realm. */
+  /** Throws unless this URL may be fetched. Called for every hop and every realm. */
   check(url: URL): void
 }
 
@@ -38,10 +38,18 @@ const PRIVATE_SUFFIXES: ReadonlySet<string> = new Set([
   'svc',
 ])
 
-/** The policy for these hosts; throws `CONFIG_INVALID` naming each entry that is not `host` or `host:port`. */
-export function createAddressPolicy(options: AddressOptions = {}): AddressPolicy {
+/**
+ * The policy for these hosts, which refuses any other with `code`. Throws `CONFIG_INVALID` naming
+ * each entry that is not `host` or `host:port`.
+ */
+export function createAddressPolicy(code: ErrorCode, options: AddressOptions = {}): AddressPolicy {
   const plain = endpointsOf(options.plainHttpHosts ?? [], 'http:', 'plainHttpHosts')
   const allowed = endpointsOf(options.allowedHosts ?? [], 'https:', 'allowedHosts')
+
+  function refuse(host: string, why: string): never {
+    const message = `${JSON.stringify(host)} ${why}`
+    throw new AdmissionError(code, message, { host, reason: 'forbidden-address' })
+  }
 
   function check(url: URL): void {
     const endpoint = endpointOf(url)
@@ -116,8 +124,4 @@ function endpointsOf(hosts: readonly string[], scheme: Scheme, option: string): 
     })
   }
   return new Set(parsed.flatMap((url) => (url === undefined ? [] : [endpointOf(url)])))
-}
-
-function refuse(host: string, why: string): never {
-  throw new AdmissionError('REGISTRY_FORBIDDEN_ADDRESS', `${JSON.stringify(host)} ${why}`)
 }

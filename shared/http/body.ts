@@ -1,5 +1,5 @@
 import { type Bytes, concat } from '../bytes.ts'
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, type CallName } from '../errors.ts'
 import type { FetchResponse } from '../ports.ts'
 
 /** Cancellation and byte accounting for reading a body. */
@@ -10,20 +10,23 @@ export interface BodyReader {
 }
 
 /**
- * The whole body of a response. Cancels it and throws `REGISTRY_TOO_LARGE` as soon as
+ * The whole body of a response. Cancels it and throws the call's code as soon as
  * `Content-Length` or the bytes received exceed `maxBytes`. The header is used for nothing else.
  */
 export async function readResponseBody(
   response: FetchResponse,
   maxBytes: number,
   reader: BodyReader,
-  what: string,
+  { what, code, host }: CallName,
 ): Promise<Bytes> {
   const announced = Number(response.headers.get('content-length') ?? 0)
   const body = announced > maxBytes ? undefined : await readUpTo(response, maxBytes, reader)
   if (body === undefined || body.length > maxBytes) {
     discard(response)
-    throw new AdmissionError('REGISTRY_TOO_LARGE', `${what}: more than ${maxBytes} bytes`)
+    throw new AdmissionError(code, `${what}: more than ${maxBytes} bytes`, {
+      host,
+      reason: 'too-large',
+    })
   }
   return body
 }

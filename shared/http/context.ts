@@ -1,3 +1,4 @@
+import type { CallName } from '../errors.ts'
 import type { MemoryPort } from '../ports.ts'
 
 /** Per-review state shared by outbound calls: cancellation, concurrency limit and accounting. */
@@ -19,6 +20,11 @@ export interface CallContext {
   extraMs?: number
 }
 
+/** The context of a call that counts against no review's limits. */
+export function withoutLimits(signal: AbortSignal): CallContext {
+  return { signal, limit: (run) => run(), onRequest() {}, onBytes() {} }
+}
+
 /** Whom a call asks, and about what. */
 export interface BreakerTarget {
   /** The host of a registry, or the host and path of a token service. It has no space. */
@@ -31,8 +37,7 @@ export interface BreakerTarget {
 /** A call under the circuit breaker. */
 export interface BreakerCall<T> {
   target: BreakerTarget
-  /** Names the call in messages. */
-  what: string
+  name: CallName
   run(): Promise<T>
   /** Asks `pingUrl`, and throws if there is no answer. */
   ping(): Promise<void>
@@ -46,7 +51,7 @@ export interface CircuitBreaker {
   /** Records that a call was answered, with any status. */
   heard(target: BreakerTarget): void
   /**
-   * Runs a call and records a timeout. Throws `REGISTRY_UNREACHABLE` at once if its repository or
+   * Runs a call and records a timeout. Throws the code of its name at once if its repository or
    * service is known to be unresponsive. A call that ends because its review is answered records
    * nothing.
    */

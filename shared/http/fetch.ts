@@ -1,5 +1,5 @@
 import type { Bytes } from '../bytes.ts'
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, type CallName } from '../errors.ts'
 import {
   MAX_ERROR_BYTES,
   MAX_REDIRECTS,
@@ -12,10 +12,12 @@ import { wait, withTimeout } from '../timeout.ts'
 import type { AddressPolicy } from './address.ts'
 import { discard, readResponseBody, readStart } from './body.ts'
 import type { BreakerTarget, CallContext } from './context.ts'
-import { describeNetworkCode } from './errors.ts'
+import { type CallCodes, describeNetworkCode, readNetworkError } from './errors.ts'
 
 export interface GuardedRequest {
   url: URL
+  /** The start of its error messages. Defaults to the method, host and path. */
+  what?: string
   /** Makes the request a POST, of a form or of a body with headers. It is never redirected. */
   post?: URLSearchParams | { headers: Readonly<Record<string, string>>; body: string }
   /** Makes the request a HEAD. Some front ends fail on those alone, so its retry is a GET. */
@@ -59,9 +61,8 @@ export interface GuardedResponse {
 
 /**
  * The response to a request: 2xx with its whole body, or any other status but 429 and 5xx with the
- * start of its body. Throws `REGISTRY_FORBIDDEN_ADDRESS`, `REGISTRY_TOO_LARGE`,
- * `REGISTRY_THROTTLED` (429), `REGISTRY_UNREACHABLE` (5xx, no connection, no answer in time,
- * redirects that lead nowhere), `DEADLINE_EXCEEDED` (the signal), or what the context throws.
+ * start of its body. Throws one of its `codes` or `DEADLINE_EXCEEDED` (the signal), with `host` and
+ * a `status` or `reason`, or what the address policy or the context throws.
  */
 export type GuardedFetch = (
   request: GuardedRequest,
@@ -76,6 +77,7 @@ export interface GuardedFetchOptions {
   now: () => number
   /** In [0, 1), for jitter. */
   random: () => number
+  codes: CallCodes
   addresses: AddressPolicy
   findCa?: CaFinder | undefined
   /** Tries of a call, the first included; `MAX_TRIES` when absent. */
@@ -97,12 +99,12 @@ export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
   return (request, context) =>
     context.limit(() => {
       const options = optionsFor(request, usual)
-      const what = nameOf(request)
+      const name = nameOf(request, options)
       const run = () =>
         withTimeout(
           context.signal,
           options.callTimeoutMs + (context.extraMs ?? 0),
-          what,
+          name,
           (signal) => attemptAll(request, { ...context, signal }, options),
         )
       const { target, onceWithinMs } = request
@@ -110,7 +112,7 @@ export function createGuardedFetch(usual: GuardedFetchOptions): GuardedFetch {
       // A call that is given less time than usual must not cut anything off.
       if (breaker === undefined || target === undefined || onceWithinMs !== undefined) return run()
       const ping = () => pingOnce(target.pingUrl, request.registry, context, options)
-      return breaker.guard({ target, what, run, ping, signal })
+      return breaker.guard({ target, name, run, ping, signal })
     })
 }
 
@@ -122,7 +124,7 @@ function pingOnce(
   options: GuardedFetchOptions,
 ): Promise<void> {
   const request = { url, maxBytes: 0 }
-  return withTimeout(context.signal, PING_TIMEOUT_MS, nameOf(request), async (signal) => {
+  return withTimeout(context.signal, PING_TIMEOUT_MS, nameOf(request, options), async (signal) => {
     options.addresses.check(url)
     discard(await send(url, registry, initOf(request, undefined, signal), options))
   })
@@ -142,12 +144,12 @@ async function attemptAll(
   let request = first
   const endsAt = options.now() + options.callTimeoutMs
   for (let attempt = 1; ; attempt++) {
-    const result = await tryOnce(request, context, options, nameOf(request))
+    const result = await tryOnce(request, context, options)
     if ('response' in result) return result.response
     const waitMs = (result.waitMs ?? 0) + options.random() * REGISTRY_RETRY_DELAY_MS
     const isLast = attempt === (options.tries ?? context.tries ?? MAX_TRIES)
     if (isLast || options.now() + waitMs >= endsAt) throw result.error
-    if (result.error.code !== 'REGISTRY_THROTTLED') request = { ...request, head: false }
+    if (result.error.status !== 429) request = { ...request, head: false }
     await wait(waitMs, context.signal)
   }
 }
@@ -156,23 +158,29 @@ async function tryOnce(
   request: GuardedRequest,
   context: CallContext,
   options: GuardedFetchOptions,
-  what: string,
 ): Promise<Attempt> {
+  const name = nameOf(request, options)
+  const { what, code, host } = name
   try {
-    const response = await followRedirects(request, context, options, what)
+    const response = await followRedirects(request, context, options, name)
     const { status } = response
-    if (status === 429) {
-      const error = new AdmissionError('REGISTRY_THROTTLED', `${what}: answered 429`)
-      return { error, waitMs: retryAfter(response.headers, options.now()) }
-    }
     // 501 is final: it says that a call is not implemented, as old registries do of referrers.
-    if (status < 500 || status === 501) return { response }
-    const error = new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${status}`)
+    if ((status < 500 && status !== 429) || status === 501) return { response }
+    const error = new AdmissionError(
+      status === 429 ? options.codes.throttled : code,
+      `${what}: answered ${status}`,
+      { host, status },
+    )
     return { error, waitMs: retryAfter(response.headers, options.now()) }
   } catch (cause) {
     if (cause instanceof AdmissionError || context.signal.aborted) throw cause
     const message = `${what}: connection failed${describeNetworkCode(cause)}`
-    const error = new AdmissionError('REGISTRY_UNREACHABLE', message, { cause })
+    const error = new AdmissionError(code, message, {
+      cause,
+      host,
+      reason: 'connection-failed',
+      networkCode: readNetworkError(cause).code,
+    })
     return { error, waitMs: undefined }
   }
 }
@@ -181,7 +189,7 @@ async function followRedirects(
   request: GuardedRequest,
   context: CallContext,
   options: GuardedFetchOptions,
-  what: string,
+  name: CallName,
 ): Promise<GuardedResponse> {
   let { url, authorization } = request
   for (let redirects = 0; ; redirects++) {
@@ -196,18 +204,21 @@ async function followRedirects(
       const isContent = status >= 200 && status < 300 && !request.head
       const body =
         isContent && !request.isCut
-          ? await readResponseBody(response, request.maxBytes, context, what)
+          ? await readResponseBody(response, request.maxBytes, context, {
+              ...name,
+              code: options.codes.tooLarge,
+            })
           : await readStart(response, isContent ? request.maxBytes : MAX_ERROR_BYTES, context)
       return { url, status, headers, body }
     }
     discard(response)
     if (redirects === MAX_REDIRECTS)
-      throw badRedirect(`${what}: more than ${MAX_REDIRECTS} redirects`)
+      throw badRedirect(name, status, `more than ${MAX_REDIRECTS} redirects`)
     // The body may hold a token or a signed assertion, and token services do not redirect.
     if (request.post !== undefined)
-      throw badRedirect(`${what}: the token request was redirected, which is not allowed`)
+      throw badRedirect(name, status, 'the token request was redirected, which is not allowed')
     if (location === '' || !URL.canParse(location, url.href)) {
-      throw badRedirect(`${what}: redirects to an invalid URL`)
+      throw badRedirect(name, status, 'redirects to an invalid URL')
     }
     const next = new URL(location, url)
     if (next.origin !== url.origin && request.staysOnOrigin) {
@@ -267,11 +278,12 @@ function retryAfter(headers: FetchHeaders, now: number): number | undefined {
 }
 
 /** Method, host and path. Never the query, where storage services keep their signatures. */
-function nameOf(request: GuardedRequest): string {
+function nameOf(request: GuardedRequest, { codes }: GuardedFetchOptions): CallName {
   const { host, pathname } = request.url
-  return `${methodOf(request)} ${host}${pathname}`.slice(0, 500)
+  const { what = `${methodOf(request)} ${host}${pathname}`.slice(0, 500) } = request
+  return { what, code: codes.unreachable, host }
 }
 
-function badRedirect(message: string): AdmissionError {
-  return new AdmissionError('REGISTRY_UNREACHABLE', message)
+function badRedirect({ what, code, host }: CallName, status: number, why: string): AdmissionError {
+  return new AdmissionError(code, `${what}: ${why}`, { host, status, reason: 'redirect' })
 }

@@ -4,7 +4,7 @@ import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
 import { isRefusal } from './auth.ts'
 import type { Connection } from './connection.ts'
-import { describeErrorCode } from './error-code.ts'
+import { describeErrorCode } from './errors.ts'
 import { brokenResponse, describeBody, tryParseObject } from './intact.ts'
 import { getMediaType } from './manifest.ts'
 import { formatRepository, type Repository } from './types.ts'
@@ -52,7 +52,7 @@ export function checkNotFound(response: GuardedResponse, what: string): Admissio
     ? 'because it did not get the Accept header; let the proxy in front of it pass that header on'
     : 'which does not say that it is absent'
   const message = `${what}: answered 404${describeErrorCode(response)}, ${why}`
-  return new UnprovenAbsence('REGISTRY_UNREACHABLE', message)
+  return new UnprovenAbsence('REGISTRY_UNREACHABLE', message, { status: response.status })
 }
 
 /**
@@ -193,5 +193,5 @@ function hasApiHeader({ headers }: GuardedResponse): boolean {
 
 function foreign(response: GuardedResponse, what: string): AdmissionError {
   const message = `${what}: answered ${response.status} with ${describeBody(response)}, which is not a registry's answer; check the proxy in front of it`
-  return new UnprovenAbsence('REGISTRY_UNREACHABLE', message)
+  return new UnprovenAbsence('REGISTRY_UNREACHABLE', message, { status: response.status })
 }

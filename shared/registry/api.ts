@@ -5,7 +5,7 @@ import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { MAX_BLOB_EXCESS_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import { type AbsenceCheck, checkNotFound, type Look } from './absence.ts'
 import type { Connection } from './connection.ts'
-import { describeErrorCode } from './error-code.ts'
+import { describeErrorCode } from './errors.ts'
 import { assertIntact } from './intact.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, readManifest } from './manifest.ts'
 import { addTagged, askReferrersApi } from './referrers.ts'
@@ -150,7 +150,10 @@ export class RegistryApi {
       return { value: undefined, nothing: { isAnonymous, error: checkNotFound(response, what) } }
     // Any other status is a registry failure, and says nothing about the published content.
     const said = `${status}${describeErrorCode(response)}`
-    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${said}`)
+    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered ${said}`, {
+      host: request.url.host,
+      status,
+    })
   }
 
   #manifestRequest(repository: Repository, reference: string): GuardedRequest {

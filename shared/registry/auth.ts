@@ -1,6 +1,6 @@
 import { toBase64, utf8 } from '../bytes.ts'
 import { Cache } from '../cache.ts'
-import { AdmissionError, toAdmissionError } from '../errors.ts'
+import { AdmissionError, type CallFailure, toAdmissionError } from '../errors.ts'
 import type { AddressPolicy } from '../http/address.ts'
 import type { CallContext } from '../http/context.ts'
 import type { GuardedFetch } from '../http/fetch.ts'
@@ -169,11 +169,9 @@ class ReviewAuth implements SessionAuth {
     if (basic && credential?.kind === 'basic') {
       return { header: basicHeader(credential), expiresAt: lasting }
     }
-    const why =
-      credential === undefined
-        ? 'there is no credential for it'
-        : 'it requires an unsupported authentication scheme'
-    throw unauthorized(where, why)
+    throw credential === undefined
+      ? unauthorized(where, 'there is no credential for it', 'no-credential')
+      : unauthorized(where, 'it requires an unsupported authentication scheme')
   }
 
   async #askTokenService(
@@ -188,7 +186,7 @@ class ReviewAuth implements SessionAuth {
     const realm = new URL(text)
     if (credential !== undefined && !mayLogInAt(realm, where.host, addresses, tokenHosts)) {
       const elsewhere = `its token service is at ${realm.host}, which is not trusted with its credential; to trust it, set tokenHost in registries.credentials`
-      throw unauthorized(where, elsewhere)
+      throw unauthorized(where, elsewhere, 'untrusted-token-service')
     }
     const name = `repository:${where.repository}`
     const others = scopes.filter((scope) => scope.replace(/:(?:pull|push|,)+$/, '') !== name)
@@ -249,8 +247,15 @@ function basicHeader(credential: { username: string; password: string }): string
   return `Basic ${toBase64(utf8(`${credential.username}:${credential.password}`))}`
 }
 
-function unauthorized(where: Repository, why: string): AdmissionError {
-  return new AdmissionError('REGISTRY_UNAUTHORIZED', `${where.host}/${where.repository}: ${why}`)
+function unauthorized(
+  { host, repository }: Repository,
+  why: string,
+  reason?: CallFailure,
+): AdmissionError {
+  return new AdmissionError('REGISTRY_UNAUTHORIZED', `${host}/${repository}: ${why}`, {
+    host,
+    reason,
+  })
 }
 
 /**

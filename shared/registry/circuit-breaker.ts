@@ -103,12 +103,13 @@ class RequestCircuitBreaker implements CircuitBreaker {
     }
   }
 
-  #assertNotCutOff({ target, what }: BreakerCall<unknown>): void {
+  #assertNotCutOff({ target, name: { what, code, host } }: BreakerCall<unknown>): void {
     for (const name of [target.service, nameOf(target)]) {
       const waitedMs = this.#recall(this.#state.silent, name)
       if (waitedMs !== undefined) this.targets.set(name, waitedMs)
       if (this.targets.has(name)) {
-        throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: skipped after a recent timeout`)
+        const message = `${what}: skipped after a recent timeout`
+        throw new AdmissionError(code, message, { host, reason: 'skipped' })
       }
     }
   }

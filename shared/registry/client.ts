@@ -6,6 +6,7 @@ import type { CredentialsPort, FetchPort } from '../ports.ts'
 import { createAuth } from './auth.ts'
 import { createCircuitBreakers } from './circuit-breaker.ts'
 import { SharedDownloads } from './downloads.ts'
+import { REGISTRY_CODES } from './errors.ts'
 import { createCaFinder, type RegistryCa } from './private-cas.ts'
 import { createSession, RecentDescriptors } from './session.ts'
 import { shareQuestions } from './sharing.ts'
@@ -40,8 +41,9 @@ export interface RegistryClientOptions extends AddressOptions {
 /** A client for one instance. Throws `CONFIG_INVALID` when a host is not `host` or `host:port`. */
 export function createRegistryClient(options: RegistryClientOptions): RegistryClient {
   const { now, credentials, credentialsFor = unnamed } = options
-  const addresses = createAddressPolicy(options)
+  const addresses = createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', options)
   const fetch = createGuardedFetch({
+    codes: REGISTRY_CODES,
     fetch: options.fetch,
     now,
     random: options.random ?? Math.random,

@@ -5,7 +5,7 @@ import type { GuardedFetch, GuardedRequest, GuardedResponse } from '../http/fetc
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
 import { isRefusal, type SessionAuth } from './auth.ts'
 import { listScopes, parseChallenges } from './challenge.ts'
-import { describeErrorCode } from './error-code.ts'
+import { describeErrorCode } from './errors.ts'
 import { isWebPage } from './intact.ts'
 import { formatRepository, type Repository } from './types.ts'
 
@@ -60,7 +60,10 @@ export class Connection {
     const response = await this.send(repository, request)
     if (!isRefused(response)) return response
     const message = `${formatRepository(repository)}: answered ${response.status}${describeErrorCode(response)}`
-    throw new AdmissionError('REGISTRY_UNAUTHORIZED', message)
+    throw new AdmissionError('REGISTRY_UNAUTHORIZED', message, {
+      host: request.url.host,
+      status: response.status,
+    })
   }
 
   /** Sends a request, and logs in if it is refused. */

@@ -7,7 +7,7 @@ import {
   MAX_TOKEN_BYTES,
   REGISTRY_TOKEN_TTL_MS,
 } from '../limits/registry.ts'
-import { describeErrorCode } from './error-code.ts'
+import { describeErrorCode } from './errors.ts'
 import { brokenResponse, tryParseObject } from './intact.ts'
 import { getMember } from './json-object.ts'
 
@@ -48,7 +48,10 @@ export async function fetchToken(
   const { status } = response
   if (status !== 200) {
     const said = `${status}${describeErrorCode(response)}`
-    throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what}: answered ${said}`)
+    throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what}: answered ${said}`, {
+      host: request.realm.host,
+      status,
+    })
   }
   const body = tryParseObject(response)
   if (body === undefined) throw brokenResponse(response, what, 'token')

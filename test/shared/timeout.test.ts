@@ -21,6 +21,14 @@ describe('timeouts', () => {
     await expect(call).rejects.toMatchObject({ code: 'DEADLINE_EXCEEDED' })
   })
 
+  test.each([
+    { name: 'x', code: 'DEADLINE_EXCEEDED' },
+    { name: { what: 'x', code: 'KMS_UNAVAILABLE' }, code: 'KMS_UNAVAILABLE' },
+  ] as const)('a timeout of the call $name has the code $code', async ({ name, code }) => {
+    const call = withTimeout(new AbortController().signal, 0, name, never)
+    await expect(call).rejects.toMatchObject({ code, reason: 'timeout' })
+  })
+
   test('work that ignores its signal ends with the error that the caller names', async () => {
     const error = new Error('too slow')
     const call = withTimeout(new AbortController().signal, 0, 'x', never, () => error)

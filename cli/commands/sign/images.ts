@@ -63,7 +63,7 @@ export class Images {
     const { tokenHost = [] } = options
     const hosts = [...repositories.map(({ host }) => host), ...tokenHost]
     const reach = { allowedHosts: hosts, plainHttpHosts: plainHosts(options.plainHttp, hosts) }
-    this.#addresses = createAddressPolicy(reach)
+    this.#addresses = createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', reach)
     const client = createRegistryClient({
       fetch,
       now: Date.now,

@@ -106,7 +106,10 @@ function whyUnreachable(
   isPlain: boolean,
 ): string | undefined {
   const { plainHttp: plainHttpHosts, allow: allowedHosts = [] } = registries
-  const addresses = createAddressPolicy({ plainHttpHosts, allowedHosts })
+  const addresses = createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', {
+    plainHttpHosts,
+    allowedHosts,
+  })
   const lacks = `it is not in registries.${isPlain ? 'plainHttp' : 'allow'}`
   try {
     return addresses.baseUrl(host).protocol === 'https:' && isPlain ? lacks : undefined

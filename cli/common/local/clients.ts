@@ -203,7 +203,7 @@ async function listRecordedHosts(folder: string): Promise<string[]> {
 
 function isHost(name: string): boolean {
   try {
-    createAddressPolicy({ allowedHosts: [name] })
+    createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', { allowedHosts: [name] })
     return true
   } catch {
     return false
@@ -219,7 +219,7 @@ function restrictToLayouts(
   { folder, hosts }: { folder: string; hosts: readonly string[] },
   named: AddressOptions,
 ): FetchPort {
-  const addresses = createAddressPolicy(named)
+  const addresses = createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', named)
   const recorded = new Set(hosts.map((host) => new URL(`https://${host}`).host))
   return async (address, init) => {
     const url = new URL(address)

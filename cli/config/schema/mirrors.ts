@@ -97,7 +97,10 @@ function whyUnusable(
   if (first === 'v2')
     return "must not have /v2, which is added to each call: write it as in an image's name"
   try {
-    createAddressPolicy({ allowedHosts: allow, plainHttpHosts: plainHttp }).baseUrl(host)
+    createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', {
+      allowedHosts: allow,
+      plainHttpHosts: plainHttp,
+    }).baseUrl(host)
   } catch {
     return `is not a public host: add ${host} to registries.allow, or to registries.plainHttp if it has no TLS`
   }

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { UpdaterOptions } from 'tuf-js'
 import { concat } from '#shared/bytes.ts'
-import { describeNetworkCode } from '#shared/http/errors.ts'
+import { readNetworkError } from '#shared/http/errors.ts'
 import { MAX_TRUSTED_ROOT_BYTES } from '#shared/limits/signature.ts'
 
 /**
@@ -92,5 +92,5 @@ async function readUpTo(response: Response, maxLength: number, name: string): Pr
 function getReason(thrown: unknown): string {
   const { name } = thrown as { name?: string }
   if (name === 'TimeoutError') return `no response within ${TUF_DOWNLOAD_MS} ms`
-  return describeNetworkCode(thrown).slice(2, -1) || (name ?? 'failed')
+  return readNetworkError(thrown).text ?? name ?? 'failed'
 }

@@ -1,4 +1,4 @@
-import { AdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { describeNetworkCode } from '#shared/http/errors.ts'
 
 /** Why a call of the SDK failed. */
@@ -50,11 +50,14 @@ export function describeAwsError(thrown: unknown): AwsFailure {
 /**
  * Lets a client find its credentials before a call, so that an error of STS is not reported as the
  * service's. Throws `CONFIG_INVALID` if there are none or the role is refused, and
- * `REGISTRY_UNREACHABLE` if their source is down.
+ * `unreachable` if their source is down.
  */
-export async function loadCredentials(client: {
-  config: { credentials(): Promise<unknown> }
-}): Promise<void> {
+export async function loadCredentials(
+  client: {
+    config: { credentials(): Promise<unknown> }
+  },
+  unreachable: ErrorCode = 'HTTP_UNAVAILABLE',
+): Promise<void> {
   try {
     await client.config.credentials()
   } catch (cause) {
@@ -68,7 +71,7 @@ export async function loadCredentials(client: {
       throw new AdmissionError('CONFIG_INVALID', message, { cause })
     }
     const { kind, reason } = describeAwsError(cause)
-    const code = kind === 'refused' || kind === 'config' ? 'CONFIG_INVALID' : 'REGISTRY_UNREACHABLE'
+    const code = kind === 'refused' || kind === 'config' ? 'CONFIG_INVALID' : unreachable
     throw new AdmissionError(code, `could not get the AWS role's credentials: ${reason}`, { cause })
   }
 }

@@ -37,8 +37,9 @@ export function createAwsSigner(platform: AwsPlatform, now: () => number): AwsSi
     const cached = known.get(id, now())
     if (cached !== undefined) return cached
     const what = `AWS Signer GetRevocationStatus in ${query.region}`
+    const name = { what, code: 'REVOCATION_UNKNOWN' } as const
     // A signal of its own: Node warns past ten listeners on one, and a Pod may have more images.
-    const revoked = await withTimeout(AbortSignal.any([signal]), CALL_TIMEOUT_MS, what, (attempt) =>
+    const revoked = await withTimeout(AbortSignal.any([signal]), CALL_TIMEOUT_MS, name, (attempt) =>
       getRevoked(platform, query, attempt).catch((cause: unknown) => {
         const hint = getStatus(cause) === 403 ? ': allow signer:GetRevocationStatus' : ''
         const message = `${what}: ${describeAwsError(cause).reason}${hint}`

@@ -1,5 +1,5 @@
 import type { Bytes } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { readResponseBody, readStart } from '#shared/http/body.ts'
 import { MAX_AWS_CREDENTIALS_BYTES } from '#shared/limits/aws.ts'
 import { MAX_ERROR_BYTES } from '#shared/limits/registry.ts'
@@ -29,6 +29,8 @@ interface SignedRequest {
 export interface ResponseRules {
   /** The largest body of a successful response. */
   maxResponseBytes: number
+  /** The code of the error for a larger one. Defaults to `HTTP_UNAVAILABLE`. */
+  tooLarge?: ErrorCode
   /** True for S3, whose client takes a body only as a stream. */
   streams?: true
 }
@@ -56,7 +58,7 @@ export function createRequestHandler(fetch: FetchPort, rules: ResponseRules) {
       return withTimeout(
         new AbortController().signal,
         AWS_CREDENTIALS_TIMEOUT_MS,
-        request.hostname,
+        { what: request.hostname, code: 'HTTP_UNAVAILABLE' },
         (signal) => send(fetch, request, { maxResponseBytes: MAX_AWS_CREDENTIALS_BYTES }, signal),
       )
     },
@@ -66,7 +68,7 @@ export function createRequestHandler(fetch: FetchPort, rules: ResponseRules) {
 async function send(
   fetch: FetchPort,
   request: SignedRequest,
-  { maxResponseBytes, streams }: ResponseRules,
+  { maxResponseBytes, tooLarge = 'HTTP_UNAVAILABLE', streams }: ResponseRules,
   signal: AbortSignal,
 ) {
   // The fetch sets these two itself, to the values that were signed.
@@ -84,7 +86,10 @@ async function send(
     const reader = { signal, onBytes() {} }
     const bytes =
       response.status < 300
-        ? await readResponseBody(response, maxResponseBytes, reader, hostname)
+        ? await readResponseBody(response, maxResponseBytes, reader, {
+            what: hostname,
+            code: tooLarge,
+          })
         : await readStart(response, MAX_ERROR_BYTES, reader)
     const received = RESPONSE_HEADERS.map((name) => [name, response.headers.get(name)])
     return {

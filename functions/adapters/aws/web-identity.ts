@@ -1,9 +1,11 @@
 import { SignatureV4 } from '@smithy/signature-v4'
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
+import { withoutLimits } from '#shared/http/context.ts'
 import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import { KMS } from '../kms/aws.ts'
+import type { LoginCodes } from '../login/codes.ts'
 import { getFetch } from '../ports.ts'
 import { getAwsPartition } from '../registry-credentials/hosts.ts'
 import { type AwsPlatform, endpointConfig, getAwsClient, getRegion } from './client.ts'
@@ -26,6 +28,7 @@ export async function getWebIdentityToken(
   audience: string,
   platform: AwsPlatform,
   signal: AbortSignal,
+  codes: LoginCodes,
 ): Promise<string> {
   const region = getRegion(platform.env ?? {})
   if (region === undefined) {
@@ -39,13 +42,14 @@ export async function getWebIdentityToken(
     // Entra ID takes no other algorithm.
     SigningAlgorithm: 'RS256',
   }).toString()
-  const headers = await signForm(url, body, region, platform)
+  const headers = await signForm(url, body, region, platform, codes)
   const fetch = createGuardedFetch({
     fetch: getFetch(platform),
     now: Date.now,
     random: Math.random,
+    codes,
     // The operator has chosen this host, so it may be private.
-    addresses: createAddressPolicy({
+    addresses: createAddressPolicy(codes.forbiddenAddress, {
       allowedHosts: [url.host],
       plainHttpHosts: url.protocol === 'http:' ? [url.host] : [],
     }),
@@ -53,9 +57,9 @@ export async function getWebIdentityToken(
   })
   const response = await fetch(
     { url, post: { headers, body }, maxBytes: MAX_TOKEN_BYTES },
-    { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
+    withoutLimits(signal),
   )
-  return readAnswer(response.status, new TextDecoder().decode(response.body), region)
+  return readAnswer(response.status, new TextDecoder().decode(response.body), region, codes)
 }
 
 /** The call does not exist at the global endpoint of STS. */
@@ -76,10 +80,16 @@ function getStsUrl(region: string, { env }: AwsPlatform): URL {
   )
 }
 
-async function signForm(url: URL, body: string, region: string, platform: AwsPlatform) {
+async function signForm(
+  url: URL,
+  body: string,
+  region: string,
+  platform: AwsPlatform,
+  codes: LoginCodes,
+) {
   // This client only lends its credentials and its SHA-256, which differ by runtime.
   const client = getAwsClient(platform, KMS, { region })
-  await loadCredentials(client)
+  await loadCredentials(client, codes.unreachable)
   const { credentials, sha256 } = client.config
   const { protocol, hostname, host, pathname: path } = url
   const own = { host, 'content-type': 'application/x-www-form-urlencoded' }
@@ -90,16 +100,18 @@ async function signForm(url: URL, body: string, region: string, platform: AwsPla
   return headers
 }
 
-function readAnswer(status: number, xml: string, region: string): string {
+function readAnswer(status: number, xml: string, region: string, codes: LoginCodes): string {
   const token = /<WebIdentityToken>([\w.-]+)<\/WebIdentityToken>/.exec(xml)?.[1]
   if (status === 200 && token !== undefined) return token
   const said = `STS GetWebIdentityToken in ${region}: answered ${status}`
-  if (status === 200) throw new AdmissionError('REGISTRY_UNREACHABLE', `${said} without a token`)
+  if (status === 200)
+    throw new AdmissionError(codes.unreachable, `${said} without a token`, { status })
   // The error's text is left out, since it may echo the signed request.
   const code = /<Code>([A-Za-z]{1,80})<\/Code>/.exec(xml)?.[1] ?? ''
   const isThrottled = code === 'Throttling' || THROTTLING.includes(code)
   throw new AdmissionError(
-    isThrottled ? 'REGISTRY_THROTTLED' : 'REGISTRY_UNAUTHORIZED',
+    isThrottled ? codes.throttled : codes.refused,
     `${said}${code && ` ${code}`}${ADVICE.get(code) ?? ''}`,
+    { status },
   )
 }

@@ -4,11 +4,14 @@ import { MAX_TOKEN_BYTES } from '#shared/limits/registry.ts'
 import type { AwsPlatform } from '../aws/client.ts'
 import type { ExpiringCredential } from '../login/cache.ts'
 import { type CloudCall, getLifetime, readToken } from '../login/call.ts'
+import type { LoginCodes } from '../login/codes.ts'
 import type { Read } from '../registry-credentials/keychain.ts'
 import { getAzureCloud } from './clouds.ts'
 
 export interface EntraOptions {
   call: CloudCall
+  /** The codes that `call` throws too. */
+  codes: LoginCodes
   /** Epoch milliseconds. */
   now: () => number
   platform: AwsPlatform
@@ -67,13 +70,13 @@ export async function getEntraToken(
     scope: `${resource}/.default`,
   })
   const answer = await options.call(url, form, options.signal)
-  const token = readToken(answer, 'access_token', url)
+  const token = readToken(answer, 'access_token', url, options.codes)
   return { credential: { kind: 'token', token }, expiresAt: requestedAt + getLifetime(answer) }
 }
 
 async function getProofFields(
   client: EntraClient,
-  { platform, signal }: EntraOptions,
+  { platform, signal, codes }: EntraOptions,
 ): Promise<Record<string, string>> {
   const { proof } = client
   if (proof.kind === 'secret') return { client_secret: proof.secret }
@@ -81,7 +84,7 @@ async function getProofFields(
   if (proof.kind === 'file') return { ...type, client_assertion: await readTokenFile(proof) }
   const { getWebIdentityToken } = await import('../aws/web-identity.ts')
   const { audience } = getAzureCloud(client)
-  return { ...type, client_assertion: await getWebIdentityToken(audience, platform, signal) }
+  return { ...type, client_assertion: await getWebIdentityToken(audience, platform, signal, codes) }
 }
 
 /** The kubelet replaces the file before its token expires, so each login reads it anew. */

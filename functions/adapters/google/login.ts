@@ -1,6 +1,7 @@
 import type { GoogleLogin } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialCache } from '../login/cache.ts'
+import { KMS_LOGIN_CODES, REGISTRY_LOGIN_CODES } from '../login/codes.ts'
 import { type GoogleCredentials, parseCredentials } from './credentials.ts'
 import { findDefaultCredentials, getVariable } from './environment.ts'
 import { METADATA_HOST } from './metadata.ts'
@@ -11,8 +12,9 @@ const USES = {
   registry: {
     scopes: ['cloud-platform.read-only', 'devstorage.read_only'],
     section: 'the provider google in registries.credentials',
+    codes: REGISTRY_LOGIN_CODES,
   },
-  kms: { scopes: ['cloudkms'], section: 'kms.google' },
+  kms: { scopes: ['cloudkms'], section: 'kms.google', codes: KMS_LOGIN_CODES },
 }
 
 export interface LoginRequest {
@@ -34,10 +36,16 @@ export async function logInToGoogle(
 ): Promise<{ token: string; quotaProject: string | undefined }> {
   const { use, platform, cache, signal } = request
   const credentials = await findCredentials(login, request)
+  const { codes } = USES[use]
   const scopes = USES[use].scopes.map((name) => `https://www.googleapis.com/auth/${name}`)
   // The key includes the secret, so that a rotated one gets new tokens and no old refusal.
   const found = await cache.get(JSON.stringify([use, credentials]), signal, async () => {
-    const { token, expiresAt } = await getAccessToken(credentials, { scopes, platform, signal })
+    const { token, expiresAt } = await getAccessToken(credentials, {
+      scopes,
+      platform,
+      signal,
+      codes,
+    })
     return { credential: { kind: 'token', token }, expiresAt }
   })
   return {

@@ -1,10 +1,11 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
+import { withoutLimits } from '#shared/http/context.ts'
 import { createGuardedFetch } from '#shared/http/fetch.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
-import type { FetchPort } from '#shared/ports.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
+import type { LoginNetwork } from '../login/call.ts'
 
 export const METADATA_HOST = 'metadata.google.internal'
 
@@ -15,10 +16,11 @@ export const METADATA_HOST = 'metadata.google.internal'
 export async function askMetadataServer(
   host: string,
   scopes: readonly string[],
-  options: { fetch: FetchPort; now: () => number },
+  options: LoginNetwork,
   signal: AbortSignal,
 ): Promise<JsonObject> {
-  const addresses = createAddressPolicy({ plainHttpHosts: [host] })
+  const { codes } = options
+  const addresses = createAddressPolicy(codes.forbiddenAddress, { plainHttpHosts: [host] })
   const url = new URL(
     'computeMetadata/v1/instance/service-accounts/default/token',
     addresses.baseUrl(host),
@@ -33,26 +35,35 @@ export async function askMetadataServer(
       maxBytes: MAX_TOKEN_BYTES,
       staysOnOrigin: true,
     },
-    { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
+    withoutLimits(signal),
   ).catch(addAdvice)
   const what = `Google's metadata server at ${host}`
   if (status >= 400) {
     const advice = 'check that the workload has a service account, or workload identity on GKE'
-    throw new AdmissionError('REGISTRY_UNAUTHORIZED', `${what}: answered ${status}; ${advice}`)
+    throw new AdmissionError(codes.refused, `${what}: answered ${status}; ${advice}`, {
+      host,
+      status,
+    })
   }
   if (status !== 200 || headers.get('metadata-flavor') !== 'Google')
-    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: another server answered ${status}`)
+    throw new AdmissionError(codes.unreachable, `${what}: another server answered ${status}`, {
+      host,
+      status,
+    })
   try {
     return parseJsonObject(body, what)
   } catch {
     // Drop the cause, which quotes the body.
-    throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: answered 200 without JSON`)
+    throw new AdmissionError(codes.unreachable, `${what}: answered 200 without JSON`, {
+      host,
+      status,
+    })
   }
 }
 
 /** The name resolves only inside Google Cloud, so this is usually a command on someone's desk. */
 function addAdvice(thrown: unknown): never {
-  if (!(thrown instanceof AdmissionError) || !thrown.message.includes('ENOTFOUND')) throw thrown
+  if (!(thrown instanceof AdmissionError) || thrown.networkCode !== 'ENOTFOUND') throw thrown
   const advice = 'outside Google Cloud, run "gcloud auth application-default login"'
   throw new AdmissionError(thrown.code, `${thrown.message}; ${advice}`, { cause: thrown })
 }

@@ -1,5 +1,6 @@
 import { getOwn, type JsonObject } from '#shared/json.ts'
 import { createCloudCall, getLifetime, readToken } from '../login/call.ts'
+import type { LoginCodes } from '../login/codes.ts'
 import { getFetch, type Platform } from '../ports.ts'
 import { signAssertion } from './assertion.ts'
 import {
@@ -24,6 +25,7 @@ interface TokenRequest {
   scopes: readonly string[]
   platform: GooglePlatform
   signal: AbortSignal
+  codes: LoginCodes
 }
 
 const OAUTH_URL = 'https://oauth2.googleapis.com/token'
@@ -36,13 +38,13 @@ export async function getAccessToken(
   credentials: GoogleCredentials,
   request: TokenRequest,
 ): Promise<AccessToken> {
-  const { scopes, platform, signal } = request
+  const { scopes, platform, signal, codes } = request
   const { now = Date.now } = platform
-  const network = { fetch: getFetch(platform), now }
+  const network = { fetch: getFetch(platform), now, codes }
   const requestedAt = now()
   const scope = scopes.join(' ')
   const read = (answer: JsonObject, what: string) => ({
-    token: readToken(answer, 'access_token', what),
+    token: readToken(answer, 'access_token', what, codes),
     expiresAt: requestedAt + getLifetime(answer),
   })
   const grant = async (url: string, form: Record<string, string>) =>
@@ -74,7 +76,7 @@ export async function getAccessToken(
         audience: credentials.audience,
         scope,
         requested_token_type: 'urn:ietf:params:oauth:token-type:access_token',
-        subject_token: await getSubjectToken(credentials, platform, requestedAt),
+        subject_token: await getSubjectToken(credentials, request, requestedAt),
         subject_token_type: credentials.subjectTokenType,
       })
     case 'impersonation':
@@ -85,11 +87,11 @@ export async function getAccessToken(
 /** A file is read anew each time, because the kubelet replaces a projected token. */
 async function getSubjectToken(
   { subject, audience }: ExternalAccount,
-  platform: GooglePlatform,
+  { platform, codes }: TokenRequest,
   now: number,
 ): Promise<string> {
   if (subject === 'aws')
-    return (await import('./aws-identity.ts')).signAwsIdentity(audience, platform, now)
+    return (await import('./aws-identity.ts')).signAwsIdentity(audience, platform, now, codes)
   const what = `the token file ${subject.file}`
   const text = await readFile(subject.file, what)
   const token = subject.field === undefined ? text.trim() : parseFields(text)[subject.field]
@@ -101,16 +103,16 @@ async function impersonate(
   { url, caller, delegates }: Impersonation,
   request: TokenRequest,
 ): Promise<AccessToken> {
-  const { scopes, platform, signal } = request
+  const { scopes, platform, signal, codes } = request
   const { now = Date.now } = platform
   const { token } = await getAccessToken(caller, { ...request, scopes: IMPERSONATION_SCOPES })
   const post = {
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
     body: JSON.stringify({ scope: scopes, delegates }),
   }
-  const answer = await createCloudCall({ fetch: getFetch(platform), now })(url, post, signal)
+  const answer = await createCloudCall({ fetch: getFetch(platform), now, codes })(url, post, signal)
   const expireTime = getOwn(answer, 'expireTime')
   // A token without a valid expiry is used once.
   const expiresAt = (typeof expireTime === 'string' && Date.parse(expireTime)) || now()
-  return { token: readToken(answer, 'accessToken', url), expiresAt }
+  return { token: readToken(answer, 'accessToken', url, codes), expiresAt }
 }

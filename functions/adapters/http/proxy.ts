@@ -1,7 +1,7 @@
 import type { Agent, ClientRequest, RequestOptions } from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { describeNetworkCode } from '#shared/http/errors.ts'
+import { readNetworkError } from '#shared/http/errors.ts'
 import type { EnvVars } from '../variables.ts'
 import {
   createProxyFinder,
@@ -102,7 +102,7 @@ export async function openConnection(
     signal?.throwIfAborted()
     if (thrown instanceof ProxyError) throw thrown
     // The cause is left out, because the SOCKS client's errors hold its options.
-    const code = describeNetworkCode(thrown).slice(2, -1) || 'no tunnel was opened'
+    const code = readNetworkError(thrown).text ?? 'no tunnel was opened'
     throw new ProxyError(`${nameOf(proxy)} failed: ${code}; check ${proxy.setting}`)
   }
 }

@@ -65,3 +65,9 @@ export interface KmsFailure {
 export function unavailable(reason: string, retry: boolean): KmsFailure {
   return { code: 'KMS_UNAVAILABLE', reason, retry }
 }
+
+/** Starts the message of a failed login with `doing`. A wrong setting and a deadline stay as they are. */
+export function toLoginError(thrown: unknown, doing: string): unknown {
+  if (!(thrown instanceof AdmissionError) || !thrown.code.startsWith('KMS_')) return thrown
+  return new AdmissionError(thrown.code, `${doing}: ${thrown.message}`, { cause: thrown })
+}

@@ -103,7 +103,10 @@ function checkedToken(token: string): string {
 async function readData(response: FetchResponse, signal: AbortSignal): Promise<Data> {
   const reader = { signal, onBytes: () => {} }
   try {
-    const bytes = await readResponseBody(response, MAX_VAULT_RESPONSE_BYTES, reader, 'answer')
+    const bytes = await readResponseBody(response, MAX_VAULT_RESPONSE_BYTES, reader, {
+      what: 'answer',
+      code: 'KMS_UNAVAILABLE',
+    })
     const bounds = { maxDepth: MAX_VAULT_DEPTH, maxValues: MAX_DOCUMENT_VALUES }
     const answer = decodeJson(bytes, bounds)
     const data = isJsonObject(answer) ? getOwn(answer, 'data') : undefined

@@ -2,6 +2,7 @@ import { Cache } from '#shared/cache.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '#shared/limits/registry.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
+import { isRefusedLogin } from './codes.ts'
 
 /**
  * Cloud credentials are renewed this long before they expire, milliseconds, because registry tokens
@@ -63,7 +64,7 @@ export class CredentialCache {
       this.#settled.set(key, credential, Math.min(expiresAt - RENEW_BEFORE_EXPIRY_MS, longest))
       return credential
     } catch (thrown) {
-      if (thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED') {
+      if (isRefusedLogin(thrown)) {
         this.#settled.set(key, thrown, this.#now() + REFUSAL_TTL_MS)
       }
       throw thrown

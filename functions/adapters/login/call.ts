@@ -1,5 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
+import { withoutLimits } from '#shared/http/context.ts'
 import { createGuardedFetch, type GuardedRequest } from '#shared/http/fetch.ts'
 import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
 import {
@@ -9,6 +10,15 @@ import {
 } from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
+import type { LoginCodes } from './codes.ts'
+
+/** What a login needs to reach its provider. */
+export interface LoginNetwork {
+  fetch: FetchPort
+  /** Epoch milliseconds. */
+  now: () => number
+  codes: LoginCodes
+}
 
 /** POSTs to a cloud provider's endpoint and returns the JSON object of a 200 response. */
 export type CloudCall = (
@@ -22,14 +32,14 @@ const TRANSIENT: ReadonlySet<string> = new Set(['temporarily_unavailable', 'serv
 
 /**
  * A CloudCall with the guards of registry calls: public hosts over HTTPS only, no redirect, bounded
- * in time and size, tried again once. Throws `REGISTRY_UNAUTHORIZED` when the provider refuses,
- * `REGISTRY_THROTTLED` or `REGISTRY_UNREACHABLE` when it gives no usable response.
+ * in time and size, tried again once. Throws one of its `codes`, or `DEADLINE_EXCEEDED`.
  */
-export function createCloudCall(options: { fetch: FetchPort; now: () => number }): CloudCall {
+export function createCloudCall(options: LoginNetwork): CloudCall {
+  const { codes } = options
   const fetch = createGuardedFetch({
     ...options,
     random: Math.random,
-    addresses: createAddressPolicy(),
+    addresses: createAddressPolicy(codes.forbiddenAddress),
     callTimeoutMs: REGISTRY_CALL_TIMEOUT_MS,
   })
   return async (text, post, signal) => {
@@ -38,26 +48,32 @@ export function createCloudCall(options: { fetch: FetchPort; now: () => number }
     const { status, body } = await fetch(
       { url, post, maxBytes: MAX_TOKEN_BYTES },
       // No limit here: the caller already holds one of the request's connection slots.
-      { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
+      withoutLimits(signal),
     )
     const answer = read(body, what)
     if (status === 200 && answer !== undefined) return answer
     const reason = answer === undefined ? '' : getError(answer)
     const said = `${what}: answered ${status}${reason === '' ? '' : ` ${reason}`}${getEntraCode(answer)}`
-    if (TRANSIENT.has(reason)) throw new AdmissionError('REGISTRY_THROTTLED', said)
-    if (status === 200) throw new AdmissionError('REGISTRY_UNREACHABLE', `${said} without JSON`)
-    throw new AdmissionError('REGISTRY_UNAUTHORIZED', said)
+    const call = { host: url.host, status }
+    if (TRANSIENT.has(reason)) throw new AdmissionError(codes.throttled, said, call)
+    if (status === 200) throw new AdmissionError(codes.unreachable, `${said} without JSON`, call)
+    throw new AdmissionError(codes.refused, said, call)
   }
 }
 
 /**
- * Reads a token that must be a valid header value. Otherwise throws `REGISTRY_UNREACHABLE`, since
+ * Reads a token that must be a valid header value. Otherwise throws `codes.unreachable`, since
  * the response cannot have come from the provider.
  */
-export function readToken(answer: JsonObject, name: string, what: string): string {
+export function readToken(
+  answer: JsonObject,
+  name: string,
+  what: string,
+  codes: LoginCodes,
+): string {
   const value = getOwn(answer, name)
   if (typeof value === 'string' && /^[\x21-\x7e]+$/.test(value)) return value
-  throw new AdmissionError('REGISTRY_UNREACHABLE', `${what}: the response has no ${name}`)
+  throw new AdmissionError(codes.unreachable, `${what}: the response has no ${name}`)
 }
 
 /** `expires_in` of an OAuth 2 response, milliseconds. */

@@ -7,6 +7,7 @@ import type { EcrApi } from './hosts.ts'
 const ECR_PUBLIC: AwsService<ECRPUBLICClient> = {
   id: 'ECR_PUBLIC',
   maxResponseBytes: MAX_TOKEN_BYTES,
+  tooLarge: 'REGISTRY_TOO_LARGE',
   create: (config) => new ECRPUBLICClient({ ...config, maxAttempts: MAX_TRIES }),
 }
 

@@ -17,6 +17,7 @@ interface EcrToken {
 const ECR: AwsService<ECRClient> = {
   id: 'ECR',
   maxResponseBytes: MAX_TOKEN_BYTES,
+  tooLarge: 'REGISTRY_TOO_LARGE',
   create: (config) => new ECRClient({ ...config, maxAttempts: MAX_TRIES }),
 }
 
@@ -40,10 +41,12 @@ export async function getAmazonCredentials(
   const isPublic = api.service === 'ecr-public'
   const getToken = isPublic ? (await import('./amazon-public.ts')).getPublicToken : getPrivateToken
   const what = `${isPublic ? 'ECR Public' : 'ECR'} GetAuthorizationToken in ${api.region}`
-  const token = await withTimeout(signal, REGISTRY_CALL_TIMEOUT_MS, what, (attempt) =>
+  const name = { what, code: CODES.unavailable }
+  const token = await withTimeout(signal, REGISTRY_CALL_TIMEOUT_MS, name, (attempt) =>
     getToken(api, platform, attempt).catch((cause: unknown) => {
       const { kind, reason } = describeAwsError(cause)
-      const code = cause instanceof AdmissionError ? cause.code : CODES[kind]
+      const isTooLarge = cause instanceof AdmissionError && cause.code === ECR.tooLarge
+      const code = isTooLarge ? cause.code : CODES[kind]
       throw new AdmissionError(code, `${what}: ${reason}`, { cause })
     }),
   )

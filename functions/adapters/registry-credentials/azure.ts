@@ -28,7 +28,7 @@ export async function getAzureCredentials(
   login: AzureLogin,
   options: AzureOptions,
 ): Promise<RegistryCredential> {
-  const { call, now, read, cached, signal } = options
+  const { call, codes, now, read, cached, signal } = options
   const client = await readEntraClient(login, read)
   const key = JSON.stringify(client)
   return cached(`${registry} ${key}`, async () => {
@@ -42,7 +42,7 @@ export async function getAzureCredentials(
       access_token: granted.kind === 'token' ? granted.token : '',
     })
     const expiresAt = now() + AZURE_REFRESH_TOKEN_TTL_MS
-    const token = readToken(await call(url, form, signal), 'refresh_token', url)
+    const token = readToken(await call(url, form, signal), 'refresh_token', url, codes)
     return { credential: { kind: 'identity', token }, expiresAt }
   })
 }

@@ -4,6 +4,7 @@ import type { CredentialsPort, RegistryCredential } from '#shared/ports.ts'
 import type { CredentialNames, CredentialProvider } from '#shared/registry/types.ts'
 import { CredentialCache, type ExpiringCredential } from '../login/cache.ts'
 import { createCloudCall } from '../login/call.ts'
+import { REGISTRY_LOGIN_CODES } from '../login/codes.ts'
 import { getFetch, type Platform } from '../ports.ts'
 import { readVariable } from '../variables.ts'
 import { findEcrApi, isHostOf } from './hosts.ts'
@@ -106,7 +107,8 @@ function toLookup(providers: readonly Provider[]): Lookup {
 function createProviders(sources: readonly ProviderSource[], platform: Platform): Provider[] {
   const { log, now = Date.now } = platform
   const cache = new CredentialCache(now)
-  const call = createCloudCall({ fetch: getFetch(platform), now })
+  const codes = REGISTRY_LOGIN_CODES
+  const call = createCloudCall({ fetch: getFetch(platform), now, codes })
   const warned = new Set<string>()
   // ECR Public shows the same content to everyone. Credentials only raise the rate limit.
   const anonymousAt = (host: string) => (thrown: unknown) => {
@@ -141,7 +143,15 @@ function createProviders(sources: readonly ProviderSource[], platform: Platform)
         }
         case 'azure': {
           const { getAzureCredentials } = await import('./azure.ts')
-          return getAzureCredentials(host, source, { call, now, platform, signal, read, cached })
+          return getAzureCredentials(host, source, {
+            call,
+            codes,
+            now,
+            platform,
+            signal,
+            read,
+            cached,
+          })
         }
       }
     },

@@ -52,7 +52,10 @@ async function readUrl(
     throw unexpectedStatus(response.status)
   }
   const reader = { signal, onBytes() {} }
-  const file = await readResponseBody(response, MAX_POLICY_BUNDLE_BYTES, reader, 'policy bundle')
+  const file = await readResponseBody(response, MAX_POLICY_BUNDLE_BYTES, reader, {
+    what: 'policy bundle',
+    code: 'POLICY_BUNDLE_REFUSED',
+  })
   return { status: 'found', file, etag: sanitizeEtag(response.headers.get('etag')) }
 }
 

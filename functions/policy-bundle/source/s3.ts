@@ -11,6 +11,7 @@ import { sanitizeEtag, unexpectedStatus } from './response.ts'
 const S3: AwsService<S3Client> = {
   id: 'S3',
   maxResponseBytes: MAX_POLICY_BUNDLE_BYTES,
+  tooLarge: 'POLICY_BUNDLE_REFUSED',
   streams: true,
   create: (config, { endpoint }) =>
     new S3Client({

@@ -99,11 +99,14 @@ function combine(
   const [mirror, cause] = [mirrors[failing], errors[failing]]
   if (origin.code === 'REGISTRY_NOT_FOUND' && mirror && cause) {
     const message = `mirror ${mirror.host}: ${cause.message}; at the origin: ${origin.message}`
-    return new AdmissionError(cause.code, message, { cause })
+    return new AdmissionError(cause.code, message, { cause, mirror: mirror.host, others: [origin] })
   }
   const others = mirrors.flatMap(({ host }, at) => {
     const message = errors[at]?.message
     return message === origin.message ? [] : `mirror ${host}: ${message}`
   })
-  return new AdmissionError(origin.code, [origin.message, ...others].join('; '), { cause: origin })
+  return new AdmissionError(origin.code, [origin.message, ...others].join('; '), {
+    cause: origin,
+    others: errors.slice(0, mirrors.length),
+  })
 }

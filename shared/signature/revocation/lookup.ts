@@ -3,6 +3,7 @@ import { Cache } from '../../cache.ts'
 import { AdmissionError } from '../../errors.ts'
 import { type AddressPolicy, createAddressPolicy } from '../../http/address.ts'
 import type { CallContext } from '../../http/context.ts'
+import { sameCode } from '../../http/errors.ts'
 import { createGuardedFetch, type GuardedFetch } from '../../http/fetch.ts'
 import { REJECTION_TTL_MS } from '../../limits/cache.ts'
 import { UNRESPONSIVE_AFTER_MS } from '../../limits/registry.ts'
@@ -52,8 +53,9 @@ export function createRevocation(
 ): (review: CallContext) => RevocationSource {
   const known = new Cache<CertificateStatus>()
   const addresses = addressesOf(options.allowedHosts ?? [])
+  const codes = sameCode('REVOCATION_UNKNOWN')
   const fetchWithin = (callTimeoutMs: number) =>
-    createGuardedFetch({ random: Math.random, ...options, addresses, callTimeoutMs })
+    createGuardedFetch({ random: Math.random, ...options, codes, addresses, callTimeoutMs })
   const asking = { ocsp: fetchWithin(OCSP_TIMEOUT_MS), crl: fetchWithin(CRL_TIMEOUT_MS) }
   const reviews = new WeakMap<CallContext, ReviewSource>()
   return (review) => {
@@ -196,7 +198,9 @@ class ReviewSource implements RevocationSource {
   }
 
   async #get(kind: 'ocsp' | 'crl', url: URL, maxBytes: number): Promise<Bytes> {
-    const { status, body } = await this.#fetch[kind]({ url, maxBytes }, this.#review).catch(
+    // Messages leave out the URL's path, which is the encoded OCSP request.
+    const request = { url, what: url.host, maxBytes }
+    const { status, body } = await this.#fetch[kind](request, this.#review).catch(
       (thrown: unknown) => {
         this.#isBudgetSpent ||=
           thrown instanceof AdmissionError && thrown.code === 'REGISTRY_BUDGET_SPENT'
@@ -238,7 +242,9 @@ function httpUrls(urls: readonly string[] = []): readonly URL[] {
  */
 function addressesOf(allowed: readonly string[]): AddressPolicy {
   const withPort = (host: string) => (/:\d+$/.test(host) ? [host] : [host, `${host}:80`])
-  const policy = createAddressPolicy({ allowedHosts: allowed.flatMap(withPort) })
+  const policy = createAddressPolicy('REVOCATION_UNKNOWN', {
+    allowedHosts: allowed.flatMap(withPort),
+  })
   return {
     ...policy,
     check(url) {

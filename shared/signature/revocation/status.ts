@@ -40,8 +40,7 @@ export function unknown(detail: string): CertificateStatus {
 /** Turns a failed lookup or a bad response into an unknown status. Rethrows programming errors. */
 export function asUnknown(thrown: unknown): CertificateStatus {
   if (!(thrown instanceof AdmissionError)) throw thrown
-  // Drop the URL's path, which is the encoded OCSP request.
-  return unknown(thrown.message.replace(/^GET ([^\s/]+)\/\S*?:(?= )/, '$1:'))
+  return unknown(thrown.message)
 }
 
 /** True for `certificateHold`, a revocation that can be lifted. */

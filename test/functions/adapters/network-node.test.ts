@@ -33,7 +33,12 @@ async function serve(listener: RequestListener, tls?: DevCertificates) {
 
 async function textOf(answer: FetchResponse | Promise<FetchResponse>): Promise<string> {
   const reader = { signal: new AbortController().signal, onBytes() {} }
-  return fromUtf8(await readResponseBody(await answer, MAX_BYTES, reader, 'body'))
+  return fromUtf8(
+    await readResponseBody(await answer, MAX_BYTES, reader, {
+      what: 'body',
+      code: 'REGISTRY_TOO_LARGE',
+    }),
+  )
 }
 
 const hello: RequestListener = (_, response) => response.setHeader('content-length', 5).end('hello')

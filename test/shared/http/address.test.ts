@@ -5,13 +5,15 @@ import { type AddressOptions, createAddressPolicy, isPublicHostName } from '#sha
 
 /** The base URL of a host, or the code it is refused with. */
 function baseOf(host: string, options: AddressOptions = {}): string {
-  return outcome(() => createAddressPolicy(options).baseUrl(host).href)
+  return outcome(
+    () => createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', options).baseUrl(host).href,
+  )
 }
 
 /** `ok`, or the code a URL is refused with. */
 function check(url: string, options: AddressOptions = {}): string {
   return outcome(() => {
-    createAddressPolicy(options).check(new URL(url))
+    createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', options).check(new URL(url))
     return 'ok'
   })
 }
@@ -176,7 +178,7 @@ describe('a host', () => {
         '10.0.0.0/8',
       ]
       try {
-        createAddressPolicy({ [option]: hosts })
+        createAddressPolicy('REGISTRY_FORBIDDEN_ADDRESS', { [option]: hosts })
         expect.unreachable()
       } catch (thrown) {
         expect(thrown).toMatchObject({

@@ -122,7 +122,12 @@ test('a silent repository is remembered by the longest wait, not by the last', a
     throw new Error('timed out')
   }
   const target = { service: 'host', repository: 'app', pingUrl: new URL('https://host/v2/') }
-  const call = { target, what: 'GET', run: fail, ping: fail }
+  const call = {
+    target,
+    name: { what: 'GET', code: 'REGISTRY_UNREACHABLE' } as const,
+    run: fail,
+    ping: fail,
+  }
   const first = open().guard(call)
   now = 2500
   const next = open().guard(call)

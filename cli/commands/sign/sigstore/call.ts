@@ -2,6 +2,8 @@ import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
+import { withoutLimits } from '#shared/http/context.ts'
+import { sameCode } from '#shared/http/errors.ts'
 import { createGuardedFetch } from '#shared/http/fetch.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { MAX_SERVICE_BYTES, SIGNING_CALL_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
@@ -35,16 +37,27 @@ export async function callService(call: ServiceCall): Promise<Bytes> {
     fetch: (address, init) => fetch(address, { ...init, ...post }),
     now: Date.now,
     random: Math.random,
+    codes: sameCode('HTTP_UNAVAILABLE'),
     addresses: createAddressPolicy(
+      'HTTP_UNAVAILABLE',
       url.protocol === 'http:' ? { plainHttpHosts: hosts } : { allowedHosts: hosts },
     ),
     tries: SIGNING_TRIES,
     callTimeoutMs: SIGNING_CALL_MS,
   })(
-    { url, headers, authorization, maxBytes: MAX_SERVICE_BYTES },
-    { signal, limit: (run) => run(), onRequest() {}, onBytes() {} },
-  ).catch((cause: Error) => {
-    throw serviceError(service, call.url, cause.message.replace(/^GET \S+: /, ''))
+    {
+      url,
+      what: nameService(service, call.url),
+      headers,
+      authorization,
+      maxBytes: MAX_SERVICE_BYTES,
+    },
+    withoutLimits(signal),
+  ).catch((error: AdmissionError) => {
+    // The address policy names the host that it refuses, but not the service.
+    throw error.reason === 'forbidden-address'
+      ? serviceError(service, call.url, error.message)
+      : error
   })
   if (response.status < 300) return response.body
   const existing = response.headers.get('location')?.split('/').pop()
@@ -55,13 +68,25 @@ export async function callService(call: ServiceCall): Promise<Bytes> {
   const message = messageIn(response.body)
   const token = authorization?.split(' ').pop()
   const said = token ? message.replaceAll(token, '…') : message
-  throw serviceError(service, call.url, `answered ${response.status}${said}`)
+  throw serviceError(service, call.url, `answered ${response.status}${said}`, response.status)
 }
 
 /** An error that names the service and its host. */
-export function serviceError(service: string, url: string, reason: string): AdmissionError {
+export function serviceError(
+  service: string,
+  url: string,
+  reason: string,
+  status?: number,
+): AdmissionError {
   const said = reason.slice(0, MESSAGE_CHARS)
-  return new AdmissionError('HTTP_UNAVAILABLE', `${service} at ${new URL(url).host}: ${said}`)
+  return new AdmissionError('HTTP_UNAVAILABLE', `${nameService(service, url)}: ${said}`, {
+    host: new URL(url).host,
+    status,
+  })
+}
+
+function nameService(service: string, url: string): string {
+  return `${service} at ${new URL(url).host}`
 }
 
 /** Throws AdmissionError if the service's answer is not JSON. */

@@ -4,8 +4,10 @@ import { AZURE_CLOUDS } from '../../azure/clouds.ts'
 import { getEntraToken, readEntraClient } from '../../azure/login.ts'
 import { CredentialCache } from '../../login/cache.ts'
 import { createCloudCall } from '../../login/call.ts'
+import { isRefusedLogin, KMS_LOGIN_CODES } from '../../login/codes.ts'
 import { getFetch, type Platform } from '../../ports.ts'
 import { readVariable } from '../../variables.ts'
+import { toLoginError } from '../call.ts'
 
 /** What a token is for. It follows from the host's name, and never from a challenge. */
 export interface AzureAudience {
@@ -41,7 +43,8 @@ export function createAzureTokens(
 ): AzureTokens {
   const { now = Date.now } = platform
   const cache = new CredentialCache(now)
-  const call = createCloudCall({ fetch: getFetch(platform), now })
+  const codes = KMS_LOGIN_CODES
+  const call = createCloudCall({ fetch: getFetch(platform), now, codes })
   return async ({ cloud, resource }, signal) => {
     if (login === undefined) {
       throw new AdmissionError('CONFIG_INVALID', 'no login to Azure: set kms.azure in the config')
@@ -54,24 +57,18 @@ export function createAzureTokens(
       const read = (name: string) => readVariable(platform, name, signal, wasRefused)
       const client = await readEntraClient(login, read)
       const granted = await cache.get(JSON.stringify([resource, client]), signal, () =>
-        getEntraToken(client, resource, { call, now, platform, signal }),
+        getEntraToken(client, resource, { call, codes, now, platform, signal }),
       )
       return granted.kind === 'token' ? granted.token : ''
     }
     return logIn(false)
       .catch((thrown: unknown) => {
         // A stored secret may have been rotated. If it has not, the cached refusal answers.
-        if (platform.secrets !== undefined && isRefusal(thrown)) return logIn(true)
+        if (platform.secrets !== undefined && isRefusedLogin(thrown)) return logIn(true)
         throw thrown
       })
       .catch((thrown: unknown) => {
-        if (!(thrown instanceof AdmissionError && thrown.code.startsWith('REGISTRY_'))) throw thrown
-        const code = isRefusal(thrown) ? 'KMS_REFUSED' : 'KMS_UNAVAILABLE'
-        throw new AdmissionError(code, `the login failed: ${thrown.message}`, { cause: thrown })
+        throw toLoginError(thrown, 'the login failed')
       })
   }
-}
-
-function isRefusal(thrown: unknown): boolean {
-  return thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED'
 }

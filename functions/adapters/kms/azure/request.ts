@@ -96,7 +96,10 @@ async function readAnswer(
     throw new FailedCall(describeStatus(response.status, text, action))
   }
   try {
-    const bytes = await readResponseBody(response, MAX_KMS_RESPONSE_BYTES, reader, 'answer')
+    const bytes = await readResponseBody(response, MAX_KMS_RESPONSE_BYTES, reader, {
+      what: 'answer',
+      code: 'KMS_UNAVAILABLE',
+    })
     return parseJsonObject(bytes, 'answer')
   } catch (thrown) {
     // Other errors come from the connection rather than the body.

@@ -1,6 +1,5 @@
 import type { GoogleKms } from '#functions/deployment/config.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
-import { AdmissionError } from '#shared/errors.ts'
 import { readStart } from '#shared/http/body.ts'
 import { describeNetworkCode } from '#shared/http/errors.ts'
 import { isRecord } from '#shared/json.ts'
@@ -12,9 +11,10 @@ import { parseFields } from '../../google/credentials.ts'
 import { logInToGoogle } from '../../google/login.ts'
 import type { GooglePlatform } from '../../google/token.ts'
 import { CredentialCache } from '../../login/cache.ts'
+import { isRefusedLogin } from '../../login/codes.ts'
 import { getFetch } from '../../ports.ts'
 import { readVariable } from '../../variables.ts'
-import { callKms, type KmsFailure, unavailable } from '../call.ts'
+import { callKms, type KmsFailure, toLoginError, unavailable } from '../call.ts'
 
 /** A response of Cloud KMS, bytes: a full page of versions takes under half of this. */
 const MAX_RESPONSE_BYTES = MIB
@@ -65,11 +65,11 @@ export function createCloudKmsCall(settings: GoogleKms, platform: GooglePlatform
     const { token, quotaProject } = await logIn(signal, false)
       .catch((thrown: unknown) => {
         // A stored key may have been rotated. If it was not, the cached refusal is thrown again.
-        if (isRefusal(thrown)) return logIn(signal, true)
+        if (isRefusedLogin(thrown)) return logIn(signal, true)
         throw thrown
       })
       .catch((thrown: unknown) => {
-        throw toKmsError(thrown, doing)
+        throw toLoginError(thrown, `${doing}: could not log in`)
       })
     const init: FetchInit = {
       redirect: 'manual',
@@ -97,19 +97,6 @@ export function createCloudKmsCall(settings: GoogleKms, platform: GooglePlatform
       },
     })
   }
-}
-
-function isRefusal(thrown: unknown): boolean {
-  return thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED'
-}
-
-/** The login is shared with the registries, and throws their codes. */
-function toKmsError(thrown: unknown, doing: string): unknown {
-  if (!(thrown instanceof AdmissionError) || !thrown.code.startsWith('REGISTRY_')) return thrown
-  const code = isRefusal(thrown) ? 'KMS_REFUSED' : 'KMS_UNAVAILABLE'
-  return new AdmissionError(code, `${doing}: could not log in: ${thrown.message}`, {
-    cause: thrown,
-  })
 }
 
 function parseAnswer(bytes: Uint8Array): Record<string, unknown> {

@@ -266,7 +266,7 @@ describe('a login to Google', () => {
     },
   ])('is refused for $name', async ({ says, ...setup }) => {
     const told = await (await start(setup)).logIn()
-    expect(told).toMatch(/^REGISTRY_UNAUTHORIZED: /)
+    expect(told).toMatch(/^KMS_REFUSED: /)
     expect(told).toContain(says)
     expect(told).not.toContain('s3cr3t')
   })
@@ -274,7 +274,7 @@ describe('a login to Google', () => {
   test("says how to log in where the metadata server's name does not resolve", async () => {
     const fetch = () => Promise.reject(Object.assign(new TypeError(), { code: 'ENOTFOUND' }))
     const { logIn } = await start({ ...METADATA, fetch })
-    expect(await logIn()).toMatch(/^REGISTRY_UNREACHABLE: .*gcloud auth application-default login/)
+    expect(await logIn()).toMatch(/^KMS_UNAVAILABLE: .*gcloud auth application-default login/)
   })
 
   const flavor = { 'metadata-flavor': 'Google' }
@@ -290,7 +290,7 @@ describe('a login to Google', () => {
   ] as const)('cannot tell if the metadata server $name, and asks again', async ({ failure }) => {
     const { google, logIn } = await start(METADATA)
     const stop = google.failures.add(failure)
-    expect(await logIn()).toMatch(/^REGISTRY_UNREACHABLE: .*metadata\.google\.internal(?!.*s3cr3t)/)
+    expect(await logIn()).toMatch(/^KMS_UNAVAILABLE: .*metadata\.google\.internal(?!.*s3cr3t)/)
     stop()
     expect(await logIn()).toMatchObject({ principal: 'workload' })
     expect(new Set(google.origins).size).toBe(1)
