@@ -10,15 +10,15 @@ export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase 
  * The message prefix that names the service which is down; empty for any other error. It comes
  * first because controller events and narrow terminals cut messages short.
  */
-export function outage({ code, message }: AdmissionError, image: string): string {
+export function outage({ code, host, reason, mirror }: AdmissionError, image: string): string {
   if (code === 'KMS_UNAVAILABLE') return 'the key service is unavailable: '
   if (code === 'SECRET_UNAVAILABLE') return 'a secret of Countersign is unavailable: '
   // Cannot throw: the reference was parsed before the registry was called.
-  const registry = () => /^mirror (\S+): /.exec(message)?.[1] ?? apiHost(parseReference(image))
+  const registry = () => mirror ?? apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `
   if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} is rate limiting requests: `
   if (code === 'REGISTRY_DIGEST_MISMATCH') return `registry ${registry()} sent a corrupt response: `
-  const isLate = code === 'DEADLINE_EXCEEDED' && message.includes(` ${registry()}/`)
+  const isLate = code === 'DEADLINE_EXCEEDED' && reason === 'deadline' && host === registry()
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }
 
