@@ -1,5 +1,7 @@
 import { countErrors } from '#cli/files/read.ts'
-import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
+
+import { AdmissionError, type Diagnostic, hasFailedCall } from '#shared/errors.ts'
+
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 
@@ -30,8 +32,12 @@ export function refuseInterrupted(signal: AbortSignal): void {
   if (signal.aborted) throw new CommandError('interrupted')
 }
 
+const PLAIN_HTTP_CODES = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG']
+
 /** Suggests `--plain-http` for the TLS errors that a plain HTTP registry causes. */
-export function plainHttpHint(reason: string): string {
-  const isPlain = /ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)/.test(reason)
+export function plainHttpHint(error: AdmissionError): string {
+  const isPlain = hasFailedCall(error, ({ networkCode = '' }) =>
+    PLAIN_HTTP_CODES.includes(networkCode),
+  )
   return isPlain ? '; a registry without TLS needs --plain-http' : ''
 }

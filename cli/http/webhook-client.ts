@@ -23,6 +23,8 @@ export interface HttpsWebhookClientOptions {
 export interface HttpsWebhookClient {
   /** One HTTP exchange, without redirects or retries. Never throws. */
   answer(call: WireCall): Promise<HookReply>
+  /** The same, and whether the host was not found or took no connection. */
+  send(call: WireCall): Promise<{ reply: HookReply; isUnreached?: boolean }>
   close(): void
 }
 
@@ -42,24 +44,29 @@ export function createHttpsClient({
     const address = connectTo?.(url)
     return { agent, ...(address && { hostname: unbracketed(address.host), port: address.port }) }
   }
-  return {
-    answer: async (call) => {
-      const started = performance.now()
-      const signal = AbortSignal.timeout(Math.max(0, Math.ceil(call.timeoutMs)))
-      try {
-        const url = new URL(call.url)
-        const response = await exchange(url, call, {
-          ...route(url, call.caBundle),
-          signal,
-          proxySignal: signal,
-        })
-        return { by: BY, type: 'response', ...response, ms: performance.now() - started }
-      } catch (thrown) {
-        if (signal.aborted) return { by: BY, type: 'timeout' }
-        const message = describeTransportError(thrown)
-        return { by: BY, type: 'failure', message, ms: performance.now() - started }
+  const send: HttpsWebhookClient['send'] = async (call) => {
+    const started = performance.now()
+    const signal = AbortSignal.timeout(Math.max(0, Math.ceil(call.timeoutMs)))
+    try {
+      const url = new URL(call.url)
+      const response = await exchange(url, call, {
+        ...route(url, call.caBundle),
+        signal,
+        proxySignal: signal,
+      })
+      return { reply: { by: BY, type: 'response', ...response, ms: performance.now() - started } }
+    } catch (thrown) {
+      if (signal.aborted) return { reply: { by: BY, type: 'timeout' } }
+      const { message, isUnreached } = describeTransportError(thrown)
+      return {
+        reply: { by: BY, type: 'failure', message, ms: performance.now() - started },
+        isUnreached,
       }
-    },
+    }
+  }
+  return {
+    send,
+    answer: async (call) => (await send(call)).reply,
     close: () => {
       for (const agent of agents.values()) agent.destroy()
     },
@@ -152,13 +159,20 @@ const dial = (cause: string) => {
     `dial tcp ${isIPv6(address) ? `[${address}]` : address}:${port}: connect: ${cause}`
 }
 
-/** Maps Node's error codes to Go's texts. The first match wins. */
-const TEXTS: readonly [RegExp, (error: TransportError) => string][] = [
+/** Node's error codes and Go's texts for them. The first match wins. */
+type Texts = readonly [RegExp, (error: TransportError) => string][]
+
+/** The errors before there is a connection. */
+const DIAL_TEXTS: Texts = [
   [/^ECONNREFUSED$/, dial('connection refused')],
   [/^EHOSTUNREACH$/, dial('no route to host')],
   [/^ENETUNREACH$/, dial('network is unreachable')],
   [/^ENOTFOUND$/, ({ hostname }) => `dial tcp: lookup ${hostname}: no such host`],
   [/^EAI_AGAIN$/, ({ hostname }) => `dial tcp: lookup ${hostname}: server misbehaving`],
+]
+
+const TEXTS: Texts = [
+  ...DIAL_TEXTS,
   [/^(ECONNRESET|EPIPE)$/, ({ message }) => (message === 'aborted' ? 'unexpected EOF' : 'EOF')],
   [/^HPE_/, () => 'net/http: HTTP/1.x transport connection broken: malformed HTTP response'],
   [/^(EPROTO$|ERR_SSL_)/, handshakeText],
@@ -169,13 +183,14 @@ const TEXTS: readonly [RegExp, (error: TransportError) => string][] = [
 ]
 
 /** A transport error as Go's `net/http` words it. */
-function describeTransportError(thrown: unknown): string {
+function describeTransportError(thrown: unknown): { message: string; isUnreached: boolean } {
   // Of a host with several addresses, Go reports the first.
   const cause: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown
-  if (!(cause instanceof Error)) return String(cause)
+  if (!(cause instanceof Error)) return { message: String(cause), isUnreached: false }
   const error: TransportError = cause
-  const [, textOf] = TEXTS.find(([code]) => code.test(error.code ?? '')) ?? []
-  return textOf?.(error) ?? error.message
+  const matches = ([code]: Texts[number]) => code.test(error.code ?? '')
+  const [, textOf] = TEXTS.find(matches) ?? []
+  return { message: textOf?.(error) ?? error.message, isUnreached: DIAL_TEXTS.some(matches) }
 }
 
 function handshakeText({ message }: TransportError): string {

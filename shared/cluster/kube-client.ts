@@ -1,4 +1,3 @@
-
 import { AdmissionError } from '../errors.ts'
 import { readResponseBody } from '../http/body.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'

@@ -1,6 +1,7 @@
 import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { print } from '#cli/common/output.ts'
+import type { AdmissionError } from '#shared/errors.ts'
 import type { Claim } from './claim.ts'
 import { formatPinned, type NamedImage, type SigningSubject } from './images.ts'
 import type { SigningOptions } from './options.ts'
@@ -78,8 +79,8 @@ export class SigningReport {
 }
 
 /** Returns a hint to append to the message of a registry error. */
-export function getHint(reason: string): string {
-  if (reason.includes('its token service is at')) return '; allow that host with --token-host'
-  if (reason.endsWith('there is no credential for it')) return '; log in with docker login'
-  return plainHttpHint(reason)
+export function getHint(error: AdmissionError): string {
+  if (error.reason === 'untrusted-token-service') return '; allow that host with --token-host'
+  if (error.reason === 'no-credential') return '; log in with docker login'
+  return plainHttpHint(error)
 }

@@ -43,8 +43,8 @@ export async function signImages(
     return await signAll(io, named, options, await readClaim())
   } catch (cause) {
     refuseInterrupted(io.signal)
-    if (!(cause instanceof AdmissionError) || getHint(cause.message) === '') throw cause
-    throw new AdmissionError(cause.code, `${cause.message}${getHint(cause.message)}`, { cause })
+    if (!(cause instanceof AdmissionError) || getHint(cause) === '') throw cause
+    throw new AdmissionError(cause.code, `${cause.message}${getHint(cause)}`, { cause })
   }
 }
 

@@ -39,10 +39,12 @@ export async function createWebhookNetwork(
       return createUncalledReply(
         `with sideEffects ${call.sideEffects}, a call could change something`,
       )
-    const reply = await https.answer(forward && ca ? { ...sent, caBundle: ca.base64 } : sent)
-    const isUnreached = reply.type === 'failure' && reply.message.startsWith('dial ')
+    const { reply, isUnreached } = await https.send(
+      forward && ca ? { ...sent, caBundle: ca.base64 } : sent,
+    )
     // A port-forward that is not running does not mean that the webhook is down.
-    if (forward && isUnreached) return createUncalledReply(`--service ${service}: ${reply.message}`)
+    if (forward && isUnreached && reply.type === 'failure')
+      return createUncalledReply(`--service ${service}: ${reply.message}`)
     if (sent !== call && !isUnreached)
       notes.add(`${call.webhook} was sent dryRun: true, so that the call has no side effects`)
     if (isUnreached || reply.type === 'timeout')

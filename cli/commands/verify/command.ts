@@ -78,13 +78,13 @@ async function verify(io: Io, image: string, options: VerifyOptions): Promise<Ex
     signal: io.signal,
     warn,
   })
-  const report = await examineImage(reference, demands, {
+  const { error, ...report } = await examineImage(reference, demands, {
     live,
     any: options.any === true,
     signal: io.signal,
     warn,
   })
-  print(io, options.output, report, () => formatReport(io, report))
+  print(io, options.output, report, () => formatReport(io, report, error))
   return report.verdict === 'verified' ? 0 : 1
 }
 

@@ -1,6 +1,6 @@
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createInstanceState } from '#shared/engine/instance.ts'
-import { toAdmissionError } from '#shared/errors.ts'
+import { type AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { markIfCounted } from '#shared/policy/prepare.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
@@ -22,12 +22,15 @@ export interface ExamineOptions {
 const TIMEOUT_MS = 120_000
 const CLUSTER = 'command-line'
 
-/** Makes every check, and then evaluates the validations. Never throws. */
+/**
+ * Makes every check, and then evaluates the validations. Never throws: `error` says why the image
+ * could not be resolved, and is no part of the report.
+ */
 export async function examineImage(
   reference: ImageReference,
   { checks, validations: policies }: Demands,
   options: ExamineOptions,
-): Promise<ImageReport> {
+): Promise<ImageReport & { error?: AdmissionError }> {
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(TIMEOUT_MS)])
   const { verifier } = options.live
   const session = options.live.registry.session(signal)
@@ -39,8 +42,14 @@ export async function examineImage(
     const known = located.includes(undefined) ? undefined : located[0]
     image = known ?? (await resolve(reference, new Set(checks.map(sessionOf))))
   } catch (thrown) {
-    const reason = toAdmissionError(thrown, `resolving ${reference.text}`).message
-    return { image: reference.text, verdict: 'inconclusive', reason, attestors: [] }
+    const error = toAdmissionError(thrown, `resolving ${reference.text}`)
+    return {
+      image: reference.text,
+      verdict: 'inconclusive',
+      reason: error.message,
+      attestors: [],
+      error,
+    }
   }
   const found = await Promise.all(
     checks.map(async (check) => {

@@ -1,9 +1,10 @@
 import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import type { AdmissionError } from '#shared/errors.ts'
 import type { AttestorReport, ImageReport, Status } from './report.ts'
 
 /** The report for people. Its first and its last line have the verdict. */
-export function formatReport(io: Io, report: ImageReport): string {
+export function formatReport(io: Io, report: ImageReport, error?: AdmissionError): string {
   const { bold, dim } = io.colors
   const {
     image,
@@ -22,7 +23,7 @@ export function formatReport(io: Io, report: ImageReport): string {
     ]),
   ]
   // Each part has its own reason.
-  const because = parts.length === 0 ? `: ${reason}${plainHttpHint(reason)}` : ''
+  const because = parts.length === 0 ? `: ${reason}${error ? plainHttpHint(error) : ''}` : ''
   const head = [
     `${word(io, verdict)}: ${bold(image)}`,
     ...(digest === undefined ? [] : [dim(digest)]),

@@ -78,7 +78,7 @@ function firstVersion(url: string, signal: AbortSignal): Witness {
       const material = await rekor.testify(content, signer).catch((thrown: unknown) => {
         if (!(thrown instanceof AdmissionError))
           throw serviceError('Rekor', url, 'its answer cannot be read')
-        if (!thrown.message.includes(': answered 404')) throw thrown
+        if (thrown.status !== 404) throw thrown
         throw new AdmissionError(thrown.code, `${thrown.message}; Rekor v2 needs --rekor-version 2`)
       })
       const [entry] = material.tlogEntries ?? []

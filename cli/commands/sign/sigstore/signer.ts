@@ -82,7 +82,8 @@ async function requestCertificate(
   }
   const body = await callService(call).catch((error: AdmissionError) => {
     // Fulcio tells only its own log why it refuses a token.
-    if (!/: answered 40[01]/.test(error.message) || !hasUnverifiedEmail(token)) throw error
+    const isRefused = error.status === 400 || error.status === 401
+    if (!isRefused || !hasUnverifiedEmail(token)) throw error
     const hint =
       'the email address of the token is not verified: verify it, or set skip-email-verification for its issuer in Fulcio'
     throw new AdmissionError(error.code, `${error.message}; ${hint}`)
