@@ -1,7 +1,5 @@
 import { countErrors } from '#cli/files/read.ts'
-
 import { AdmissionError, type Diagnostic, hasFailedCall } from '#shared/errors.ts'
-
 import { MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 
