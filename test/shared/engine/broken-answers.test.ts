@@ -134,8 +134,12 @@ describe.each([
 })
 
 test.each([
-  { name: 'is no signature', by: [], expected: /^Policy signed failed: / },
-  { name: 'hides no good signature', by: ['release'], expected: /^admitted$/ },
+  { name: 'is rejected, so the image is denied', by: [], expected: /^Policy signed failed: / },
+  {
+    name: 'does not hide a valid signature, so the image is admitted',
+    by: ['release'],
+    expected: /^admitted$/,
+  },
 ] as const)('a malformed manifest that was pushed whole $name', async ({ by, expected }) => {
   const image = await world.push(`malformed-${by.length}`, by, 'dsse')
   const place = { tag: signatureTag(image.digest), mediaType: OCI_MANIFEST }

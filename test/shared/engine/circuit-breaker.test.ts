@@ -61,7 +61,7 @@ function instance(waitMs = 5000, sharesQuestions = false) {
   return world.engine(texts, { live: async () => ({ registry, verifier }) })
 }
 
-describe('a registry that lets a call wait and says nothing', () => {
+describe('a registry that does not answer', () => {
   test.each(['tagged', 'pinned'] as const)(
     'is waited for once by all webhooks and rounds of a request, on whatever instances (%s)',
     async (form) => {
@@ -94,8 +94,8 @@ describe('a registry that lets a call wait and says nothing', () => {
   })
 
   test.each([
-    { name: 'is not waited for by a webhook with as little time', timeMs: 1700, allowed: false },
-    { name: 'is asked by one with more', timeMs: 4700, allowed: true },
+    { name: 'is skipped by a webhook with as little time', timeMs: 1700, allowed: false },
+    { name: 'is called by a webhook with more time', timeMs: 4700, allowed: true },
   ])('after a short wait $name', async ({ timeMs, allowed }) => {
     const engine = await instance(1500)
     const object = podWith([signed.pinned])
@@ -143,7 +143,7 @@ describe('a repository that hangs', () => {
     { form: 'pinned', shares: false },
     { form: 'tagged', shares: true },
     { form: 'pinned', shares: true },
-  ] as const)('costs its own images alone ($form, shared calls: $shares)', async (row) => {
+  ] as const)('denies only its own images ($form, shared calls: $shares)', async (row) => {
     const engine = await instance(5000, row.shares)
     await admit(engine, podWith([slow[row.form]]))
     const [retried, other] = await Promise.all([
@@ -154,13 +154,13 @@ describe('a repository that hangs', () => {
     expect([said(other.validated), waits]).toEqual(['admitted', 1])
   })
 
-  test('does not take its registry down together with a second one', async () => {
+  test('does not cut off its registry, even if a second repository hangs too', async () => {
     const engine = await instance()
     await admit(engine, podWith([slow.tagged, `${world.registry.host}/cache/other:1`]))
     expect(said((await admit(engine, podWith([signed.tagged]))).validated)).toBe('admitted')
   })
 
-  test('is all that the seal cuts off for the next webhook', async () => {
+  test('is the only repository that the next webhook skips because of the seal', async () => {
     const object = podWith([slow.pinned])
     const sealed = patched(object, await (await instance()).mutate(requestFor(object), callFor()))
     const validate = async (image: string) => {

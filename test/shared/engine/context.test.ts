@@ -164,7 +164,7 @@ describe('namespaceSelector', () => {
     ['is an error beside a policy without one', '{}', { policies: ['p', 'q'] }, UNKNOWN],
     ['is an error where the URL names none', PROD, { policies: [] }, UNKNOWN],
     [
-      'is an error where no webhook calls',
+      'is an error where no webhook has applied the selector',
       PROD,
       { policies: ['p'], webhookSelects: false },
       UNKNOWN,
@@ -180,7 +180,7 @@ describe('namespaceSelector', () => {
     expect([decision.allowed, messageOf(decision)]).toEqual([false, expect.stringMatching(message)])
   })
 
-  test('asks nobody about what nothing else matches', async () => {
+  test("reads no namespace for a request that the policy's rules do not match", async () => {
     const text = denyWhere('{matchLabels: {env: prod}}').replace(
       'resources: [pods, namespaces]',
       'resources: [jobs]',
@@ -189,7 +189,7 @@ describe('namespaceSelector', () => {
     expect(api.requests).toEqual([])
   })
 
-  test('a Namespace is matched by the labels it comes with', async () => {
+  test('a Namespace is matched by its labels in the request', async () => {
     const it = await engine([denyWhere('{matchLabels: {env: prod}}')])
     const other = { ...NAMESPACE, metadata: { name: 'new', labels: { env: 'dev' } } }
     const [own, not] = await Promise.all(
@@ -207,23 +207,26 @@ describe('namespaceSelector', () => {
       'namespace "shop" is not known: GET /api/v1/namespaces/shop: the token has no RBAC permission to read this (403)',
     ],
     [
-      'the API server is away',
+      'the API server is unreachable',
       () => api.errors.set('/api', 'cut'),
       `namespace "shop" is not known: GET ${'HOST'}/api/v1/namespaces/shop: connection failed (ECONNRESET)`,
     ],
     ['it does not exist', () => api.remove(NAMESPACE), 'namespace "shop" does not exist'],
-  ])('nobody can tell when %s: denied, whatever the failurePolicy', async (_, break_, reason) => {
-    break_()
-    const it = await engine([denyWhere('{matchLabels: {env: dev}}', '  failurePolicy: Ignore\n')])
-    const decision = await it.validate(requestFor(POD), callFor())
-    const host = new URL(api.url).host
-    expect(decision.allowed).toBe(false)
-    expect(messageOf(decision)).toBe(
-      `Policy p error: failed to execute matching: ${reason.replace('HOST', host)}`,
-    )
-  })
+  ])(
+    'a Pod is denied, whatever the failurePolicy, if its namespace is unknown because %s',
+    async (_, break_, reason) => {
+      break_()
+      const it = await engine([denyWhere('{matchLabels: {env: dev}}', '  failurePolicy: Ignore\n')])
+      const decision = await it.validate(requestFor(POD), callFor())
+      const host = new URL(api.url).host
+      expect(decision.allowed).toBe(false)
+      expect(messageOf(decision)).toBe(
+        `Policy p error: failed to execute matching: ${reason.replace('HOST', host)}`,
+      )
+    },
+  )
 
-  test('nobody can tell without a connection: denied', async () => {
+  test('a Pod is denied if there is no connection to read its namespace', async () => {
     const it = await engine([denyWhere('{matchLabels: {env: dev}}')])
     const decision = await it.validate(requestFor(POD), callFor({ cluster: 'other' }))
     expect(messageOf(decision)).toBe(
@@ -231,7 +234,7 @@ describe('namespaceSelector', () => {
     )
   })
 
-  test('the namespace is kept for its time', async () => {
+  test('the namespace is cached until its TTL ends', async () => {
     const it = await engine([denyWhere('{matchLabels: {env: prod}}')])
     const ask = async () => (await it.validate(requestFor(POD), callFor())).allowed
     expect(await ask()).toBe(false)
@@ -289,7 +292,7 @@ describe('namespaceObject', () => {
     expect(api.requests).toEqual(['GET /api/v1/namespaces/shop'])
   })
 
-  test('is asked for by nobody whose conditions do not hold', async () => {
+  test('is not read if the match conditions do not hold', async () => {
     const spec = '  matchConditions: [{name: c, expression: \'request.name == "x"\'}]'
     expect((await validate({ spec, expression: `${OWNER} == "x"` })).allowed).toBe(true)
     expect(api.requests).toEqual([])
@@ -304,7 +307,7 @@ describe('namespaceObject', () => {
     expect((await validate(parts)).allowed).toBe(true)
   })
 
-  test('that it is not known is no null', async () => {
+  test('is an error, not null, if the namespace cannot be read', async () => {
     api.errors.set('/api', { status: 403 })
     const decision = await validate({ expression: 'namespaceObject == null' })
     expect(messageOf(decision)).toBe(
@@ -312,7 +315,7 @@ describe('namespaceObject', () => {
     )
   })
 
-  test('is the same for both phases, each asking within its time', async () => {
+  test('is read once for both phases', async () => {
     const it = await engine([policy({ expression: `${OWNER} == "team-a"` })])
     const { mutated, validated } = await admit(it, POD)
     expect([mutated.allowed, validated.allowed]).toEqual([true, true])
@@ -380,7 +383,7 @@ describe('resource', () => {
     expect(messageOf(validated)).toBe('Policy p failed: no')
   })
 
-  test('is asked under the strict contract, too', async () => {
+  test('is also read under onMissing: deny', async () => {
     const outcomes = { onMissing: 'deny', lifetimeMs: 60_000 } as const
     const it = await engine([policy({ expression: `${GET}.data.env == "prod"` })], { outcomes })
     expect((await admit(it, POD)).validated.allowed).toBe(true)
@@ -390,8 +393,8 @@ describe('resource', () => {
     ['403', { status: 403 }],
     ['503', { status: 503 }],
     ['malformed JSON', 'malformed JSON'],
-    ['a page of somebody in between', 'html'],
-  ] as const)('after %s nothing is null, and nothing passes', async (_, error) => {
+    ["a proxy's HTML page", 'html'],
+  ] as const)('denies with an error, and is not null, after %s', async (_, error) => {
     api.errors.set('/api', error)
     const decision = await validate({
       expression: 'dyn(resource.get("v1", "configmaps", "shop", "x")) == null',
@@ -485,8 +488,8 @@ describe.each([
   })
 })
 
-describe('time and chance', () => {
-  test('are the same for all that one review evaluates', async () => {
+describe('time.now() and random()', () => {
+  test('give the same value throughout one review', async () => {
     const expression = `time.now() == timestamp("2026-03-01T12:00:00Z")
         && random() == random() && random("[a-c]{20}") == random("[a-c]{20}")
         && resource.get("v1", "configmaps", "shop", "policy-cm").size() > 0 && random() == variables.first`
@@ -494,7 +497,7 @@ describe('time and chance', () => {
     expect(messageOf(await validate({ spec, expression }))).toBeUndefined()
   })
 
-  test('and need no connection', async () => {
+  test('need no connection to a cluster', async () => {
     const text = policy({
       expression: `yaml.parse("a: [1]").a[0] == 1
         && gzip.decompress(gzip.compress("x")) == "x" && random("[0-9]{4}").matches("^[0-9]{4}$")`,

@@ -89,16 +89,16 @@ const NO_EVIDENCE =
 
 describe('a policy with credentials', () => {
   test.each([
-    { name: 'logs in with its own', secret: 'team', allowed: true },
-    { name: 'cannot tell with others', secret: 'nobody', allowed: false },
-    { name: 'cannot tell with those that are not there', secret: 'missing', allowed: false },
-    { name: 'has none of its own', secret: undefined, allowed: false },
+    { name: 'admits with credentials that the registry accepts', secret: 'team', allowed: true },
+    { name: 'denies with credentials that the registry refuses', secret: 'nobody', allowed: false },
+    { name: 'denies if its Secret does not exist', secret: 'missing', allowed: false },
+    { name: 'denies if it names no Secret', secret: undefined, allowed: false },
   ])('$name', async ({ secret, allowed }) => {
     const engine = await engineOf([policy('p', secret)])
     expect((await ask(engine, 'p')).allowed).toBe(allowed)
   })
 
-  test('never uses those of the registries', async () => {
+  test("never uses those of the config's registries", async () => {
     const engine = await engineOf([policy('own', 'nobody'), policy('p')], async () => LOGIN)
     expect((await ask(engine, 'p')).allowed).toBe(true)
     expect((await ask(engine, 'own')).allowed).toBe(false)
@@ -107,19 +107,22 @@ describe('a policy with credentials', () => {
   test.each([
     { name: 'first', order: ['own', 'other', 'own', 'other'] },
     { name: 'last', order: ['other', 'own', 'other', 'own'] },
-  ])('leaves no answer to a policy with others, asked $name', async ({ order }) => {
-    const engine = await engineOf([policy('own', 'team'), policy('other')])
-    for (const name of order) expect((await ask(engine, name)).allowed).toBe(name === 'own')
-  })
+  ])(
+    'shares no cached result with a policy without them (its own request comes $name)',
+    async ({ order }) => {
+      const engine = await engineOf([policy('own', 'team'), policy('other')])
+      for (const name of order) expect((await ask(engine, name)).allowed).toBe(name === 'own')
+    },
+  )
 
-  test('remembers its own answers', async () => {
+  test('caches its own results', async () => {
     const engine = await engineOf([policy('own', 'team'), policy('twin', 'team')])
     expect(await ask(engine, 'own')).toEqual({ allowed: true, asked: true })
     expect(await ask(engine, 'own')).toEqual({ allowed: true, asked: false })
     expect(await ask(engine, 'twin')).toEqual({ allowed: true, asked: false })
   })
 
-  test('is asked in one request with another, and each has its own answer', async () => {
+  test('gets its own result beside a policy without them in the same request', async () => {
     const engine = await engineOf([policy('own', 'team'), policy('other')])
     const decision = await engine.validate(requestFor(podWith([pinned])), callFor())
     expect(decision.allowed).toBe(false)
@@ -150,7 +153,7 @@ describe('an attestor with PullSecrets', () => {
     return policy(name).replace(SOURCE, `${SOURCE}\n        ${source}`)
   }
 
-  test('reads signatures with them, the image without, and leaves nothing to other attestors', async () => {
+  test('uses them for signatures but not for the image, and shares no result with other attestors', async () => {
     const { pinned: open, digest: signed } = await world.push('open', [])
     const target = { url: world.registry.url, repository: 'signatures' }
     const descriptor = { mediaType: OCI_MANIFEST, digest: signed, size: 1 }
@@ -191,7 +194,7 @@ describe('pinning with credentials', () => {
     expect(JSON.stringify(decision)).not.toContain('s3cr3t')
   })
 
-  test('proves nothing for a policy that cannot see the image', async () => {
+  test('does not admit the image for a policy that cannot read it', async () => {
     const engine = await engineOf([policy('own', 'team'), policy('other')])
     const object = podWith([tagged])
     const after = patched(object, await engine.mutate(requestFor(object), callFor()))

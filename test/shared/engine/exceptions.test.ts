@@ -77,18 +77,24 @@ describe('a total exception', () => {
   test.each([
     { name: 'before', order: [0, 1] },
     { name: 'behind', order: [1, 0] },
-  ])('wins $name one that is about other images', async ({ order }) => {
-    const files = [
-      exceptionText({}, { name: 'total' }),
-      exceptionText({ images: [signed.tagged] }, { name: 'partial' }),
-    ]
-    const engine = await world.engine([policyText(world.keys), ...order.map((i) => files[i] ?? '')])
-    const validated = await engine.validate(requestFor(podWith([unsigned.tagged])), callFor())
-    expect(validated.allowed).toBe(true)
-    expect(validated.record.policies).toMatchObject([
-      { status: 'skip', message: 'rule is skipped due to policy exception: shop/total' },
-    ])
-  })
+  ])(
+    'takes precedence when it is listed $name an exception for other images',
+    async ({ order }) => {
+      const files = [
+        exceptionText({}, { name: 'total' }),
+        exceptionText({ images: [signed.tagged] }, { name: 'partial' }),
+      ]
+      const engine = await world.engine([
+        policyText(world.keys),
+        ...order.map((i) => files[i] ?? ''),
+      ])
+      const validated = await engine.validate(requestFor(podWith([unsigned.tagged])), callFor())
+      expect(validated.allowed).toBe(true)
+      expect(validated.record.policies).toMatchObject([
+        { status: 'skip', message: 'rule is skipped due to policy exception: shop/total' },
+      ])
+    },
+  )
 
   test('does not keep another policy from pinning and judging', async () => {
     const engine = await world.engine([
@@ -102,10 +108,14 @@ describe('a total exception', () => {
   })
 
   test.each([
-    { name: 'it counts in a cluster without a list', exceptions: undefined, is: true },
-    { name: 'it counts in a cluster that lists it', exceptions: ['shop/let'], is: true },
-    { name: 'it does not in one that lists another', exceptions: ['shop/other'], is: false },
-    { name: 'it does not in one that lists none', exceptions: [], is: false },
+    { name: 'applies in a cluster without a list of exceptions', exceptions: undefined, is: true },
+    { name: 'applies in a cluster that lists it', exceptions: ['shop/let'], is: true },
+    {
+      name: 'does not apply in a cluster that lists another',
+      exceptions: ['shop/other'],
+      is: false,
+    },
+    { name: 'does not apply in a cluster that lists none', exceptions: [], is: false },
   ])('$name', async ({ exceptions, is }) => {
     const engine = await world.engine([policyText(world.keys), exceptionText()])
     const call = exceptions && { exceptions: new Set(exceptions) }
@@ -122,8 +132,16 @@ describe('a total exception', () => {
       expression: 'object.metadata.name == "web"',
       is: true,
     },
-    { name: 'whose condition does not hold does not', expression: 'false && true', is: false },
-    { name: 'about another namespace does not', expression: 'request.namespace == "x"', is: false },
+    {
+      name: 'whose condition does not hold does not apply',
+      expression: 'false && true',
+      is: false,
+    },
+    {
+      name: 'for another namespace does not apply',
+      expression: 'request.namespace == "x"',
+      is: false,
+    },
   ])('$name', async ({ expression, is }) => {
     const engine = await world.engine([
       policyText(world.keys),
@@ -167,15 +185,18 @@ describe('a total exception', () => {
     { seconds: -1, is: true },
     { seconds: 0, is: true },
     { seconds: 1, is: false },
-  ])('at its end and $seconds s, by the clock of the review: $is', async ({ seconds, is }) => {
-    const expiresAt = new Date(START + 3_600_000).toISOString()
-    const engine = await world.engine([policyText(world.keys), exceptionText({ expiresAt })])
-    world.clock.now = START + 3_600_000 + seconds * 1000
-    const { validated } = await admit(engine, podWith([unsigned.tagged]))
-    expect(validated.allowed).toBe(is)
-  })
+  ])(
+    'admits $seconds s after its expiresAt, by the clock of the review: $is',
+    async ({ seconds, is }) => {
+      const expiresAt = new Date(START + 3_600_000).toISOString()
+      const engine = await world.engine([policyText(world.keys), exceptionText({ expiresAt })])
+      world.clock.now = START + 3_600_000 + seconds * 1000
+      const { validated } = await admit(engine, podWith([unsigned.tagged]))
+      expect(validated.allowed).toBe(is)
+    },
+  )
 
-  test('needs no evidence, and is none for others', async () => {
+  test('needs no evidence, and gives none to another policy with required', async () => {
     const validations = '    - expression: "true"'
     const engine = await world.engine([
       policyText(world.keys),
@@ -188,7 +209,7 @@ describe('a total exception', () => {
     )
   })
 
-  test('under onMissing: deny is no policy that was not evaluated', async () => {
+  test('admits under onMissing: deny', async () => {
     const engine = await world.engine([policyText(world.keys), exceptionText()], {
       outcomes: { onMissing: 'deny', lifetimeMs: 120_000 },
     })
@@ -201,7 +222,7 @@ describe('an exception for images', () => {
   const texts = (images: string[]) => [policyText(world.keys), exceptionText({ images })]
   const DENIED = 'Policy signed failed: every image must be signed'
 
-  test('lets its image in and no other; both are pinned', async () => {
+  test('admits its own image and denies another, and both are pinned', async () => {
     const engine = await world.engine(texts([excused.tagged]))
     const only = await admit(engine, podWith([excused.tagged]))
     expect(only.validated.allowed).toBe(true)
@@ -224,7 +245,7 @@ describe('an exception for images', () => {
       told: 'Policy signed: values are allowed by shop/let',
       used: ['shop/let'],
     },
-  ])('$name is told of only where it allowed something', async ({ more, told, used }) => {
+  ])('$name is reported only if it allowed something', async ({ more, told, used }) => {
     const engine = await world.engine([
       policyText(world.keys),
       exceptionText({ images: [excused.tagged], ...more }),
@@ -237,7 +258,7 @@ describe('an exception for images', () => {
     expect(validated.applied?.().map(({ exceptions }) => exceptions)).toEqual([used ?? []])
   })
 
-  test('is told of beside one with values', async () => {
+  test('is reported together with an exception that allows values', async () => {
     const engine = await world.engine([
       policyText(world.keys),
       exceptionText({ images: [excused.tagged] }),
@@ -264,7 +285,7 @@ describe('an exception for images', () => {
     expect(validated.record.policies).toMatchObject([{ exceptions: ['shop/let', 'shop/values'] }])
   })
 
-  test('values exempt no image', async () => {
+  test('that has only allowedValues exempts no image', async () => {
     const engine = await world.engine([
       policyText(world.keys),
       exceptionText({ allowedValues: ['x'] }),
@@ -272,7 +293,7 @@ describe('an exception for images', () => {
     expect((await admit(engine, podWith([unsigned.tagged]))).validated.allowed).toBe(false)
   })
 
-  test('without any, a policy sees empty lists', async () => {
+  test('is not needed for a policy to read its lists, which are then empty', async () => {
     const validations = `    - expression: >-
         exceptions.allowedImages.size() + exceptions.allowedValues.size() == 0 &&
         images.containers.all(i, verifyImageSignatures(i, [attestors.release]) > 0)`
@@ -294,7 +315,7 @@ describe('an exception for images', () => {
     expect(again.patch).toEqual([])
   })
 
-  test('holds under onMissing: deny for what was sealed only', async () => {
+  test('applies under onMissing: deny only to images that were sealed', async () => {
     const strict = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
     const engine = await world.engine(texts([excused.tagged]), strict)
     expect((await admit(engine, podWith([excused.tagged]))).validated.allowed).toBe(true)
@@ -310,7 +331,7 @@ describe('an exception for images', () => {
   test.each([
     { name: 'mutate and validate', phases: 2 },
     { name: 'validate alone', phases: 1 },
-  ])('a digest that its tag does not mean is judged, by $name', async ({ phases }) => {
+  ])('does not exempt a digest that its tag does not point to, in $name', async ({ phases }) => {
     const { url } = world.registry
     const other = await pushImage({ url, repository: 'tools/pause' }, { text: 'evil', tag: 'evil' })
     const forged = `${excused.tagged}@${other.digest}`
@@ -322,13 +343,13 @@ describe('an exception for images', () => {
     expect(validated.status?.message).toBe(DENIED)
   })
 
-  test('the digest that its tag means now is let in whoever wrote it', async () => {
+  test('admits the digest that its tag points to now, whoever wrote it', async () => {
     const engine = await world.engine(texts([excused.tagged]))
     const validated = await engine.validate(requestFor(podWith([excused.pinned])), callFor())
     expect(validated.allowed).toBe(true)
   })
 
-  test('what a seal says of a tag is never sealed for longer', async () => {
+  test('does not extend what an earlier seal says about a tag', async () => {
     const text = [policyText(world.keys), exceptionText({ images: ['*/tools/*:1.0'] })]
     const engine = await world.engine(text)
     const once = (await admit(engine, podWith([excused.tagged]))).final
@@ -343,7 +364,7 @@ describe('an exception for images', () => {
     expect(validated.record.seal).toMatch(/^refused: .*expired/)
   })
 
-  test('a tag that moved on takes its exception along, except from what was sealed before', async () => {
+  test('no longer exempts a digest whose tag is gone, unless it was sealed before', async () => {
     const before = await world.push('tools/moving', [])
     const files = texts([before.tagged])
     const object = podWith([before.tagged])
@@ -380,7 +401,7 @@ describe('an exception for images', () => {
     )
   })
 
-  test('wants a digest of the others only', async () => {
+  test('leaves verifyDigest in force for the other images', async () => {
     const engine = await world.engine(texts([excused.tagged]))
     const excusedOnly = await engine.validate(requestFor(podWith([excused.tagged])), callFor())
     expect(excusedOnly.allowed).toBe(true)

@@ -167,7 +167,7 @@ describe('a mirror that lacks the signature', () => {
   ]
 
   describe.each(LACKING)('with %s', (_, prepare) => {
-    test('leaves it to the origin, and is no failure', async () => {
+    test("admits by the origin's signature, and logs no failure", async () => {
       const one = await sign(await image())
       await prepare(one)
       expect([await decide(one.tagged), logged]).toEqual(['admitted', []])
@@ -178,7 +178,7 @@ describe('a mirror that lacks the signature', () => {
       { name: 'hides the image', failure: { ...DOWN, status: 404 }, setting: {} },
       { name: 'may not be asked', failure: DOWN, setting: { askOrigin: false } },
     ])(
-      'proves no absence if the origin $name, now or from the cache',
+      'is inconclusive if the origin $name, also on a second request',
       async ({ failure, setting }) => {
         const one = await sign(await image())
         await prepare(one)
@@ -257,16 +257,19 @@ describe('a signature that only the mirror has', () => {
     { name: 'signed images', options: SIGNED, afterwards: /^admitted$/ },
     { name: 'counted attestations', options: only(VERIFIED), afterwards: /^admitted$/ },
     { name: 'blocked images', options: BLOCKED, afterwards: / failed: / },
-  ])('is unknown to a policy of $name only while it is down', async ({ options, afterwards }) => {
-    const one = await sign(await copy(await image()))
-    await attest(one.target, one, world.signers.release, PROVENANCE)
-    const engine = await createEngine([policy(options)])
-    const ask = async () => said((await admit(engine, podWith([one.pinned]))).validated)
-    first.failures.add(DOWN)
-    for (const _ of [1, 2]) expect(await ask()).toContain(`registry ${first.host} is unavailable`)
-    first.failures.clear()
-    expect(await ask()).toMatch(afterwards)
-  })
+  ])(
+    'is inconclusive for a policy of $name only while the mirror is down',
+    async ({ options, afterwards }) => {
+      const one = await sign(await copy(await image()))
+      await attest(one.target, one, world.signers.release, PROVENANCE)
+      const engine = await createEngine([policy(options)])
+      const ask = async () => said((await admit(engine, podWith([one.pinned]))).validated)
+      first.failures.add(DOWN)
+      for (const _ of [1, 2]) expect(await ask()).toContain(`registry ${first.host} is unavailable`)
+      first.failures.clear()
+      expect(await ask()).toMatch(afterwards)
+    },
+  )
 
   test('is waited for after the origin has found none', async () => {
     const one = await sign(await copy(await image()))

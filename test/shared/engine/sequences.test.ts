@@ -104,7 +104,7 @@ test.each([
   { onMissing: 'verify', reads: 'labels too', validations: READS_LABELS },
   { onMissing: 'deny', reads: 'labels too', validations: READS_LABELS },
 ] as const)(
-  'no sequence of requests brings in an unsigned image, and what is stored rests (onMissing: $onMissing, the policy reads $reads)',
+  'no sequence of requests brings in an unsigned image, and a stored object is stable (onMissing: $onMissing, the policy reads $reads)',
   async ({ onMissing, validations }) => {
     const engine = await world.engine([policyText(world.keys, { validations })], {
       outcomes: { onMissing, lifetimeMs: 120_000 },

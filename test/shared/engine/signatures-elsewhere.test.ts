@@ -55,7 +55,7 @@ describe('an image whose signatures are in another repository', () => {
     expect(await decide(one, one.pinned)).toMatch(/it is false.*no valid signature/)
   })
 
-  test('still needs its own for a tag', async () => {
+  test('still needs its own repository to resolve a tag', async () => {
     const one = await signed('tag')
     expect(await decide(one, one.tagged)).toContain('failed to resolve digest')
   })

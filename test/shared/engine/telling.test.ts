@@ -33,7 +33,7 @@ beforeEach(() => world.reset())
 
 const STRICT = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
 
-test('twelve policies that differ in name only let a signed image in', async () => {
+test('twelve policies that differ only in name admit a signed image', async () => {
   const texts = Array.from({ length: 12 }, (_, i) => policyText(world.keys, { name: `same-${i}` }))
   const engine = await world.engine(texts)
   const { validated } = await admit(engine, podWith([signed.tagged]))
@@ -42,15 +42,15 @@ test('twelve policies that differ in name only let a signed image in', async () 
   expect(denied.status?.details?.causes).toHaveLength(12)
 })
 
-describe('under the strict contract', () => {
-  test('the message of the policy comes first, and the reason from the phase that knows it', async () => {
+describe('under onMissing: deny', () => {
+  test("validate denies with the policy's message, and mutate warns with the reason", async () => {
     const engine = await world.engine([policyText(world.keys)], STRICT)
     const { mutated, validated } = await admit(engine, podWith([unsigned.tagged]))
     expect(said(validated)).toBe('Policy signed failed: every image must be signed')
     expect(mutated.warnings).toEqual([expect.stringMatching(/^no signature.*attestor release/)])
   })
 
-  test('a policy that only audits denies nothing for want of annotations', async () => {
+  test('an Audit policy admits an object without a seal', async () => {
     const engine = await world.engine(
       [policyText(world.keys, { spec: '  validationActions: [Audit]' })],
       STRICT,
@@ -71,7 +71,7 @@ describe('under the strict contract', () => {
   })
 })
 
-describe('where no seal can say why', () => {
+describe('where no seal carries the reason', () => {
   const sealingWith = (kms: typeof NO_KMS) => ({
     keyRing: kmsKeyRing({
       kms,
@@ -80,7 +80,7 @@ describe('where no seal can say why', () => {
     }),
   })
 
-  test('kubectl debug is told of the registry that is down', async () => {
+  test('the denial of kubectl debug names the registry that is down', async () => {
     world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)])
     const oldObject = podWith([signed.pinned])
@@ -107,7 +107,7 @@ describe('where no seal can say why', () => {
   })
 
   test.each([[['mutate']], [['validate']], [['mutate', 'validate']]])(
-    'the strict contract names the key service that %j could not reach',
+    'under onMissing: deny, the denial names the key service that %j could not reach',
     async (cutOff) => {
       const kms = { ...NO_KMS, generateMac: async () => new Uint8Array(32) }
       const engine = (phase: string) =>
@@ -132,7 +132,7 @@ test.each([
   expect(validated.warnings.join().match(/sha256.[0-9a-f]{64}.*/)?.[0]).toBe(`${digest})`)
 })
 
-test('a policy that denies and warns is heard twice', async () => {
+test('a policy with Deny and Warn gives its message in both the denial and a warning', async () => {
   const engine = await world.engine([
     policyText(world.keys, { spec: '  validationActions: [Deny, Warn]' }),
   ])
@@ -140,14 +140,14 @@ test('a policy that denies and warns is heard twice', async () => {
   expect([...mutated.warnings, said(validated)].join().match(/must be signed/g)).toHaveLength(2)
 })
 
-describe('the readable record', () => {
+describe('the outcomes annotation', () => {
   const texts = () => ['first', 'second'].map((name) => policyText(world.keys, { name }))
   const recordOf = (object: JsonObject) => {
     const { annotations } = object.metadata as { annotations: Record<string, string> }
     return JSON.parse(annotations[OUTCOMES_ANNOTATION] ?? '{}')
   }
 
-  test('names every policy that any webhook asked about, also those that could not tell', async () => {
+  test('names every policy that any webhook evaluated, inconclusive ones too', async () => {
     world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\.sig|referrers/ })
     const engine = await world.engine(texts())
     let object = podWith([signed.pinned])
@@ -197,7 +197,7 @@ describe('the readable record', () => {
     expect(Object.keys(recordOf(object)).sort()).toEqual(['shop/signed', 'signed'])
   })
 
-  test('takes nothing over that somebody else wrote', async () => {
+  test('drops entries that somebody else wrote', async () => {
     const engine = await world.engine(texts())
     const call = callFor({ policies: ['first'] })
     const once = podWith([signed.pinned])

@@ -55,7 +55,7 @@ describe('annotationPatch', () => {
       patch: [{ op: 'add', path: SEAL_PATH, value: 'v1' }],
     },
     {
-      name: 'what came in is overwritten',
+      name: 'incoming outcomes and seal annotations are overwritten',
       object: annotated({
         [OUTCOMES_ANNOTATION]: '{"release":{"status":"pass"}}',
         [SEAL_ANNOTATION]: 'v1.forged',
@@ -67,7 +67,7 @@ describe('annotationPatch', () => {
       ],
     },
     {
-      name: 'what came in is removed when there is nothing to write',
+      name: 'incoming outcomes and seal annotations are removed if there is nothing to write',
       object: annotated({ [OUTCOMES_ANNOTATION]: 'old', [SEAL_ANNOTATION]: 'v1.forged' }),
       values: {},
       patch: [
@@ -76,19 +76,19 @@ describe('annotationPatch', () => {
       ],
     },
     {
-      name: 'what is right already stays',
+      name: 'annotations that already have the values are not patched',
       object: annotated({ [OUTCOMES_ANNOTATION]: '{}', [SEAL_ANNOTATION]: 'v1' }),
       values: { outcomes: '{}', seal: 'v1' },
       patch: [],
     },
     {
-      name: 'nothing to write, nothing there, nothing created',
+      name: 'no annotations are created if there is nothing to write',
       object: pod({ name: 'web' }),
       values: {},
       patch: [],
     },
     {
-      name: 'no object, no patch',
+      name: 'a request without an object gets no patch',
       object: null,
       values: { outcomes: '{}', seal: 'v1' },
       patch: [],
@@ -110,7 +110,7 @@ describe('annotationPatch', () => {
       patch: [CREATE, { op: 'add', path: SEAL_PATH, value: 'v1' }],
     },
     {
-      name: 'an inherited annotation is not there',
+      name: 'an annotation on the prototype is ignored',
       object: annotated(Object.create({ [SEAL_ANNOTATION]: 'v1' }) as JsonObject),
       values: {},
       patch: [],
@@ -128,7 +128,7 @@ describe('annotationPatch', () => {
       written: ['mine', OUTCOMES_ANNOTATION, SEAL_ANNOTATION],
     },
     {
-      name: 'the record goes first',
+      name: 'the outcomes annotation is dropped first',
       mine: 250 * 1024,
       seal: 5000,
       outcomes: 5000,
@@ -142,7 +142,7 @@ describe('annotationPatch', () => {
       written: ['mine', OUTCOMES_ANNOTATION],
     },
     {
-      name: 'nothing fits, and what came in is removed',
+      name: 'nothing fits, and the incoming annotations are removed',
       mine: 262_140,
       seal: 10,
       outcomes: 10,

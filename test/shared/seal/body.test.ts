@@ -29,7 +29,7 @@ const bodyOf = (...facts: Fact[]): SealBody => ({
 const jsonOf = (...facts: Fact[]) => JSON.parse(fromUtf8(encodeBody(bodyOf(...facts))))
 
 describe('the body of a seal', () => {
-  test('of signatures only is written as it always was', () => {
+  test('has no tables for attestations if it holds only signatures', () => {
     expect(jsonOf(SIGNED)).toEqual({
       iat: 1,
       exp: 2,
@@ -55,7 +55,7 @@ describe('the body of a seal', () => {
     })
   })
 
-  test('names an attestor with the hash of its texts where it has some, and each once', () => {
+  test("lists each attestor once, with the hash of its expressions' values if it has any", () => {
     const [one, other] = ['1'.repeat(64), '2'.repeat(64)]
     const facts = [SIGNED, { ...SIGNED, inputsHash: one }, { ...SIGNED, inputsHash: other }]
     expect(jsonOf(...facts, { ...ATTESTED, inputsHash: one })).toMatchObject({
@@ -155,7 +155,7 @@ describe('the body of a seal', () => {
     )
   })
 
-  test('is refused whole by who knows signatures only', () => {
+  test('with attestations has longer rows, which a reader from before attestations rejects', () => {
     // The version before attestations takes rows of exactly four.
     expect(good().facts.some((row: unknown[]) => row.length !== 4)).toBe(true)
   })

@@ -39,12 +39,12 @@ describe('sealContext', () => {
       expected: { resource: '/v1/pods/ephemeralcontainers', operation: 'UPDATE' },
     },
     {
-      name: 'a generated name counts by its beginning',
+      name: 'a generated name is identified by its generateName',
       changes: { name: '', object: generated },
       expected: { name: ['g', 'web-'] },
     },
     {
-      name: 'also once the API server has made it up',
+      name: 'generateName still counts once the API server has generated the name',
       changes: {
         name: 'web-x7k2p',
         object: { metadata: { generateName: 'web-', name: 'web-x7k2p' } },
@@ -52,17 +52,17 @@ describe('sealContext', () => {
       expected: { name: ['g', 'web-'] },
     },
     {
-      name: 'not on UPDATE, where the object has its name',
+      name: 'an UPDATE is identified by the name, not by generateName',
       changes: { operation: 'UPDATE', name: 'web-x7k2p', object: generated },
       expected: { operation: 'UPDATE', name: ['n', 'web-x7k2p'] },
     },
     {
-      name: 'an empty generateName is none',
+      name: 'an empty generateName is ignored',
       changes: { object: { metadata: { generateName: '' } } },
       expected: {},
     },
     {
-      name: 'a generateName that is no string is none',
+      name: 'a generateName that is not a string is ignored',
       changes: { object: { metadata: { generateName: ['web'] } } },
       expected: {},
     },

@@ -94,12 +94,15 @@ describe('kmsKeyRing', () => {
     { kid: 'k1', known: false },
     { kid: 'H497000', known: false },
     { kid: `h${'9'.repeat(31)}`, known: false },
-  ])('knows $kid: $known, and asks KMS about no other', async ({ kid, known }) => {
-    const { kms, messages } = hmacKms()
-    const ring = kmsKeyRing({ kms, key: KEY, hash: nodeHash })
-    expect((await find(ring, kid)) !== undefined).toBe(known)
-    expect(messages).toHaveLength(known ? 1 : 0)
-  })
+  ])(
+    'finds the key $kid: $known, and calls KMS only for a key that it finds',
+    async ({ kid, known }) => {
+      const { kms, messages } = hmacKms()
+      const ring = kmsKeyRing({ kms, key: KEY, hash: nodeHash })
+      expect((await find(ring, kid)) !== undefined).toBe(known)
+      expect(messages).toHaveLength(known ? 1 : 0)
+    },
+  )
 
   test('each hour has a key of its own', async () => {
     const ring = kmsKeyRing({ kms: hmacKms().kms, key: KEY, hash: nodeHash })
@@ -118,7 +121,7 @@ describe('kmsKeyRing', () => {
   test.each([
     { name: 'throttles', fail: new AdmissionError('KMS_UNAVAILABLE', 'ThrottlingException') },
     { name: 'refuses', fail: new AdmissionError('KMS_REFUSED', 'AccessDeniedException') },
-    { name: 'breaks its contract', fail: new TypeError('oops') },
+    { name: 'throws an unexpected error', fail: new TypeError('oops') },
   ])(
     'says that the key is unavailable when KMS $name, and asks again next time',
     async ({ fail }) => {
@@ -138,7 +141,7 @@ describe('kmsKeyRing', () => {
     },
   )
 
-  test('a MAC of the wrong length is no key', async () => {
+  test('gives no key for a MAC of the wrong length', async () => {
     const { kms, state } = hmacKms()
     state.length = 16
     await expect(

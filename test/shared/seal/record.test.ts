@@ -32,7 +32,7 @@ describe('formatOutcomes', () => {
     )
   })
 
-  test('of nothing is an empty object', () => {
+  test('gives an empty object for no policies', () => {
     expect(formatOutcomes(new Map())).toBe('{}')
   })
 
@@ -63,7 +63,7 @@ describe('formatOutcomes', () => {
     expect(Object.keys(JSON.parse(text)).sort()).toEqual([...records.keys()].sort())
   })
 
-  test('is nothing when not even that fits', () => {
+  test('gives undefined if even the statuses do not fit', () => {
     expect(formatOutcomes(many(5000, 'm'))).toBeUndefined()
   })
 })

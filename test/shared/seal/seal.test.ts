@@ -117,7 +117,7 @@ describe('a seal', () => {
     expect(await open(await seal({ outcomes }))).toMatchObject({ status: 'open', outcomes })
   })
 
-  test('opens a clock difference of five seconds before it was issued, and until its last millisecond', async () => {
+  test('opens from five seconds before it was issued until its last millisecond', async () => {
     const token = await seal()
     expect(await open(token, { now: NOW - 5000 })).toMatchObject({ status: 'open' })
     expect(await open(token, { now: NOW + TTL - 1 })).toMatchObject({ status: 'open' })
@@ -243,7 +243,7 @@ describe('a seal', () => {
     )
   })
 
-  test('no annotation is absent, an empty one is refused', async () => {
+  test('is absent without an annotation, and refused with an empty one', async () => {
     expect(await open(undefined)).toEqual({ status: 'absent' })
     expect(await open('')).toEqual(refused('it does not have four parts'))
   })
@@ -297,10 +297,10 @@ describe('a seal', () => {
   })
 })
 
-describe('a body that only a holder of our key could write', () => {
+describe('a body with a valid MAC', () => {
   const good = async () => parseJson(fromUtf8(fromBase64Url((await seal()).split('.')[2]!)!))
 
-  test('is what this suite seals by hand', async () => {
+  test('is sealed by this suite exactly as by the product', async () => {
     const body = toBase64Url(utf8(stringifyJson(await good())))
     expect(await sealText(body)).toBe(await seal())
   })
@@ -315,25 +315,34 @@ describe('a body that only a holder of our key could write', () => {
     facts: [[0, 0, 0, 0]],
   }
   test.each([
-    { name: 'the body these rows are made from is fine', body: rows, status: 'open' },
-    { name: 'an image that is not pinned', body: { ...rows, images: ['web:1'] } },
+    { name: 'opens if it is well formed', body: rows, status: 'open' },
+    { name: 'is refused with an image that is not pinned', body: { ...rows, images: ['web:1'] } },
     {
-      name: 'an image that is a row',
+      name: 'is refused with an image that is a list',
       body: { ...rows, images: [[`web@${DIGEST}`, DIGEST]] },
     },
-    { name: 'a digest that is none', body: { ...rows, images: ['web@x'] } },
-    { name: 'an index past the end', body: { ...rows, facts: [[0, 0, 1, 0]] } },
-    { name: 'a negative index', body: { ...rows, facts: [[0, 0, -1, 0]] } },
-    { name: 'a fact with an index too few', body: { ...rows, facts: [[0, 0, 0]] } },
-    { name: 'a fact of strings', body: { ...rows, facts: [['0', 0, 0, 0]] } },
-    { name: 'no facts', body: { ...rows, facts: null } },
-    { name: 'a policy without hash', body: { ...rows, policies: [['release', 1]] } },
-    { name: 'an attestor that is a number', body: { ...rows, attestors: [1] } },
-    { name: 'a lifetime beyond the maximum', body: { ...rows, exp: NOW + MAX_SEAL_TTL_MS + 1 } },
-    { name: 'an end before its beginning', body: { ...rows, exp: NOW - 1 } },
-    { name: 'a time that is text', body: { ...rows, iat: `${NOW}` } },
-    { name: 'a time with a fraction', body: { ...rows, iat: NOW + 0.5 } },
-    { name: 'a list', body: [] },
+    { name: 'is refused with an invalid digest', body: { ...rows, images: ['web@x'] } },
+    { name: 'is refused with an index past the end', body: { ...rows, facts: [[0, 0, 1, 0]] } },
+    { name: 'is refused with a negative index', body: { ...rows, facts: [[0, 0, -1, 0]] } },
+    { name: 'is refused with a fact that lacks an index', body: { ...rows, facts: [[0, 0, 0]] } },
+    {
+      name: 'is refused with an index that is a string',
+      body: { ...rows, facts: [['0', 0, 0, 0]] },
+    },
+    { name: 'is refused with null for its facts', body: { ...rows, facts: null } },
+    {
+      name: 'is refused with a policy that has no hash',
+      body: { ...rows, policies: [['release', 1]] },
+    },
+    { name: 'is refused with an attestor that is a number', body: { ...rows, attestors: [1] } },
+    {
+      name: 'is refused with a lifetime beyond the maximum',
+      body: { ...rows, exp: NOW + MAX_SEAL_TTL_MS + 1 },
+    },
+    { name: 'is refused if it expires before it was issued', body: { ...rows, exp: NOW - 1 } },
+    { name: 'is refused with a time that is a string', body: { ...rows, iat: `${NOW}` } },
+    { name: 'is refused with a time that has a fraction', body: { ...rows, iat: NOW + 0.5 } },
+    { name: 'is refused if it is a list', body: [] },
   ])('$name', async ({ body, status = 'refused' }) => {
     const token = await sealText(toBase64Url(utf8(JSON.stringify(body))))
     expect((await open(token)).status).toBe(status)
@@ -362,7 +371,7 @@ describe('sealOutcomes', () => {
     expect(opened).toMatchObject({ status: 'open', outcomes: OUTCOMES })
   })
 
-  test('a fact does not make its policy an evaluated one', async () => {
+  test('a fact does not mark its policy as evaluated', async () => {
     const opened = await open(await seal({ outcomes: { policies: [], facts: [FACT] } }))
     expect(opened).toMatchObject({ outcomes: { policies: [], facts: [FACT] } })
   })

@@ -28,7 +28,7 @@ describe('createCosignKeyAttestor', () => {
     })
   })
 
-  test('gives one hash to one key whatever its name, and another to everything else', async () => {
+  test('gives the same hash under another name, and a different hash for any other change', async () => {
     const hashes = await Promise.all(
       [
         { name: 'a', data },
@@ -52,7 +52,7 @@ describe('createCosignKeyAttestor', () => {
   })
 
   test.each<{ name: string; fields: Omit<CosignKeyFields, 'name'>; code: string }>([
-    { name: 'a key that is none', fields: { data: 'junk' }, code: 'KEY_INVALID' },
+    { name: 'an invalid key', fields: { data: 'junk' }, code: 'KEY_INVALID' },
     {
       name: 'a key of an unsupported kind',
       fields: { data: `-----BEGIN PUBLIC KEY-----\nMCowBQYDK2VxAyEA\n-----END PUBLIC KEY-----` },

@@ -46,7 +46,7 @@ async function count(image: SignedImage, fields?: Fields, where = stage): Promis
   return status === 'verified' ? 1 : 0
 }
 
-test('a signature of another image under the tag of this one', async () => {
+test("a signature of another image under this image's tag is rejected", async () => {
   const [image, other] = [await stage.image(), await stage.image()]
   const { digest } = image.descriptor
   await pushSignatureTag(stage.target, digest, [await tagLayer(other, k1)])
@@ -55,13 +55,13 @@ test('a signature of another image under the tag of this one', async () => {
   expect(await count(image)).toBe(1)
 })
 
-test('another name in the payload, as of a mirrored image', async () => {
+test('a signature is verified although its payload names another repository, as after mirroring', async () => {
   const image = await stage.image()
   await signImage(stage.target, { ...image, reference: 'registry.test/app' }, [k1], 'tag')
   expect(await count(image)).toBe(1)
 })
 
-test('annotations that were signed, and those of the layer', async () => {
+test('signed annotations count, and the unsigned ones of the layer do not', async () => {
   const [signed, beside] = [await stage.image(), await stage.image()]
   const annotations = { stage: 'ci' }
   await signImage(stage.target, { ...signed, annotations }, [k1], 'tag')
@@ -89,13 +89,13 @@ describe('a registry without the referrers API', () => {
     expect(await count(image, {}, fallback)).toBe(1)
   })
 
-  test('an empty list leaves the .sig tag', async () => {
+  test('an image without referrers is verified by its .sig tag', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [k1], 'tag')
     expect(await count(image)).toBe(1)
   })
 
-  test('an error is neither "unsigned" nor a pass', async () => {
+  test('an error while listing referrers is inconclusive', async () => {
     const image = await stage.image()
     stage.registry.failures.add({ kind: 'status', status: 500 }, { on: /referrers/ })
     const { status } = await stage.verify(image, await attestorOf())
@@ -123,7 +123,7 @@ describe('keys that hash by their curve', () => {
   })
 })
 
-test('an index is signed, and not the manifest of its platform', async () => {
+test('the signature of an index does not count for the manifest of a platform', async () => {
   const child = await stage.image()
   const index = {
     schemaVersion: 2,
@@ -145,13 +145,17 @@ describe('a provenance that the policy takes for a signature', () => {
   })
   test.each<{ name: string; statement: (image: SignedImage) => object; counts: 0 | 1 }>([
     {
-      name: 'any of its subjects may be the image',
+      name: 'is verified if any of its subjects is the image',
       statement: (image) => ({ subject: [other, about(image)] }),
       counts: 1,
     },
-    { name: 'one has to be', statement: () => ({ subject: [other] }), counts: 0 },
     {
-      name: 'its type has to be the one that was named',
+      name: 'is rejected if none of its subjects is the image',
+      statement: () => ({ subject: [other] }),
+      counts: 0,
+    },
+    {
+      name: 'is rejected if it has another predicate type',
       statement: (image) => ({
         subject: [about(image)],
         predicateType: 'https://slsa.dev/provenance/v0.2',
@@ -167,8 +171,8 @@ describe('a provenance that the policy takes for a signature', () => {
 
   test.each([
     { name: 'of another payload type', payload: '{}', type: 'text/plain' },
-    { name: 'that is no JSON', payload: 'signed', type: undefined },
-  ])('not one $name', async ({ payload, type }) => {
+    { name: 'that is not JSON', payload: 'signed', type: undefined },
+  ])('is rejected with an envelope $name', async ({ payload, type }) => {
     const image = await stage.image()
     const bundle = await envelopeBundle(utf8(payload), k1, type)
     const referrer = toBundleReferrer(bundle, 'dsse', PROVENANCE)
@@ -177,7 +181,7 @@ describe('a provenance that the policy takes for a signature', () => {
   })
 })
 
-describe('material inside the artifact is no key', () => {
+describe('a key that the artifact brings is not trusted', () => {
   const identity = () =>
     createKeylessAttestor({
       name: 'k1',
@@ -186,7 +190,7 @@ describe('material inside the artifact is no key', () => {
     })
 
   test.each([{ kind: 'a key' }, { kind: 'an identity' }])(
-    'a public key in the annotation of a certificate, for $kind',
+    'a public key in the certificate annotation is rejected for $kind',
     async ({ kind }) => {
       const image = await stage.image()
       const layer = await tagLayer(image, k2)
@@ -199,12 +203,12 @@ describe('material inside the artifact is no key', () => {
   )
 
   test.each<{ name: string; material: object }>([
-    { name: 'a hint that names it', material: { publicKey: { hint: k2.hint } } },
+    { name: 'a hint that names the key', material: { publicKey: { hint: k2.hint } } },
     {
-      name: 'a certificate that is one',
+      name: 'a public key in place of the certificate',
       material: { certificate: { rawBytes: toBase64(exportSpki(K2)) } },
     },
-  ])('$name in a bundle', async ({ material }) => {
+  ])('$name in a bundle is rejected', async ({ material }) => {
     const image = await stage.image()
     const bundle = { ...(await dsseBundle(image, k2)), verificationMaterial: material }
     await pushReferrer(stage.target, image.descriptor, toBundleReferrer(bundle, 'dsse'))
@@ -213,7 +217,7 @@ describe('material inside the artifact is no key', () => {
   })
 })
 
-describe('a log entry has to be about this very signature', () => {
+describe('a signature with a log entry', () => {
   const other = utf8('another payload')
   test.each<{
     name: string
@@ -221,29 +225,29 @@ describe('a log entry has to be about this very signature', () => {
     rekor?: 'v1' | 'unknown'
     counts: 0 | 1
   }>([
-    { name: 'and then it counts', counts: 1 },
+    { name: 'is verified if the entry is for this signature', counts: 1 },
     {
-      name: 'not about another valid signature',
+      name: 'is rejected if the entry is for another valid signature',
       change: (spec) => {
         spec.signature.content = toBase64(signWith(other, K1))
       },
       counts: 0,
     },
     {
-      name: 'not about another payload',
+      name: 'is rejected if the entry is for another payload',
       change: (spec) => {
         spec.data.hash.value = 'c'.repeat(64)
       },
       counts: 0,
     },
     {
-      name: 'not with another key',
+      name: 'is rejected if the entry has another key',
       change: (spec) => {
         spec.signature.publicKey.content = toBase64(utf8(pemOf(K2.publicKey)))
       },
       counts: 0,
     },
-    { name: 'not by an unknown log', rekor: 'unknown', counts: 0 },
+    { name: 'is rejected if the entry is from an unknown log', rekor: 'unknown', counts: 0 },
   ])('$name, under the tag and in a bundle', async ({ change, rekor = 'v1', counts }) => {
     const changeBody = ({ spec }: Json) => {
       // Bundles of statements are logged in another form, which is not what is changed here.
@@ -259,7 +263,7 @@ describe('a log entry has to be about this very signature', () => {
   })
 })
 
-test('a tag that holds no signatures is a no, and one that cannot be read is none', async () => {
+test('an image whose .sig tag holds an empty index is rejected', async () => {
   const image = await stage.image()
   const { digest } = image.descriptor
   await pushManifest(

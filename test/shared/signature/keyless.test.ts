@@ -98,14 +98,14 @@ describe('an attestor of identities', () => {
       options: (image) => ({ ...statement(image), plainKey: true }),
       says: 'signature has no signing certificate',
     },
-  ])('says no to $name', async ({ options, says }) => {
+  ])('rejects $name', async ({ options, says }) => {
     const image = await stage.image()
     await attach(image, options(image))
     const verdict = await stage.verify(image, attestor)
     expect(verdict).toMatchObject({ status: 'rejected', reason: expect.stringContaining(says) })
   })
 
-  test('verifies a signature under the .sig tag, and says no to one by a key there', async () => {
+  test('verifies a keyless signature under the .sig tag, and rejects one by a key', async () => {
     const image = await stage.image()
     const byKey = await tagLayer(image, localSigner(keyPair('P-256').privateKey))
     await pushSignatureTag(stage.target, image.descriptor.digest, [byKey])
@@ -118,14 +118,14 @@ describe('an attestor of identities', () => {
     })
   })
 
-  test('does not count for a key, nor a key for it', async () => {
+  test('has signatures that a key attestor rejects', async () => {
     const image = await stage.image()
     await attach(image, statement(image))
     const byKey = await attestorOf(keyPair('P-256').publicKey)
     expect((await stage.verify(image, byKey)).status).toBe('rejected')
   })
 
-  test('cannot tell when its trusted root cannot be read any more', async () => {
+  test('is inconclusive if its trusted root can no longer be read', async () => {
     const image = await stage.image()
     await attach(image, statement(image))
     const broken = { ...(await attestorFor(SUBJECT)), trust: { root: '{}' } }
@@ -136,9 +136,14 @@ describe('an attestor of identities', () => {
   })
 
   test.each([
-    { name: 'a root that is none', trustedRoot: '{}', subject: SUBJECT, code: 'CONFIG_INVALID' },
+    {
+      name: 'an invalid trusted root',
+      trustedRoot: '{}',
+      subject: SUBJECT,
+      code: 'CONFIG_INVALID',
+    },
     { name: 'no subject', trustedRoot: ROOT, subject: '', code: 'POLICY_INVALID' },
-  ])('is not made of $name', async ({ trustedRoot, subject, code }) => {
+  ])('cannot be created with $name', async ({ trustedRoot, subject, code }) => {
     await expect(attestorFor(subject, trustedRoot)).rejects.toMatchObject({ code })
   })
 })

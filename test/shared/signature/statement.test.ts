@@ -16,23 +16,23 @@ const statement = (changes: object = {}) => ({
 const read = (value: unknown, wanted: readonly string[] = [SIGN_PREDICATE]) =>
   readStatement(utf8(JSON.stringify(value)), DIGEST, wanted)
 
-describe('what a statement says of an image', () => {
+describe('readStatement', () => {
   test.each([
     { name: 'version 1', changes: {} },
     { name: 'version 0.1', changes: { _type: 'https://in-toto.io/Statement/v0.1' } },
-  ])('$name: its type', ({ changes }) => {
+  ])('reads the predicate type of $name', ({ changes }) => {
     const { predicateType, annotations } = read(statement(changes))
     expect([predicateType, { ...annotations }]).toEqual([SIGN_PREDICATE, {}])
   })
 
-  test('annotations of the subject that is the image, texts only', () => {
+  test('reads only the string annotations of the subject that is the image', () => {
     const other = { digest: { sha256: 'b'.repeat(64) }, annotations: { stage: 'dev' } }
     const own = subject({ stage: 'ci', count: 1, list: ['x'], nothing: null })
     const { annotations } = read(statement({ subject: [other, own, subject({ stage: 'late' })] }))
     expect({ ...annotations }).toEqual({ stage: 'ci' })
   })
 
-  test('annotations are no members of a prototype', () => {
+  test('keeps annotations that are named like members of the prototype', () => {
     const text = JSON.stringify(statement({ subject: [subject()] })).replace(
       '"digest"',
       '"annotations":{"__proto__":"x","toString":"y"},"digest"',
@@ -50,11 +50,11 @@ describe('what a statement says of an image', () => {
     { name: 'another document', value: statement({ _type: 'https://in-toto.io/Statement/v2' }) },
     { name: 'another image', value: statement({ subject: [{ digest: { sha256: 'b' } }] }) },
     { name: 'no image', value: statement({ subject: {} }) },
-  ])('nothing, for $name', ({ value }) => {
+  ])('throws SIGNATURE_MALFORMED for $name', ({ value }) => {
     expect(() => read(value)).toThrow(expect.objectContaining({ code: 'SIGNATURE_MALFORMED' }))
   })
 
-  test('nothing but its own error comes of any bytes and of any JSON', () => {
+  test('throws only its own errors, whatever the bytes or the JSON', () => {
     const errors = (run: () => unknown) => {
       try {
         run()

@@ -98,7 +98,7 @@ describe('both layouts are looked at', () => {
     expect((await stage.verify(image, attestor)).status).toBe('verified')
   })
 
-  test('and both are explained when somebody wants to know all', async () => {
+  test('and a thorough verification lists the signatures of both', async () => {
     const image = await stage.image()
     const layers = await Promise.all([ours, theirs].map((signer) => tagLayer(image, signer)))
     await pushSignatureTag(stage.target, image.descriptor.digest, layers)
@@ -187,8 +187,8 @@ describe('an image is rejected', () => {
   })
 })
 
-describe('the verifier cannot tell', () => {
-  test('when there are more signatures than it checks, and remembers that for a moment', async () => {
+describe('an image is inconclusive', () => {
+  test('when it has more signatures than the limit, and that result is cached', async () => {
     const image = await stage.image()
     const layers = Array(MAX_SIGNATURE_ATTEMPTS + 10).fill(await tagLayer(image, theirs))
     await pushSignatureTag(stage.target, image.descriptor.digest, layers)
@@ -271,7 +271,7 @@ describe('the verifier cannot tell', () => {
     expect(detailsOf(verification)).toContainEqual(expect.stringMatching(new RegExp(`^${code}: `)))
   })
 
-  test('when its time is up', async () => {
+  test('when the deadline passes', async () => {
     const image = await stage.image()
     const controller = new AbortController()
     stage.registry.failures.add({ kind: 'stall' })
@@ -286,7 +286,7 @@ describe('the verifier cannot tell', () => {
     expect(codeOf(await stage.verify(odd, attestor))).toBe('REGISTRY_RESPONSE_INVALID')
   })
 
-  test('when its registry breaks the contract, instead of throwing', async () => {
+  test('when the registry client throws an unexpected error', async () => {
     const image = await stage.image()
     const kms = createKmsKeys({ port: NO_KMS, now: () => NOW })
     const broken = () => {
@@ -300,7 +300,7 @@ describe('the verifier cannot tell', () => {
     )
   })
 
-  test('but it can when the other layout holds a good signature', async () => {
+  test('unless the other layout holds a valid signature', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'dsse')
     stage.registry.failures.add({ kind: 'status', status: 503 }, { on: /\.sig/ })
@@ -308,7 +308,7 @@ describe('the verifier cannot tell', () => {
   })
 })
 
-describe('verdicts are remembered', () => {
+describe('verdicts are cached', () => {
   function verifierAt(clock: { now: number }) {
     const kms = createKmsKeys({ port: NO_KMS, now: () => clock.now })
     const cache = new Cache<Verification>()
@@ -328,7 +328,7 @@ describe('verdicts are remembered', () => {
     }
   }
 
-  test('a yes for as long as a fact lives', async () => {
+  test('for as long as a fact lives, if verified', async () => {
     const clock = { now: NOW }
     const ask = verifierAt(clock)
     const image = await stage.image()
@@ -340,7 +340,7 @@ describe('verdicts are remembered', () => {
     expect(await ask(image)).toEqual({ status: 'verified', asked: true })
   })
 
-  test('a no for a moment, because the signature may be pushed next', async () => {
+  test('for a short time if rejected, because the signature may be pushed next', async () => {
     const clock = { now: NOW }
     const ask = verifierAt(clock)
     const image = await stage.image()
@@ -352,7 +352,7 @@ describe('verdicts are remembered', () => {
     expect(await ask(image)).toEqual({ status: 'verified', asked: true })
   })
 
-  test('"could not tell" not at all', async () => {
+  test('not at all if inconclusive', async () => {
     const ask = verifierAt({ now: NOW })
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
@@ -387,7 +387,7 @@ describe('verdicts are remembered', () => {
 })
 
 describe('verifyImage', () => {
-  test('works on the image as it was when it was asked', async () => {
+  test('is not affected by a later change of its argument', async () => {
     const image = await stage.image()
     const unsigned = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
@@ -432,7 +432,7 @@ describe('verifyImage', () => {
 })
 
 describe('recall', () => {
-  test('gives the verdict on a digest in its repository, and asks nobody', async () => {
+  test('gives the cached verdict on a digest in the same repository, for the same attestor and cluster', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag')
     const kms = createKmsKeys({ port: NO_KMS, now: () => NOW })

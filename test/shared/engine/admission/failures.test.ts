@@ -5,7 +5,7 @@ import { annotationsOf, signed, unsigned, useSignedImages, world } from './setup
 
 useSignedImages()
 
-describe('when the outside fails', () => {
+describe('when an outside call fails', () => {
   test('a registry that is down leaves the tag unpinned, and the denial says so', async () => {
     world.registry.failures.add({ kind: 'down' })
     const engine = await world.engine([policyText(world.keys)])
@@ -16,7 +16,7 @@ describe('when the outside fails', () => {
     )
   })
 
-  test('a registry that serves other bytes for a digest is not believed', async () => {
+  test('an image is denied if the registry sends content that does not match its digest', async () => {
     world.registry.failures.add({ kind: 'wrong-bytes' }, { on: /manifests\/sha256:/ })
     const engine = await world.engine([policyText(world.keys)])
     const validated = await engine.validate(requestFor(podWith([signed.pinned])), callFor())
@@ -24,7 +24,7 @@ describe('when the outside fails', () => {
     expect(validated.status?.message).toMatch(/content hashes to sha256:/)
   })
 
-  test('a request that is already over is denied, not admitted', async () => {
+  test('a request whose deadline has already passed is denied', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const signal = AbortSignal.abort()
     const validated = await engine.validate(

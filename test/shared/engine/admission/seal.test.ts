@@ -20,7 +20,7 @@ function withImage(object: JsonObject, image: string): JsonObject {
   return { ...object, spec: { containers: [{ name: 'c0', image }] } }
 }
 
-describe('what validate spends', () => {
+describe('the outside calls of validate', () => {
   test('a covering seal needs no call to the registry', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const mutated = await engine.mutate(requestFor(podWith([signed.tagged])), callFor())
@@ -35,7 +35,7 @@ describe('what validate spends', () => {
     expect(world.registry.requests).toEqual([])
   })
 
-  test('an object that no policy is about costs nothing, in neither phase', async () => {
+  test('an object that no policy matches causes no call in either phase', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const configMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'x' } }
     const mutated = await engine.mutate(requestFor(configMap), callFor())
@@ -157,7 +157,7 @@ describe('the seal', () => {
     expect(validated.allowed).toBe(false)
   })
 
-  test('reinvoked on its own output, mutate changes nothing and asks nobody', async () => {
+  test('reinvoked on its own output, mutate changes nothing and makes no call', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const object = podWith([signed.tagged])
     const once = patched(object, await engine.mutate(requestFor(object), callFor()))
@@ -168,7 +168,7 @@ describe('the seal', () => {
     expect(world.registry.requests).toEqual([])
   })
 
-  test('a seal near its end is made anew from what is found out live', async () => {
+  test('a seal that is about to expire is replaced after a new verification', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const object = podWith([signed.tagged])
     const once = patched(object, await engine.mutate(requestFor(object), callFor()))
@@ -204,7 +204,7 @@ describe('the seal', () => {
     expect(validated.record.seal).toMatch(/^refused: .*expired/)
   })
 
-  test('what came in is removed where no policy applies', async () => {
+  test('incoming outcomes and seal annotations are removed if no policy applies', async () => {
     const spec =
       "  matchConditions:\n    - {name: never, expression: object.metadata.name == 'nobody'}"
     const engine = await world.engine([policyText(world.keys, { spec })])

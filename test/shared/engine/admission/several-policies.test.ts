@@ -61,7 +61,7 @@ describe('several mutating webhooks on one object', () => {
     expect(world.registry.requests).toEqual([])
   })
 
-  test('what is kept never outlives the seal it came in', async () => {
+  test('facts that are taken over expire with the seal that they came from', async () => {
     const engine = await world.engine([policyText(world.keys), own()])
     const [first, second] = routes as [Partial<EngineCall>, Partial<EngineCall>]
     const once = await through(engine, podWith([signed.tagged]), [first])
@@ -72,7 +72,7 @@ describe('several mutating webhooks on one object', () => {
     expect(validated.record.seal).toMatch(/^refused: .*expired/)
   })
 
-  test('what a policy proved once is not kept when it does not any more', async () => {
+  test('an image that replaces a sealed one is denied by every policy', async () => {
     const text = [policyText(world.keys), policyText(world.keys, { name: 'second' })]
     const engine = await world.engine(text)
     const once = await through(engine, podWith([signed.tagged]), lists)
@@ -86,7 +86,7 @@ describe('several mutating webhooks on one object', () => {
     }
   })
 
-  test('a seal of another object is kept by none', async () => {
+  test('the seal of another object is removed', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const sealed = await through(engine, podWith([signed.tagged]), [{}])
     const metadata = { ...(sealed.metadata as JsonObject), name: 'another' }
@@ -103,7 +103,7 @@ describe('several policies', () => {
       validations: `    - {expression: 'false', message: ${name} says no}`,
     })
 
-  test('speak in the order of their names, whatever the order of their documents', async () => {
+  test('are reported in the order of their names, whatever the order of their documents', async () => {
     const engine = await world.engine(['c', 'a', 'b'].map((name) => unmet(name)))
     const { validated } = await admit(engine, podWith([signed.tagged]))
     expect(validated.status?.message).toBe(
@@ -114,7 +114,7 @@ describe('several policies', () => {
     )
   })
 
-  test('each act by their own actions', async () => {
+  test('each apply their own validationActions', async () => {
     const engine = await world.engine([
       unmet('audits', '  validationActions: [Audit]'),
       unmet('warns', '  validationActions: [Warn]'),
@@ -131,7 +131,7 @@ describe('several policies', () => {
     })
   })
 
-  test('that the route does not name are not asked', async () => {
+  test('that the route does not name are not evaluated', async () => {
     const engine = await world.engine([unmet('strict'), policyText(world.keys)])
     const call = { policies: ['signed'] }
     const { validated } = await admit(engine, podWith([signed.tagged]), {

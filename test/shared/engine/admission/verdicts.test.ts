@@ -141,7 +141,7 @@ describe('actions, required evidence and digests', () => {
     expect(validated.allowed).toBe(true)
   })
 
-  test('counts attestors: two of two is met by an image both signed and not by one', async () => {
+  test('a policy that requires two attestors admits an image that both signed, and denies one that only one signed', async () => {
     const validations =
       '    - expression: images.containers.all(i, verifyImageSignatures(i, [attestors.release, attestors.audit]) == 2)'
     const text = policyText(world.keys, { attestors: ['release', 'audit'], validations })
@@ -151,7 +151,7 @@ describe('actions, required evidence and digests', () => {
   })
 })
 
-test('fifty reviews at once never see each other', async () => {
+test('fifty concurrent reviews each get their own verdict', async () => {
   const engine = await world.engine([policyText(world.keys)])
   const rows = Array.from(
     { length: 50 },

@@ -5,8 +5,8 @@ import { UNPINNED, useWorld, world } from './setup.ts'
 
 useWorld()
 
-describe('what is remembered between requests', () => {
-  test('ends when it ends, however often and by whatever name it is asked for', async () => {
+describe('the cache of verifications', () => {
+  test('expires on time, however often and under whichever name the image is used', async () => {
     const { pinned, tagged, digest } = await world.push('memory/app', ['release'])
     const untagged = `${tagged.replace(/:1\.0$/, '')}@${digest}`
     const engine = await world.engine([policyText(world.keys)])
@@ -42,7 +42,7 @@ describe('what is remembered between requests', () => {
     expect(await calls(copied.pinned, 'prod', 'signed')).toEqual({ allowed: false, asked: true })
   })
 
-  test('knows nothing of a tag, which may move', async () => {
+  test('does not hold tags, so a tag that has moved to an unsigned image is denied', async () => {
     const { tagged } = await world.push('memory/moving', ['release'])
     const other = await world.push('memory/moved', [])
     const engine = await world.engine([policyText(world.keys, { spec: UNPINNED })])

@@ -24,18 +24,18 @@ const B = `verifyImageSignatures(images.containers[1], [attestors.release, attes
 const each = (term: string) =>
   `images.containers.all(i, ${term.replaceAll('#', 'verifyImageSignatures(i, [attestors.release, attestors.audit, attestors.other])')})`
 
-describe('a signature that could not be checked', () => {
+describe('an inconclusive signature', () => {
   /** `release` verifies, `audit` cannot be told, `other` did not sign. */
   const half = (_: string, attestor: string): Answer =>
     attestor === 'release' ? 'yes' : attestor === 'audit' ? 'unknown' : 'no'
 
   test.each([
-    { name: 'is not needed beside one that is enough', expression: each('# > 0') },
+    { name: 'does not matter if another signature is enough', expression: each('# > 0') },
     {
-      name: 'is not needed in a map either',
+      name: 'does not matter in a map() if another signature is enough',
       expression: `images.containers.map(i, verifyImageSignatures(i, [attestors.release, attestors.audit])).all(e, e > 0)`,
     },
-    { name: 'is outvoted by ||', expression: `true || ${A} == 0` },
+    { name: 'does not matter beside a true operand of ||', expression: `true || ${A} == 0` },
   ])('$name', async ({ expression }) => {
     expect(await verdictOf(expression, half)).toEqual({ allowed: true, message: undefined })
   })
@@ -65,7 +65,7 @@ describe('a signature that could not be checked', () => {
     { name: 'membership in a list', expression: each('# in [1]') },
     { name: 'a text', expression: each('string(#) == "1"') },
     { name: 'arithmetic', expression: each('2 - # > 0') },
-  ])('never lets "$name" pass', async ({ expression }) => {
+  ])('denies with an error if the expression is "$name"', async ({ expression }) => {
     const { allowed, message } = await verdictOf(expression, half)
     expect(allowed).toBe(false)
     expect(message).toMatch(
@@ -73,14 +73,14 @@ describe('a signature that could not be checked', () => {
     )
   })
 
-  test('counts like a bad one where even a good one would not do', async () => {
+  test('denies without an error if the policy would fail even with a valid one', async () => {
     expect(await verdictOf(each('# > 2'), half)).toEqual({
       allowed: false,
       message: 'Policy signed failed: CEL expression validation failed at index 0',
     })
   })
 
-  test('never passes a policy that some outcome of the check would have failed', async () => {
+  test('never lets a policy admit that would deny for some result of the check', async () => {
     const comparison = fc
       .tuple(
         fc.constantFrom(A, B, `verifyImageSignatures(images.containers[0], [attestors.audit])`),
@@ -185,7 +185,7 @@ describe('an unsigned image is denied however the policy is written', () => {
   })
 })
 
-describe('none of these keys, as a policy,', () => {
+describe('a policy that blocks the images of some keys', () => {
   const text = () => {
     const validations = `    - expression: images.containers.all(i, verifyImageSignatures(i, [attestors.other]) == 0)`
     const spec = '  validationConfigurations: {required: false}'
@@ -194,18 +194,22 @@ describe('none of these keys, as a policy,', () => {
 
   test.each<{ name: string; error: InjectedFailure; on: RegExp }>([
     {
-      name: 'that hides the image',
+      name: 'hides the image',
       error: { kind: 'status', status: 404 },
       on: /manifests\/sha256:/,
     },
-    { name: 'that wants a login', error: { kind: 'status', status: 401 }, on: /./ },
-    { name: 'that refuses', error: { kind: 'status', status: 403 }, on: /./ },
-    { name: 'that throttles', error: { kind: 'status', status: 429 }, on: /\.sig/ },
-    { name: 'behind a proxy that gives up', error: { kind: 'status', status: 408 }, on: /\.sig/ },
-    { name: 'that is down in part', error: { kind: 'status', status: 500 }, on: /blobs/ },
-    { name: 'that leads in a circle', error: { kind: 'redirect-loop' }, on: /blobs/ },
-    { name: 'that has other bytes', error: { kind: 'wrong-bytes' }, on: /blobs/ },
-  ])('is not passed by a registry $name', async ({ error, on }) => {
+    { name: 'requires a login', error: { kind: 'status', status: 401 }, on: /./ },
+    { name: 'answers 403', error: { kind: 'status', status: 403 }, on: /./ },
+    { name: 'throttles', error: { kind: 'status', status: 429 }, on: /\.sig/ },
+    {
+      name: 'is behind a proxy that times out',
+      error: { kind: 'status', status: 408 },
+      on: /\.sig/,
+    },
+    { name: 'fails on blobs', error: { kind: 'status', status: 500 }, on: /blobs/ },
+    { name: 'redirects in a loop', error: { kind: 'redirect-loop' }, on: /blobs/ },
+    { name: 'sends the wrong content', error: { kind: 'wrong-bytes' }, on: /blobs/ },
+  ])('denies with an error if the registry $name', async ({ error, on }) => {
     const { pinned } = await world.push('banned/app', ['other'])
     const engine = await world.engine([text()])
     world.registry.failures.add(error, { on })
@@ -213,7 +217,7 @@ describe('none of these keys, as a policy,', () => {
     expect(validated.status?.message).toMatch(/^Policy signed error: .*could not verify image /)
   })
 
-  test('is passed by an image that none of them signed', async () => {
+  test('admits an image that none of those keys signed', async () => {
     const { pinned } = await world.push('banned/clean', ['release'])
     const engine = await world.engine([text()])
     expect((await engine.validate(requestFor(podWith([pinned])), callFor())).allowed).toBe(true)

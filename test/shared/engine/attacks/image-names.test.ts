@@ -55,7 +55,7 @@ describe('another spelling of an image', () => {
     { rule: expression('ref == "ghcr.io/acme/app:1"'), image: `ghcr.io/acme/app:1${D}` },
     { rule: expression('ref.endsWith("/app")'), image: `ghcr.io/acme/app${D}` },
     { rule: expression('!ref.startsWith("quay.io/")'), image: `QUAY.IO/acme/app:1${D}` },
-  ])('does not get $image around $rule.name', async ({ rule, image }) => {
+  ])('is still matched and denied: $image under $rule.name', async ({ rule, image }) => {
     const engine = await world.engine(
       [policyText(world.keys, { spec: rule.spec })],
       knowing(() => 'no'),
@@ -74,7 +74,7 @@ describe('another spelling of an image', () => {
     { rule: glob('ghcr.io/*'), image: `ghcr.io:8443/org/app:1${D}` },
     { rule: expression('!ref.startsWith("quay.io/")'), image: `quay.io/acme/app:1${D}` },
     { rule: expression('!ref.startsWith("docker.io/")'), image: `docker.io/library/app:1${D}` },
-  ])('is another image for $rule.name where it is $image', async ({ rule, image }) => {
+  ])('is admitted if it names another image: $image under $rule.name', async ({ rule, image }) => {
     const engine = await world.engine(
       [policyText(world.keys, { spec: rule.spec })],
       knowing(() => 'no'),
@@ -83,7 +83,7 @@ describe('another spelling of an image', () => {
     expect(validated.allowed).toBe(true)
   })
 
-  test('is not made by pinning: a tag that a policy names is still its own afterwards', async () => {
+  test('that pinning has made is still matched by a policy that names the tag', async () => {
     const unsigned = await world.push('spelling/unsigned', [])
     for (const rule of [glob(unsigned.tagged), expression(`ref == "${unsigned.tagged}"`)]) {
       const engine = await world.engine([policyText(world.keys, { spec: rule.spec })])
@@ -114,7 +114,7 @@ describe('hosts that an image may name', () => {
     'registry.example\\@evil.example/app',
     'registry.example/../../app',
     'registry.example/%2e%2e/app',
-  ])('%s is asked nothing', async (name) => {
+  ])('the image %s is denied without a call', async (name) => {
     const asked: string[] = []
     const fetch: FetchPort = async (url) => {
       asked.push(url)

@@ -8,14 +8,14 @@ import { type Answer, KEYS, knowing, PINNED, useWorld, world } from './setup.ts'
 
 useWorld()
 
-describe('more of everything than anybody needs', () => {
+describe('very large requests', () => {
   const many = (count: number) =>
     Array.from(
       { length: count },
       (_, n) => `registry.example/${'x'.repeat(200)}${n}@sha256:${'a'.repeat(64)}`,
     )
 
-  test('more checks than one request may ask for are refused, and not made', async () => {
+  test('a request with more image checks than the limit is denied, and the excess checks are not made', async () => {
     let made = 0
     const counting = knowing(() => {
       made++
@@ -35,7 +35,7 @@ describe('more of everything than anybody needs', () => {
   })
 
   test.each<Answer>(['no', 'unknown'])(
-    'a thousand images of which every check says "%s" fit into an answer and a log line',
+    'the response and the log line stay bounded for a thousand images whose checks all answer "%s"',
     async (answer) => {
       const attestors = KEYS
       const engine = await world.engine(
@@ -72,7 +72,7 @@ describe('an object of any shape', () => {
     })
   }
 
-  test('gets in only when every container runs the signed image, and every patch applies', async () => {
+  test('is admitted only if every container runs the signed image, and every patch applies', async () => {
     const engine = await world.engine([policyText(world.keys)], bySigned)
     const junk = fc.jsonValue({ maxDepth: 2 }).map((value) => value as JsonValue)
     const image = fc.oneof(
@@ -189,7 +189,7 @@ describe('an object of any shape', () => {
   })
 
   test.each(['DELETE', 'CONNECT'] as const)(
-    '%s is not made to pass by having no object',
+    '%s is not admitted just because it has no Pod as its object',
     async (operation) => {
       const text = policyText(world.keys).replace('[CREATE, UPDATE]', '["*"]')
       const engine = await world.engine([text], bySigned)

@@ -19,7 +19,7 @@ useWorld()
 describe('under onMissing: deny', () => {
   const strict = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
 
-  test('what the seal does not cover is no proof that nobody signed', async () => {
+  test('a block list denies with an error an image that the seal does not cover', async () => {
     const good = await world.push('strict/good', ['release'])
     const banned = await world.push('strict/banned', ['release', 'other'])
     const validations = `    - expression: >-
@@ -39,7 +39,7 @@ describe('under onMissing: deny', () => {
     )
   })
 
-  test('a policy of any of two keys is satisfied by the one that is sealed', async () => {
+  test('a policy that accepts either of two keys admits an image that is sealed for one', async () => {
     const good = await world.push('strict/any', ['release'])
     const text = policyText(world.keys, { attestors: ['release', 'audit'] })
     const engine = await world.engine([text], strict)
@@ -47,7 +47,7 @@ describe('under onMissing: deny', () => {
     expect(validated.allowed).toBe(true)
   })
 
-  test('a policy that pins nothing is sealed as well, and without that lets nothing in', async () => {
+  test('a policy that pins nothing admits with a seal, and denies without one', async () => {
     const good = await world.push('strict/pinned', ['release'])
     const spec = '  validationConfigurations: {mutateDigest: false}'
     const engine = await world.engine([policyText(world.keys, { spec })], strict)
@@ -161,7 +161,7 @@ describe('a seal', () => {
     expect(validated.allowed).toBe(false)
   })
 
-  test('of one policy is none of another with the same spec, where the strict contract asks for all', async () => {
+  test('of one policy does not count for another with the same spec under onMissing: deny', async () => {
     const strict = { outcomes: { onMissing: 'deny', lifetimeMs: 120_000 } } as const
     const one = await world.engine([policyText(world.keys, { name: 'one' })], strict)
     const two = await world.engine([policyText(world.keys, { name: 'two' })], strict)
@@ -172,7 +172,7 @@ describe('a seal', () => {
     expect(validated.status?.message).toBe('Policy two failed: policy not evaluated')
   })
 
-  test('of a policy that only audits is none for one that denies', async () => {
+  test('of an Audit policy does not count for a Deny policy', async () => {
     const audit = await world.engine([both('  validationActions: [Audit]')])
     const object = podWith([good.tagged])
     const final = patched(object, await audit.mutate(requestFor(object), callFor()))
@@ -187,7 +187,7 @@ describe('a seal', () => {
     { name: 'of many parts', seal: '.'.repeat(40_000) },
     { name: 'under a key of its own', seal: `v1.mine.${'e30'}.${'A'.repeat(43)}` },
     { name: 'of another version', seal: `v2.test.${'e30'}.${'A'.repeat(43)}` },
-  ])('that is $name proves nothing, and mutate takes it away', async ({ seal }) => {
+  ])('that is $name proves nothing, and mutate removes it', async ({ seal }) => {
     const engine = await world.engine([both()])
     const annotations = { [SEAL_ANNOTATION]: seal }
     const forged = podWith([unsigned.pinned], { name: 'web', namespace: 'shop', annotations })
@@ -207,7 +207,7 @@ describe('a seal', () => {
     expect(validated).toMatchObject({ allowed: true, record: { seal: 'absent' } })
   })
 
-  test('that came in is removed when mutate has no time to find anything out', async () => {
+  test('that came in is removed if mutate has no time to verify', async () => {
     const engine = await world.engine([both()])
     const annotations = { [SEAL_ANNOTATION]: 'v1.test.e30.AAAA', [OUTCOMES_ANNOTATION]: '{}' }
     const forged = podWith([unsigned.tagged], { name: 'web', namespace: 'shop', annotations })

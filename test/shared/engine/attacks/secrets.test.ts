@@ -40,7 +40,7 @@ describe('secrets', () => {
   }
 
   test.each(['400', '401', '403', '404', '418', '429', '500', '503', 'redirect'])(
-    'a registry that answers %s and repeats what it was sent has nothing repeated by us',
+    'no credential is shown if a registry answers %s and echoes the request',
     async (answer) => {
       const now = () => world.clock.now
       const credentials = async () =>

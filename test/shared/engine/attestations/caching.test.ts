@@ -17,8 +17,8 @@ import {
 
 useWorld()
 
-describe('what an instance remembers', () => {
-  test('an attestation that verified, with its payload', async () => {
+describe('the cache of an instance', () => {
+  test('keeps a verified attestation with its payload', async () => {
     const one = await attested()
     const engine = await world.engine([policy()])
     const pinned = podWith([one.pinned])
@@ -28,7 +28,7 @@ describe('what an instance remembers', () => {
     expect(world.registry.requests).toEqual([])
   })
 
-  test('that there was none, for a moment only', async () => {
+  test('keeps a rejection only for a short time', async () => {
     const one = await image()
     const engine = await world.engine([policy()])
     const pinned = podWith([one.pinned])
@@ -40,7 +40,7 @@ describe('what an instance remembers', () => {
     expect(await admits()).toBe(true)
   })
 
-  test('nothing of an outage', async () => {
+  test('does not keep an inconclusive result', async () => {
     const one = await attested()
     const engine = await world.engine([policy()])
     const pinned = podWith([one.pinned])
@@ -50,7 +50,7 @@ describe('what an instance remembers', () => {
     expect((await engine.validate(requestFor(pinned), callFor())).allowed).toBe(true)
   })
 
-  test('nothing of one type for another, or of one attestor for another', async () => {
+  test('keeps the results for different types and attestors apart', async () => {
     const one = await attested()
     const count = (attestation: string, attestor: string) =>
       `verifyAttestationSignatures(images.containers[0], attestations.${attestation}, [attestors.${attestor}])`

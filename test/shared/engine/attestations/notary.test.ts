@@ -62,7 +62,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     expect(await verdict(text(), one)).toBe('admitted')
   })
 
-  test('count beside one that nobody signed, whose payload is never used', async () => {
+  test('count beside unsigned and untrusted ones, whose payloads are never used', async () => {
     const one = await image()
     await refer(one, referrer({}, { bomFormat: 'evil' }), null)
     await refer(one, referrer({}, { bomFormat: 'evil too' }), STRANGERS)
@@ -117,7 +117,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     expect(found).toMatch(reason)
   })
 
-  test('whose layer is no JSON count, and have no payload', async () => {
+  test('whose layer is not JSON count, but reading the payload is an error', async () => {
     const one = await image()
     await refer(one, referrer({}, 'not JSON'))
     expect(await verdict(text(`${COUNT} > 0`), one)).toBe('admitted')
@@ -126,7 +126,7 @@ describe('referrers with Notary Project signatures of their own', () => {
     )
   })
 
-  test('that nobody verified have no payload', async () => {
+  test('give no payload before they are verified', async () => {
     const one = await image()
     await refer(one)
     const expression =

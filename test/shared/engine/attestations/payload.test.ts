@@ -57,7 +57,7 @@ describe('extractPayload', () => {
     expect(await verdict(policy({ ...only(expression), attestations }), one)).toBe(NOT_BEFORE)
   })
 
-  test('is an error after a verification that nobody passed', async () => {
+  test('is an error after a verification that was rejected', async () => {
     const one = await attested({}, 'other')
     const found = await verdict(
       policy(only(`${COUNT} == 0 && ${PAYLOAD}.predicate.runs == 3`)),
@@ -66,7 +66,7 @@ describe('extractPayload', () => {
     expect(found.split(' | ')[0]).toBe(NOT_BEFORE)
   })
 
-  test('waits for a verification that something else made unnecessary', async () => {
+  test('waits for a verification that the earlier expression did not need', async () => {
     const one = await attested()
     const validations = [
       { expression: `${COUNT} > 0 || true` },
@@ -92,7 +92,7 @@ describe('extractPayload', () => {
     expect(JSON.stringify(validated.auditAnnotations)).toContain(BUILDER)
   })
 
-  describe('of several that verify', () => {
+  describe('with several verified attestations', () => {
     test('is the last layer of the .att tag', async () => {
       const one = await image()
       const layers = await Promise.all(
@@ -137,7 +137,7 @@ describe('extractPayload', () => {
       expect(await verdict(policy(), one)).toBe('admitted')
     })
 
-    test('is none while one that might come first cannot be read', async () => {
+    test('is an error while one that might take precedence cannot be read', async () => {
       const one = await image()
       const layers = await Promise.all(
         ['https://old.example.com', 'https://new.example.com'].map((id) =>
@@ -153,7 +153,7 @@ describe('extractPayload', () => {
       expect(await verdict(policy(only(`${COUNT} > 0`)), one)).toBe('admitted')
     })
 
-    test('is that of the attestor who was asked first', async () => {
+    test('is that of the attestor that was listed first', async () => {
       const one = await image()
       const layers = [
         await createAttestationLayer(one, world.signers.release, PROVENANCE),
@@ -179,7 +179,7 @@ describe('extractPayload', () => {
     })
   })
 
-  test('is an error while an attestor that was asked cannot be told, though another is good', async () => {
+  test('is an error while one listed attestor is inconclusive, although another is verified', async () => {
     const one = await attested()
     const count = `verifyAttestationSignatures(images.containers[0], attestations.slsa, [attestors.unknown, attestors.release])`
     const attestors = [byKey('release'), UNKNOWN]

@@ -84,7 +84,7 @@ describe('what the seal carries', () => {
     expect(urls()).toEqual([`/blobs/${blobOf(one)}`])
   })
 
-  test('a payload in a bundle, and that of a referrer, too', async () => {
+  test('a payload in a bundle takes one call too', async () => {
     const one = await attested({ layout: 'dsse' })
     const { final, fresh } = await handedOver(one, policy())
     expect(said(await validate(fresh, final))).toBe('admitted')
@@ -122,14 +122,14 @@ describe('what the seal carries', () => {
     })
   })
 
-  test('an instance that has the payload asks nobody', async () => {
+  test('an instance that has cached the payload makes no call', async () => {
     const one = await attested()
     const { final, warm } = await handedOver(one, policy())
     expect(said(await validate(warm, final))).toBe('admitted')
     expect(urls()).toEqual([])
   })
 
-  test('another attestation in the place of the sealed one is not read', async () => {
+  test('another attestation in place of the sealed one is not read', async () => {
     const one = await attested()
     const { final, fresh } = await handedOver(one, policy())
     const evil = { ...PROVENANCE, predicate: { builder: { id: 'https://new.example.com' } } }
@@ -137,7 +137,7 @@ describe('what the seal carries', () => {
     expect(said(await validate(fresh, final))).toBe('admitted')
   })
 
-  test('other bytes under the digest of the sealed blob are refused', async () => {
+  test('content that does not match the digest of the sealed blob denies', async () => {
     const one = await attested()
     const { final, fresh } = await handedOver(one, policy())
     world.registry.failures.add({ kind: 'wrong-bytes' }, { on: /\/blobs\// })
@@ -150,7 +150,7 @@ describe('what the seal carries', () => {
     { mode: 'verify', options: {} },
     { mode: 'deny', options: STRICT },
   ])(
-    'a sealed blob that is gone is refused, nothing else is looked for (onMissing: $mode)',
+    'a sealed blob that is gone denies, and no other is looked for (onMissing: $mode)',
     async ({ options }) => {
       const one = await attested()
       const { final, fresh } = await handedOver(one, policy(), options)
@@ -165,7 +165,7 @@ describe('what the seal carries', () => {
     },
   )
 
-  test('a seal with another digest in it does not open, and everything is found out live', async () => {
+  test('a seal with a changed digest is rejected, and the attestation is verified again', async () => {
     const one = await attested()
     const { final, fresh } = await handedOver(one, policy())
     const annotations = (final.metadata as { annotations: Record<string, string> }).annotations
@@ -183,14 +183,14 @@ describe('what the seal carries', () => {
     })
   })
 
-  test('under the strict contract an attestation that the seal does not cover is refused', async () => {
+  test('under onMissing: deny, an attestation that the seal does not cover denies', async () => {
     const one = await attested({}, 'other')
     const { final, fresh } = await handedOver(one, verifyOnly(), STRICT)
     expect(said(await validate(fresh, final))).toBe('Policy built failed: it is false')
     expect(urls()).toEqual([])
   })
 
-  test('a reinvoked mutate keeps the seal to the letter', async () => {
+  test('a reinvoked mutate leaves the seal unchanged', async () => {
     const one = await attested()
     const { final, fresh } = await handedOver(one, policy())
     expect((await fresh.mutate(requestFor(final), callFor())).patch).toEqual([])

@@ -72,7 +72,7 @@ describe('an attestation of the wanted type by the attestor', () => {
     expect(await verdict(policy(only(expression)), one)).toBe('admitted')
   })
 
-  test('gives its reason to the message of a denial', async () => {
+  test('can be quoted in the message of a denial', async () => {
     const one = await attested({ predicate: { builder: { id: 'https://laptop.example.com' } } })
     const validations = [
       { expression: VERIFIED },
@@ -225,7 +225,7 @@ describe('an attestation that does not count', () => {
     expect(found).toMatch(reason)
   })
 
-  test('is one that cannot be read: that is no "no"', async () => {
+  test('is inconclusive if it cannot be read, and so denies even under == 0', async () => {
     const one = await attested()
     world.registry.failures.add({ kind: 'status', status: 500 }, { on: /\.att$/ })
     expect(
@@ -242,7 +242,7 @@ describe('an attestation that does not count', () => {
     )
   })
 
-  test('is one of many more than are looked at: that is no "no" either', async () => {
+  test('is inconclusive if there are more than the limit', async () => {
     const one = await image()
     const layer = await createAttestationLayer(one, world.signers.other, PROVENANCE)
     await pushAttestationTag(one.target, one.digest, Array(251).fill(layer))
@@ -264,12 +264,12 @@ describe('an attestation that does not count', () => {
   })
 })
 
-describe('what upstream has no verification for', () => {
+describe('combinations that Kyverno cannot verify', () => {
   const COUNT =
     'verifyAttestationSignatures(images.containers[0], attestations.sbom, [attestors.release])'
   const REFERRER = [{ name: 'sbom', referrer: { type: 'sbom/cyclone-dx' } }]
 
-  test('a cosign attestor attests no referrers: it counts 0, and the warning says why', async () => {
+  test('a cosign attestor counts 0 for a referrer attestation, and the warning says why', async () => {
     const found = await verdict(
       policy({ attestations: REFERRER, ...only(`${COUNT} > 0`) }),
       await image(),
@@ -279,7 +279,7 @@ describe('what upstream has no verification for', () => {
     )
   })
 
-  test('a notary attestor attests no statements: that is an error', async () => {
+  test('a notary attestor is an error for an in-toto attestation', async () => {
     const attestors = [byNotary(root)]
     const expression =
       'verifyAttestationSignatures(images.containers[0], attestations.slsa, [attestors.notary]) == 0'
@@ -288,7 +288,7 @@ describe('what upstream has no verification for', () => {
     )
   })
 
-  test('a name that is no attestation is an error', async () => {
+  test('an unknown attestation name is an error', async () => {
     const expression =
       'verifyAttestationSignatures(images.containers[0], object.metadata.name, [attestors.release]) == 0'
     expect(await verdict(policy(only(expression)), await image())).toBe(
@@ -300,7 +300,7 @@ describe('what upstream has no verification for', () => {
     )
   })
 
-  test('an image that is not the policy’s counts 0 and is not asked about', async () => {
+  test('an image that the policy does not match counts 0 and is not looked up', async () => {
     const one = await attested()
     const spec = { matchImageReferences: [{ glob: 'ghcr.io/*' }] }
     const expression = `object.spec.containers.all(c, verifyAttestationSignatures(c.image, attestations.slsa, [attestors.release]) == 0)`

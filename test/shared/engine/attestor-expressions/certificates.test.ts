@@ -80,35 +80,35 @@ describe('certificates, roots and subjects that expressions give', () => {
     is: unknown
   }>([
     {
-      name: 'a chain',
+      name: "the signer's chain admits",
       attestor: own({ certChain: annotation('chain') }),
       image: byBuilder,
       annotations: { chain: AUTHORITIES },
       is: 'admitted',
     },
     {
-      name: 'a chain in base64, as upstream takes it',
+      name: "the signer's chain in base64 admits, as in Kyverno",
       attestor: own({ certChain: annotation('chain') }),
       image: byBuilder,
       annotations: { chain: btoa(AUTHORITIES) },
       is: 'admitted',
     },
     {
-      name: 'a chain of somebody else',
+      name: "somebody else's chain denies",
       attestor: own({ certChain: annotation('chain') }),
       image: byBuilder,
       annotations: { chain: pemOf(stranger) },
       is: denied,
     },
     {
-      name: 'a chain that is none',
+      name: 'a chain without a certificate is an error',
       attestor: own({ certChain: annotation('chain') }),
       image: byBuilder,
       annotations: { chain: 'none' },
       is: unusable(/certificate\.certChain: no certificate/),
     },
     {
-      name: 'an empty chain beside a certificate is not no chain',
+      name: 'an empty chain beside a certificate is an error',
       attestor: own({ cert: { value: pemOf(builder) }, certChain: annotation('chain') }),
       image: byBuilder,
       annotations: { chain: '' },
@@ -117,7 +117,7 @@ describe('certificates, roots and subjects that expressions give', () => {
       ),
     },
     {
-      name: 'an empty certificate beside a chain is not any certificate',
+      name: 'an empty certificate beside a chain is an error',
       attestor: own({ cert: annotation('cert'), certChain: { value: AUTHORITIES } }),
       image: byBuilder,
       annotations: { cert: '' },
@@ -126,63 +126,63 @@ describe('certificates, roots and subjects that expressions give', () => {
       ),
     },
     {
-      name: 'a certificate and its chain',
+      name: 'a certificate with its chain admits',
       attestor: own({ cert: annotation('cert'), certChain: annotation('chain') }),
       image: byBuilder,
       annotations: { cert: pemOf(builder), chain: AUTHORITIES },
       is: 'admitted',
     },
     {
-      name: 'a certificate that does not chain up',
+      name: 'a certificate that the chain did not issue is an error',
       attestor: own({ cert: annotation('cert'), certChain: annotation('chain') }),
       image: byBuilder,
       annotations: { cert: pemOf(builder), chain: pemOf(stranger) },
       is: unusable(/certificate\.cert: a certificate that does not chain to certChain/),
     },
     {
-      name: 'the subject of a keyless signature',
+      name: 'the subject of a keyless signature admits',
       attestor: byIdentity({ subjectExpression: 'object.metadata.annotations.who' }),
       image: keyless,
       annotations: { who: SUBJECT },
       is: 'admitted',
     },
     {
-      name: 'another subject: upstream ignores the field and takes anybody of the issuer',
+      name: 'another subject denies, although Kyverno ignores that field',
       attestor: byIdentity({ subjectExpression: 'object.metadata.annotations.who' }),
       image: keyless,
       annotations: { who: `${SUBJECT}/x` },
       is: denied,
     },
     {
-      name: 'a part of the subject, which is no pattern',
+      name: 'a part of the subject denies, since it is not a pattern',
       attestor: byIdentity({ subjectExpression: 'object.metadata.annotations.who' }),
       image: keyless,
       annotations: { who: '.*' },
       is: denied,
     },
     {
-      name: 'a trusted root',
+      name: "the signer's trusted root admits",
       attestor: byIdentity({ subject: SUBJECT }, annotation('root')),
       image: keyless,
       annotations: { root: ROOT },
       is: 'admitted',
     },
     {
-      name: 'another trusted root',
+      name: 'another trusted root denies',
       attestor: byIdentity({ subject: SUBJECT }, annotation('root')),
       image: keyless,
       annotations: { root: OTHER_ROOT },
       is: denied,
     },
     {
-      name: 'a trusted root that is none',
+      name: 'an invalid trusted root is an error',
       attestor: byIdentity({ subject: SUBJECT }, annotation('root')),
       image: keyless,
       annotations: { root: '{}' },
       is: unusable(/trusted root: no trusted root of version 0\.1 or 0\.2/),
     },
     {
-      name: 'a trusted root that trusts nobody is not one that asks for nobody',
+      name: 'a trusted root without a log or timestamp authority is an error',
       attestor: byIdentity({ subject: SUBJECT }, annotation('root')),
       image: keyless,
       annotations: {
@@ -191,7 +191,7 @@ describe('certificates, roots and subjects that expressions give', () => {
       is: unusable(/trusted root: has neither a transparency log nor a timestamp authority/),
     },
     {
-      name: 'a trusted root that is none, for a key that needs no log',
+      name: 'an invalid trusted root is an error even for a key that needs no log',
       attestor: {
         name: 'by',
         cosign: {
@@ -210,7 +210,7 @@ describe('certificates, roots and subjects that expressions give', () => {
     expect(found).toEqual(is)
   })
 
-  test('everything here was signed when the log saw it', () => {
+  test('the signatures of these tests are older than the clock of the review', () => {
     expect(SIGNED_AT * 1000).toBeLessThan(START)
   })
 })
@@ -271,12 +271,12 @@ describe('the certificates of a notary attestor in a ConfigMap', () => {
     return one
   }
 
-  test('count where they are those of the signer', async () => {
+  test('admit an image if they are those of its signer', async () => {
     const options = clusterWith(certificate(pemOf(root)))
     expect(await verdict(text, pod(await notarised()), options)).toBe('admitted')
   })
 
-  test('deny where they are not', async () => {
+  test('deny an image if they are not those of its signer', async () => {
     const options = clusterWith(certificate(pemOf(stranger)))
     expect(await verdict(text, pod(await notarised()), options)).toMatch(
       /^Policy asked failed: failed to verify image with notary cert/,
@@ -290,7 +290,7 @@ describe('the certificates of a notary attestor in a ConfigMap', () => {
     )
   })
 
-  test('take effect when they are rotated: nothing that is remembered is about the old ones', async () => {
+  test('take effect as soon as they are rotated, whatever is cached', async () => {
     let pem = pemOf(stranger)
     const engine = await world.engine(
       [text],
@@ -321,14 +321,14 @@ describe('the certificates of a notary attestor in a ConfigMap', () => {
       is: /failed to convert notary cert in compiled attestor: notary, error: /,
     },
     {
-      name: 'the cluster does not say',
+      name: 'the cluster does not answer',
       answer: () => {
         throw new AdmissionError('CLUSTER_UNAVAILABLE', 'no answer in 5 s')
       },
       is: /failed to convert notary cert in compiled attestor: notary, error: .*no answer in 5 s/,
     },
     {
-      name: 'what is in it is no certificate',
+      name: 'the ConfigMap holds no certificate',
       answer: certificate('none'),
       is: /attestor notary cannot be used: notary\.certs: found no certificate in PEM/,
     },

@@ -36,9 +36,9 @@ const LIVE_IS_FORBIDDEN: Partial<EngineOptions> = {
 
 describe('a key that an expression gives', () => {
   test.each([
-    { name: 'counts where it is the one that signed', image: () => signed, is: 'admitted' },
+    { name: 'admits an image that it signed', image: () => signed, is: 'admitted' },
     {
-      name: 'and not where another one did',
+      name: 'denies an image that another key signed',
       image: () => foreign,
       is: expect.stringMatching(/^Policy asked failed: not signed \| no valid signature/),
     },
@@ -46,7 +46,7 @@ describe('a key that an expression gives', () => {
     expect(await verdict(policy(), pod(of(), { key: world.keys.release }))).toEqual(is)
   })
 
-  test('is that of each request: neither a yes nor a no of one is another’s', async () => {
+  test("is read for each request, so no request gets the verdict for another's key", async () => {
     const engine = await world.engine([policy()])
     const with_ = async (key: string) =>
       (await admit(engine, pod(signed, { key }))).validated.allowed
@@ -81,12 +81,12 @@ describe('a key that an expression gives', () => {
       is: `failed to convert key in compiled attestor: by, error: ${MAX_ATTESTOR_TEXT_CHARS + 1} characters; the limit is ${MAX_ATTESTOR_TEXT_CHARS}`,
     },
     {
-      name: 'is none',
+      name: 'is not PEM',
       annotations: { key: 'ssh-ed25519 AAAA' },
       is: /^attestor by cannot be used: .*PEM/,
     },
     {
-      name: 'is a reference of a key service, which only data of the policy may name',
+      name: 'is a reference to a key service, which only the policy itself may name,',
       annotations: { key: 'awskms:///alias/mine' },
       is: 'attestor by cannot be used: public key: found a reference; references belong in key.kms',
     },
@@ -102,7 +102,7 @@ describe('a key that an expression gives', () => {
     else expect(message ?? found).toMatch(is)
   })
 
-  test('that is none is no signature too few, whoever else signed', async () => {
+  test('that is invalid is an error, even if another attestor has signed', async () => {
     const text = policy([byKey('release'), BY_ANNOTATION], {
       validations: [{ expression: signedBy('release', 'by'), message: 'not signed' }],
     })
@@ -112,14 +112,14 @@ describe('a key that an expression gives', () => {
     expect(await verdict(text, pod(signed, { key: world.keys.other }))).toBe('admitted')
   })
 
-  test('is not asked for before a validation asks for the attestor', async () => {
+  test('is not evaluated unless a validation uses its attestor', async () => {
     const text = policy([byKey('release'), BY_ANNOTATION], {
       validations: [{ expression: signedBy('release') }],
     })
     expect(await verdict(text, pod(signed))).toBe('admitted')
   })
 
-  test('may come through variables, and attestors can be gone through', async () => {
+  test('may come from variables, also when the policy iterates over attestors', async () => {
     const text = policy(
       [
         {
@@ -145,7 +145,7 @@ describe('a key that an expression gives', () => {
 })
 
 describe('what the mutate phase sealed', () => {
-  test('needs nobody while the key stays the same', async () => {
+  test('needs no outside call while the key stays the same', async () => {
     const engine = await world.engine([policy()])
     const object = pod(signed, { key: world.keys.release })
     const final = patched(object, await engine.mutate(requestFor(object), callFor()))
@@ -174,7 +174,7 @@ describe('what the mutate phase sealed', () => {
     },
   )
 
-  test('is kept to the letter when mutate is called again', async () => {
+  test('is unchanged when mutate is called again', async () => {
     const engine = await world.engine([policy()])
     const object = pod(signed, { key: world.keys.release })
     const once = patched(object, await engine.mutate(requestFor(object), callFor()))
@@ -182,7 +182,7 @@ describe('what the mutate phase sealed', () => {
     expect(again.patch).toEqual([])
   })
 
-  test('lists of texts never run together', async () => {
+  test('has a different hash for each different list of texts', async () => {
     const hashes = await Promise.all(
       [
         ['ab', 'c'],
@@ -235,7 +235,7 @@ describe('attestations by such an attestor', () => {
     expect(validated.record).toMatchObject({ seal: 'open', calls: { registry: 1 } })
   })
 
-  test('are looked into', async () => {
+  test('deny if their payload fails the validation', async () => {
     const one = await attested({ builder: 'laptop' })
     expect(await verdict(text(), pod(one, { key: world.keys.release }))).toMatch(/built elsewhere/)
   })
@@ -245,7 +245,7 @@ describe('attestations by such an attestor', () => {
     expect(await verdict(text(), pod(one, { key: world.keys.other }))).toMatch(/no provenance/)
   })
 
-  test('by a notary attestor are refused as they are by one that is written out', async () => {
+  test('are an error for a notary attestor, as they are without an expression', async () => {
     const notary = {
       name: 'by',
       notary: { certs: { expression: 'object.metadata.annotations.key' } },

@@ -187,7 +187,7 @@ describe('image.GetMetadata', () => {
     expect(status?.message).toContain(problem)
   })
 
-  test('is no part of a seal, so that onMissing: deny has no answer', async () => {
+  test('is not sealed, so it is an error under onMissing: deny', async () => {
     await pushConfig('strict', '{}')
     const spec = '  validationConfigurations: {verifyDigest: false, required: false}'
     const validations = '    - expression: images.containers.all(i, image.GetMetadata(i) != null)'
@@ -221,7 +221,7 @@ describe('image functions that depend on each other', () => {
     expect((await chain(MAX_SETTLE_ROUNDS - 1)).allowed).toBe(true)
   })
 
-  test('are an error one deeper, and what is not used any more is not asked for', async () => {
+  test('are an error one level deeper, and the last call is not made', async () => {
     const { allowed, status } = await chain(MAX_SETTLE_ROUNDS)
     expect(allowed).toBe(false)
     expect(status?.message).toBe(

@@ -24,7 +24,7 @@ describe('a digest that is written back', () => {
     return result.warnings
   }
 
-  test('costs one call and no warning while its tag stands', async () => {
+  test('takes one call and gives no warning while its tag has not moved', async () => {
     expect(await reapply(signed)).toEqual([])
     expect(world.registry.requests.map(({ method }) => method)).toEqual(['HEAD'])
   })
@@ -35,31 +35,38 @@ describe('a digest that is written back', () => {
     { tag: 'moved', digest: 'not answered', says: /has moved/ },
     { tag: 'gone', digest: 'gone', says: /no longer in the registry.*set another image/ },
     { tag: 'gone', digest: 'there', says: /^$/ },
-  ])('warns rightly if the tag is $tag and the digest $digest', async ({ tag, digest, says }) => {
-    const image = await world.push(`shop/api-${nextNumber()}`, ['release'])
-    const repository = world.registry.repositories.get(image.target.repository)!
-    const current = tag === 'moved' ? await moveTag(image) : ''
-    if (tag === 'gone') repository.tags.delete('1.0')
-    if (digest === 'gone') repository.manifests.delete(image.digest)
-    if (digest === 'not answered') world.registry.failures.add({ kind: 'down' }, { on: /sha256:/ })
-    const warning = (await reapply(image)).join()
-    expect(warning).toMatch(says)
-    expect(warning).toContain(current)
-  })
+  ])(
+    'gives the right warning, if any, when the tag is $tag and the digest is $digest',
+    async ({ tag, digest, says }) => {
+      const image = await world.push(`shop/api-${nextNumber()}`, ['release'])
+      const repository = world.registry.repositories.get(image.target.repository)!
+      const current = tag === 'moved' ? await moveTag(image) : ''
+      if (tag === 'gone') repository.tags.delete('1.0')
+      if (digest === 'gone') repository.manifests.delete(image.digest)
+      if (digest === 'not answered')
+        world.registry.failures.add({ kind: 'down' }, { on: /sha256:/ })
+      const warning = (await reapply(image)).join()
+      expect(warning).toMatch(says)
+      expect(warning).toContain(current)
+    },
+  )
 
   test.each([
     { kind: 'down' },
     { kind: 'stall' },
     { kind: 'status', status: 503 },
     { kind: 'status', status: 429 },
-  ] as const)('asks a registry once that fails with %j, and cuts nothing off', async (error) => {
-    const engine = await world.engine([policy()], { now: Date.now })
-    const mend = world.registry.failures.add(error)
-    expect(await reapply(signed, engine)).toEqual([])
-    expect(world.registry.requests).toHaveLength(1)
-    mend()
-    expect((await write(engine, workload('Pod', signed.tagged))).said).toBe('admitted')
-  })
+  ] as const)(
+    'makes one call to a registry that fails with %j, and does not open the circuit breaker',
+    async (error) => {
+      const engine = await world.engine([policy()], { now: Date.now })
+      const mend = world.registry.failures.add(error)
+      expect(await reapply(signed, engine)).toEqual([])
+      expect(world.registry.requests).toHaveLength(1)
+      mend()
+      expect((await write(engine, workload('Pod', signed.tagged))).said).toBe('admitted')
+    },
+  )
 
   test.each(['pods', 'nothing'] as const)('is written back with pin: %s too', async (pin) => {
     expect(await reapply(signed, undefined, { pin })).toEqual([])

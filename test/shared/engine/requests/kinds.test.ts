@@ -75,7 +75,7 @@ ${references}`
     expect((await call('ivpol/validate', requestFor(WIDGET(unsigned.pinned)))).allowed).toBe(true)
   })
 
-  test('a resource without images has none to speak of: expressions about them are errors', async () => {
+  test('an expression about the containers of a resource without images is an error', async () => {
     const call = await setUp([about('widgets', { groups: 'example.test' })])
     expect(await call('ivpol/mutate', requestFor(WIDGET('a')))).toMatchObject({ allowed: true })
     const validated = await call('ivpol/validate', requestFor(WIDGET('a')))

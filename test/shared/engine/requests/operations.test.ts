@@ -49,7 +49,7 @@ describe('operations', () => {
     expect(patches[1]).toEqual(patches[0])
   })
 
-  test('an UPDATE that changes no image asks nobody, whatever the images are', async () => {
+  test('an UPDATE that changes no image is admitted without a call, even if the image is unsigned', async () => {
     const call = await setUp([about('pods')])
     const oldObject = podWith([signed.pinned])
     const object = {
@@ -83,7 +83,7 @@ describe('operations', () => {
   })
 
   test.each(['verify', 'deny'] as const)(
-    'DELETE asks for no digest and no evidence, and is not denied for want of a seal (onMissing: %s)',
+    'DELETE is admitted without a digest, evidence or a seal (onMissing: %s)',
     async (onMissing) => {
       const texts = [about('pods', { operations: '"*"', validations: COUNTS_ONE })]
       const call = await setUp(texts, { outcomes: { onMissing, lifetimeMs: 120_000 } })
@@ -103,7 +103,7 @@ describe('operations', () => {
   })
 
   test.each(['verify', 'deny'] as const)(
-    'CONNECT has no images: what asks for some denies, what asks for none does not (onMissing: %s)',
+    'CONNECT has no images, so a policy that reads them denies and one that does not admits (onMissing: %s)',
     async (onMissing) => {
       const rule = { operations: 'CONNECT' }
       const silent = { ...rule, validations: "    - expression: request.name == 'web'" }
@@ -128,7 +128,7 @@ describe('operations', () => {
     },
   )
 
-  test('a Pod whose name is made up is sealed by what its name begins with', async () => {
+  test('a Pod with a generated name is sealed by its generateName', async () => {
     const call = await setUp([about('pods')])
     const object = podWith([signed.tagged], { generateName: 'web-', namespace: 'shop' })
     const mutated = await call('ivpol/mutate', requestFor(object))
@@ -207,7 +207,7 @@ describe('subresources', () => {
     expect((await call('ivpol/validate', request)).allowed).toBe(true)
   })
 
-  test('scale has no images, so that nothing is denied; status has those of the object', async () => {
+  test('scale has no images and is admitted, while status is judged by the images of the object', async () => {
     const call = await setUp([about('"deployments/*"', { groups: 'apps' })])
     const scale = { apiVersion: 'autoscaling/v1', kind: 'Scale', spec: { replicas: 2 } }
     const request = { ...sub(scale, 'scale', DEPLOYMENTS), name: 'web', namespace: 'shop' }

@@ -20,8 +20,16 @@ describe('required', () => {
 
   test.each([
     { name: 'is met by another policy', images: () => [signed.tagged], met: true },
-    { name: 'names what nobody checked', images: () => [unsigned.tagged], met: false },
-    { name: 'looks at every image', images: () => [signed.tagged, unsigned.tagged], met: false },
+    {
+      name: 'denies and names an image that no policy verified',
+      images: () => [unsigned.tagged],
+      met: false,
+    },
+    {
+      name: 'denies if one of several images is not verified',
+      images: () => [signed.tagged, unsigned.tagged],
+      met: false,
+    },
   ])('$name, in any order of policies', async ({ images, met }) => {
     const expected = met
       ? undefined
@@ -37,7 +45,7 @@ describe('required', () => {
     }
   })
 
-  test('evidence of one request is none for the next', async () => {
+  test('evidence from one request does not count for the next', async () => {
     const call = await setUp([noop(), real()])
     await call('ivpol/validate', requestFor(podWith([signed.tagged])))
     const alone = await call('ivpol/validate/noop', requestFor(podWith([signed.tagged])))
@@ -45,7 +53,7 @@ describe('required', () => {
   })
 })
 
-test('one gone image costs no other its digest, and denies', async () => {
+test('a missing image denies, and the other images are still pinned', async () => {
   const gone = signed.tagged.replace('shop/signed', 'shop/gone')
   const text = policyText(world.keys, {
     name: 'pin',

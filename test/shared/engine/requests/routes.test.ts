@@ -77,7 +77,7 @@ describe('routes', () => {
     { granted: 'sign', ivpol: 'Policy sign failed: cluster', nivpol: undefined },
     { granted: 'team-a/sign', ivpol: undefined, nivpol: 'Policy sign failed: A' },
     { granted: 'team-b/sign', ivpol: undefined, nivpol: undefined },
-  ])('of a cluster with $granted reach nothing else', async ({ granted, ivpol, nivpol }) => {
+  ])('of a cluster with $granted evaluate no other policy', async ({ granted, ivpol, nivpol }) => {
     const call = await setUp(texts(), {}, [granted])
     const isNamespaced = granted.includes('/')
     for (const names of [[], ['sign'], ['sign', 'other']]) {
@@ -93,7 +93,7 @@ describe('routes', () => {
     }
   })
 
-  test('variants for controllers are the policy itself, by its name', async () => {
+  test('name a policy, and its autogen variants are evaluated under that name', async () => {
     const text = about('pods', { name: 'sign' }).replace('apiVersions: ["*"]', 'apiVersions: [v1]')
     const call = await setUp([text])
     for (const object of [

@@ -20,7 +20,7 @@ const BY_CONTROLLERS = "request.userInfo.username.startsWith('system:serviceacco
 
 describe('what a controller owns', () => {
   test.each(['ReplicaSet', 'StatefulSet', 'Job'] as const)(
-    'a %s is never patched, and left to the judgement of its Pods',
+    'a %s is admitted unpatched, and its Pods are judged instead',
     async (kind) => {
       const engine = await world.engine([aboutPods()])
       const object = objectOf(kind, { c: unsigned.tagged }, { metadata: OWNED })
@@ -49,7 +49,7 @@ describe('what a controller owns', () => {
       text: () => aboutPods({ operations: 'UPDATE' }),
       old: true,
     },
-  ])('$name judges them itself', async ({ text, old = false }) => {
+  ])('is denied for an unsigned image by $name', async ({ text, old = false }) => {
     const engine = await world.engine([text()])
     const object = objectOf('ReplicaSet', { c: unsigned.pinned }, { metadata: OWNED })
     const before = old ? objectOf('ReplicaSet', { c: signed.pinned }) : null
@@ -59,7 +59,7 @@ describe('what a controller owns', () => {
   })
 
   test.each(['verify', 'deny'] as const)(
-    'a signed one passes such a policy without a seal (onMissing: %s)',
+    'is admitted without a seal by a policy about ReplicaSets if its image is signed (onMissing: %s)',
     async (onMissing) => {
       const engine = await world.engine([about('apps', 'replicasets')], {
         outcomes: { onMissing, lifetimeMs: 120_000 },
@@ -95,7 +95,7 @@ describe('what a controller owns', () => {
     expect((await write(await world.engine(texts()), object)).said).toContain('must be signed')
   })
 
-  test('an exception for one person leaves it to its Pods', async () => {
+  test('is still admitted if an exception names a single user', async () => {
     const engine = await world.engine([
       aboutPods(),
       exception("request.userInfo.username == 'root'"),
@@ -137,17 +137,17 @@ describe.each([
 ])('an old breach among images that $name', ({ kind, list, spec }) => {
   test.each([
     {
-      name: 'excuses no other image',
+      name: 'does not excuse another unsigned image',
       tools: () => [unsigned.pinned, `${unsigned.reference}@${unsigned.digest}`],
       allowed: false,
     },
     {
-      name: 'excuses no second use of its own',
+      name: 'does not excuse a second use of the same image',
       tools: () => [unsigned.pinned, unsigned.pinned],
       allowed: false,
     },
     {
-      name: 'does not keep a label off',
+      name: 'does not deny an update that only adds a label',
       tools: () => [unsigned.pinned, signed.pinned],
       allowed: true,
     },

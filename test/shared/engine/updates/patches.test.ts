@@ -27,7 +27,7 @@ describe('several webhooks on one UPDATE', () => {
     return { object, said: said(await engine.validate(request(), callFor())) }
   }
 
-  test('verify nothing in a manifest whose tags each of them has pinned one of', async () => {
+  test('verify nothing for a reapplied manifest in which each has pinned one tag', async () => {
     const texts = [
       ['first', 'signed'],
       ['second', 'other'],
@@ -47,7 +47,7 @@ describe('several webhooks on one UPDATE', () => {
     ])
   })
 
-  test('leave the seal of one whose extractor alone sees the new image', async () => {
+  test('keep the seal of the only policy whose extractor sees the new image', async () => {
     const spec = '  images:\n    - {name: containers, expression: "[string(object.spec.tool)]"}'
     const texts = ['first', 'second'].map((name) =>
       policyText(world.keys, { name, spec: name === 'first' ? spec : '' }),
@@ -77,12 +77,12 @@ describe('what must not be patched', () => {
   test.each([
     { name: "a node's mirror Pod is judged by its tag", image: () => signed },
     {
-      name: 'an unsigned one is admitted with a warning',
+      name: 'an unsigned mirror Pod is admitted with a warning',
       image: () => unsigned,
       says: 'must be signed',
     },
     {
-      name: 'so is one that is inconclusive',
+      name: 'an inconclusive mirror Pod is admitted with a warning',
       image: () => signed,
       isDown: true,
       says: 'is unavailable',
@@ -107,7 +107,7 @@ describe('what must not be patched', () => {
     expect(said(await engine.validate(request, callFor()))).toContain('must be signed')
   })
 
-  test('the annotation of a mirror Pod means nothing from anybody else', async () => {
+  test('the annotation of a mirror Pod counts only from a node', async () => {
     const engine = await world.engine([aboutPods()])
     const request = by('people', mirror(signed.tagged))
     expect(JSON.stringify((await engine.mutate(request, callFor())).patch)).toContain(signed.pinned)
@@ -117,11 +117,14 @@ describe('what must not be patched', () => {
   test.each([
     ['authentication.k8s.io', 'TokenReview'],
     ['authorization.k8s.io', 'SubjectAccessReview'],
-  ])('a question to %s gets no annotations from a policy about everything', async (group, kind) => {
-    const engine = await world.engine([about('*', '"*"')])
-    const request = requestFor({ apiVersion: `${group}/v1`, kind, metadata: {}, spec: {} })
-    expect((await engine.mutate(request, callFor())).patch).toEqual([])
-  })
+  ])(
+    'a review in the group %s gets no annotations from a policy that matches everything',
+    async (group, kind) => {
+      const engine = await world.engine([about('*', '"*"')])
+      const request = requestFor({ apiVersion: `${group}/v1`, kind, metadata: {}, spec: {} })
+      expect((await engine.mutate(request, callFor())).patch).toEqual([])
+    },
+  )
 
   test('a field of a later Kubernetes stays as it is', async () => {
     const pod = (image: string) => objectOf('Pod', { c: image }, { spec: { later: [{ a: null }] } })
@@ -136,7 +139,7 @@ describe('what must not be patched', () => {
     expect([said, stored.spec]).toEqual(['admitted', pod(signed.pinned).spec])
   })
 
-  test('whoever owns an object that a policy judges itself is told to name the digest', async () => {
+  test('the denial of an owned object with a tag says to set the digest in the owner', async () => {
     const engine = await world.engine([about('apps', 'statefulsets')])
     const { said } = await write(
       engine,

@@ -24,26 +24,26 @@ describe('an UPDATE without a new image', () => {
   const held = { ...gone, finalizers: ['batch.kubernetes.io/job-tracking'] }
 
   test.each<{ name: string; kind: Kind; before: object; after: object }>([
-    { name: 'gives a label', kind: 'Pod', before: {}, after: { metadata: { labels: { a: 'b' } } } },
+    { name: 'adds a label', kind: 'Pod', before: {}, after: { metadata: { labels: { a: 'b' } } } },
     {
-      name: 'takes the finalizer off one that is being deleted',
+      name: 'removes the finalizer of a Pod that is being deleted',
       kind: 'Pod',
       before: { metadata: held },
       after: { metadata: gone },
     },
     {
-      name: 'scales one that nobody owns',
+      name: 'scales a ReplicaSet without an owner',
       kind: 'ReplicaSet',
       before: { spec: { replicas: 3 } },
       after: { spec: { replicas: 0 } },
     },
     {
-      name: 'resumes one',
+      name: 'resumes a Job',
       kind: 'Job',
       before: { spec: { suspend: true } },
       after: { spec: { suspend: false } },
     },
-  ])('$name, asks nobody and changes nothing more', async ({ kind, before, after }) => {
+  ])('that $name is admitted without a call or a patch', async ({ kind, before, after }) => {
     for (const onMissing of ['verify', 'deny'] as const) {
       const outcomes = { onMissing, lifetimeMs: 120_000 }
       const engine = await world.engine([aboutPods()], { outcomes })
@@ -58,7 +58,7 @@ describe('an UPDATE without a new image', () => {
     expect(world.registry.requests).toEqual([])
   })
 
-  test('keeps the digest that the mutate phase wrote, whatever the tag means by now', async () => {
+  test('keeps the digest that the mutate phase wrote, wherever the tag points now', async () => {
     for (const operations of ['CREATE, UPDATE', 'CREATE']) {
       const engine = await world.engine([aboutPods({ operations })])
       const manifest = objectOf('Deployment', { c: signed.tagged })
@@ -71,7 +71,7 @@ describe('an UPDATE without a new image', () => {
     }
   })
 
-  test('keeps it where the object comes under an exception', async () => {
+  test('keeps the digest when the object comes under an exception', async () => {
     const engine = await world.engine([aboutPods(), exception(SKIPPED)])
     const manifest = objectOf('Pod', { c: signed.tagged })
     const { stored } = await write(engine, manifest)
@@ -80,7 +80,7 @@ describe('an UPDATE without a new image', () => {
     )
   })
 
-  test('leaves a tag without a digest to policies that pin nothing', async () => {
+  test('does not restore the digest under a policy that pins nothing', async () => {
     const spec = '  validationConfigurations: {mutateDigest: false, verifyDigest: false}'
     const engine = await world.engine([aboutPods({ spec })])
     const manifest = objectOf('Deployment', { c: signed.tagged })
@@ -114,14 +114,14 @@ describe('an UPDATE that changes what a policy reads', () => {
       '[pods]',
     )
 
-  test('is refused where the old object would have passed', async () => {
+  test('is denied if the old object would have passed', async () => {
     const engine = await world.engine([policy()])
     const object = objectOf('Pod', { c: signed.pinned })
     const { said } = await write(engine, labelled(object, { team: 'other' }), object)
     expect(said).toContain('Policy signed failed: not for this team')
   })
 
-  test('is let in with a warning and an audit annotation where the old object was no better', async () => {
+  test('is admitted with a warning and an audit annotation if the old object failed too', async () => {
     const engine = await world.engine([policy()])
     const object = objectOf('Pod', { c: unsigned.pinned })
     const { validated } = await write(engine, labelled(object, { team: 'mine' }), object)
@@ -142,9 +142,9 @@ describe('an UPDATE that changes what a policy reads', () => {
       ])
 
     test.each([
-      { name: 'is refused for its own violation', spec: '' },
-      { name: 'also while the registry is down', spec: '', isDown: true },
-      { name: 'also where the other is not about the update', spec: ON_NEW_SPEC },
+      { name: 'is denied for its own violation', spec: '' },
+      { name: 'is denied for it while the registry is down too', spec: '', isDown: true },
+      { name: 'is denied for it if the other policy does not match the update', spec: ON_NEW_SPEC },
     ])('$name', async ({ spec, isDown }) => {
       if (isDown) world.registry.failures.add({ kind: 'down' })
       const object = objectOf('Pod', { c: signed.pinned })
@@ -152,14 +152,14 @@ describe('an UPDATE that changes what a policy reads', () => {
       expect(said).toContain('Policy labels failed: no bad label')
     })
 
-    test('is let in without a warning where it fixes the violation', async () => {
+    test('is admitted without a warning if it fixes the violation', async () => {
       const object = objectOf('Pod', { c: signed.pinned })
       const { validated } = await write(await engineWith(''), object, labelled(object, { bad: '' }))
       expect(validated).toMatchObject({ allowed: true, warnings: [] })
     })
   })
 
-  test('is refused while nobody can tell what the old object was', async () => {
+  test('is denied while the verdict on the old object is inconclusive', async () => {
     const engine = await world.engine([policy()])
     const object = objectOf('Pod', { c: unsigned.pinned })
     world.registry.failures.add({ kind: 'down' })
@@ -169,13 +169,13 @@ describe('an UPDATE that changes what a policy reads', () => {
 
   test.each([
     {
-      name: 'a condition that lets pass what leaves the spec alone excuses as well',
+      name: 'is admitted if the old object failed too, under a condition that skips unchanged specs',
       condition: 'oldObject == null || object.spec != oldObject.spec',
       before: { replicas: 1 },
       allowed: true,
     },
     {
-      name: 'a condition that was not about the old object excuses nothing',
+      name: 'is denied if the match condition did not hold for the old object',
       condition: 'object.spec.replicas > 0',
       before: { replicas: 0 },
       allowed: false,

@@ -39,7 +39,7 @@ const beyond = (code: string, bound: string) => ({
   message: expect.stringContaining(`the limit of ${bound}`),
 })
 
-test('of a hundred nightly attestations one is fetched beside the signature, and none for the signature', async () => {
+test('of a hundred nightly attestations only the newest is fetched, and none to verify the signature', async () => {
   const image = await stage.image()
   await signImage(stage.target, image, [ours], 'dsse')
   const days = Array.from({ length: 100 }, (_, at) => ((at * 37) % 100) + 1)
@@ -56,7 +56,7 @@ test('of a hundred nightly attestations one is fetched beside the signature, and
 })
 
 test.each(['bundle', 'tag'])(
-  'a %s that is too large is not fetched, is no "no", and is remembered',
+  'a %s that is too large is not fetched, is inconclusive, and that result is cached',
   async (layout) => {
     const image = await stage.image()
     const scan = { name: 'large', padding: 3 * FITS }
@@ -86,7 +86,7 @@ test.each([
     name: 'may be any of many large ones',
     scans: [1, 2, 3].map((at) => ({ name: `${at}`, scanned: at, padding: FITS })),
   },
-])('no other stands in for the newest when that $name', async ({ scans }) => {
+])('no older attestation gives the payload if the newest $name', async ({ scans }) => {
   const image = await stage.image()
   await pushScans(stage, image, scans)
   expect(await verifyScans(stage, image, { registry: tight() })).toMatchObject({
@@ -95,7 +95,7 @@ test.each([
   })
 })
 
-test('the attestations of one review are bounded together, which is not remembered', async () => {
+test('an attestation past the size limit of one review is inconclusive, and that is not cached', async () => {
   const images = [await stage.image(), await stage.image(), await stage.image()]
   const [registry, verifier] = [tight(), newVerifier()]
   const found = []
@@ -132,7 +132,7 @@ describe('attestations that cosign has annotated as signatures', () => {
   test.each([
     { name: 'among more of another type than could be fetched', send: ranging, scans: others(9) },
     { name: 'where the registry gives no ranges', send: fetch, scans: others(1) },
-  ])('are found $name, and are no signatures', async ({ send, scans }) => {
+  ])('are found $name, and are rejected as signatures', async ({ send, scans }) => {
     const image = await stage.image()
     await pushScans(stage, image, [{ name: 'wanted', label, created: 1, padding: FITS }, ...scans])
     expect(nameIn(await verifyScans(stage, image, { registry: tight(send) }))).toBe('wanted')
@@ -153,7 +153,7 @@ describe('attestations that cosign has annotated as signatures', () => {
   })
 })
 
-test('too many referrers are named as that, not as a missing signature or attestation', async () => {
+test('too many referrers are inconclusive, and are not reported as a missing signature or attestation', async () => {
   const bare = await openStage({ referrersApi: false })
   const image = await bare.image()
   const manifests = Array.from({ length: MAX_REFERRERS + 2 }, (_, at) => ({

@@ -163,7 +163,7 @@ describe('of several attestations the newest gives the payload', () => {
     expect(nameIn(await verifyScans(stage, image, { attestor }))).toBe('newest')
   })
 
-  test('and nothing does while the newest cannot be read', async () => {
+  test('and no other gives it while the newest cannot be read', async () => {
     const image = await stage.image()
     await pushScans(stage, image, nightly(2))
     const heal = stage.registry.failures.add(
@@ -194,12 +194,12 @@ describe.each(['bundles', 'layers'] as const)('of two %s, one has lost its blob'
     return verifyScans(stage, image)
   }
 
-  test('the old one does not stand in for the newest', async () => {
+  test('the older one gives no payload if the newest is lost', async () => {
     const unread = { code: 'REGISTRY_NOT_FOUND' }
     expect(await without(1)).toMatchObject({ status: 'verified', unread })
   })
 
-  test('the newest does without the old one', async () => {
+  test('the newest gives the payload if the older one is lost', async () => {
     expect(nameIn(await without(0))).toBe('newest')
   })
 })
@@ -280,7 +280,7 @@ describe('the time in a statement', () => {
     { name: 'without a zone', type: VULN, scanFinishedOn: '2025-01-05T00:00:00' },
     { name: 'of a reproducible build', type: VULN, scanFinishedOn: '1970-01-01T00:00:00Z' },
     { name: 'that is a number', type: VULN, scanFinishedOn: 1_750_000_000 },
-  ])('$name is not', ({ type, scanFinishedOn }) => {
+  ])('$name is ignored', ({ type, scanFinishedOn }) => {
     const statement = JSON.stringify({ predicate: { metadata: { scanFinishedOn } } })
     expect(statementTime(utf8(statement), type)).toBeUndefined()
   })

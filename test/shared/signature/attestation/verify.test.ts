@@ -40,7 +40,7 @@ const textOf = (found: AttestationVerification) =>
 describe.each([
   { name: 'with the referrers API', options: {} },
   { name: 'without the referrers API', options: { referrersApi: false } },
-])('a registry $name', ({ options }) => {
+])('in a registry $name', ({ options }) => {
   let stage: Stage
   let attestor: Attestor
   beforeAll(async () => {
@@ -61,7 +61,7 @@ describe.each([
       signal: never(),
     })
 
-  test.each(['tag', 'dsse'] as const)('holds an attestation (%s)', async (layout) => {
+  test.each(['tag', 'dsse'] as const)('an attestation is verified (%s)', async (layout) => {
     const image = await stage.image()
     await attest(stage.target, image, ours, { ...PROVENANCE, layout })
     const found = await verify(image)
@@ -74,7 +74,7 @@ describe.each([
     expect(found).not.toHaveProperty('unread')
   })
 
-  test('holds statements of signatures, too, but no signature of the manifest is one', async () => {
+  test('a DSSE signature is verified as an attestation, and a message signature is rejected', async () => {
     const image = await stage.image()
     const signature = { name: 'signature', intoto: SIGN_PREDICATE }
     await signImage(stage.target, image, [ours], 'message')
@@ -85,7 +85,7 @@ describe.each([
     expect(textOf(found)).toMatchObject({ predicateType: SIGN_PREDICATE })
   })
 
-  test('gives the whole statement, as it was signed', async () => {
+  test('the payload is the whole statement, as it was signed', async () => {
     const image = await stage.image()
     const layer = await createAttestationLayer(image, ours, PROVENANCE)
     await pushAttestationTag(stage.target, image.descriptor.digest, [layer])
@@ -99,19 +99,22 @@ describe.each([
     expect(found).toMatchObject({ payload: { blob: { size: layer.bytes.length } } })
   })
 
-  test.each(['P-384', 'RSA 2048', 'Ed25519'] as const)('holds one by a key of %s', async (kind) => {
-    const image = await stage.image()
-    await attest(stage.target, image, localSigner(keyPair(kind).privateKey), PROVENANCE)
-    const by = await attestorOf(keyPair(kind).publicKey)
-    expect((await verify(image, by)).status).toBe('verified')
-    expect((await verify(image)).status).toBe('rejected')
-  })
+  test.each(['P-384', 'RSA 2048', 'Ed25519'] as const)(
+    'an attestation by a key of %s is verified',
+    async (kind) => {
+      const image = await stage.image()
+      await attest(stage.target, image, localSigner(keyPair(kind).privateKey), PROVENANCE)
+      const by = await attestorOf(keyPair(kind).publicKey)
+      expect((await verify(image, by)).status).toBe('verified')
+      expect((await verify(image)).status).toBe('rejected')
+    },
+  )
 
   test.each([
     { name: 'the right signed annotations', annotations: { stage: 'ci' }, verified: true },
     { name: 'other signed annotations', annotations: { stage: 'dev' }, verified: false },
     { name: 'none', annotations: undefined, verified: false },
-  ])('holds one with $name: $verified', async ({ annotations, verified }) => {
+  ])('an attestation with $name is verified: $verified', async ({ annotations, verified }) => {
     const image = await stage.image()
     const hex = image.descriptor.digest.slice(7)
     const statement = { subject: [{ name: 'x', digest: { sha256: hex }, annotations }] }
@@ -126,7 +129,7 @@ describe.each([
     expect((await verify(image, by)).status).toBe(verified ? 'verified' : 'rejected')
   })
 
-  test('holds them in another repository, under a prefix', async () => {
+  test('attestations are found in another repository, under a prefix', async () => {
     const image = await stage.image()
     const store = { ...stage.target, repository: `store/${image.descriptor.digest.slice(7, 20)}` }
     const data = pemOf(keyPair('P-256').publicKey)
@@ -150,7 +153,7 @@ describe.each([
     ).rejects.toMatchObject({ code: 'REGISTRY_NOT_FOUND' })
   })
 
-  test('holds one for an identity, in either layout', async () => {
+  test('a keyless attestation is verified in either layout, and one by another identity is rejected', async () => {
     const sigstore = new SigstoreWorld()
     const by = await createKeylessAttestor({
       name: 'ci',
@@ -173,14 +176,14 @@ describe.each([
     }
   })
 
-  test('holds one of a large predicate', async () => {
+  test('an attestation with a large predicate is verified', async () => {
     const image = await stage.image()
     const predicate = { text: 'x'.repeat(3_000_000) }
     await attest(stage.target, image, ours, { ...PROVENANCE, predicate })
     expect((await verify(image)).status).toBe('verified')
   })
 
-  test('holds a bundle that says beside it that it is of another type', async () => {
+  test('a bundle that is annotated with another predicate type is rejected', async () => {
     const image = await stage.image()
     const statement = { _type: 'https://in-toto.io/Statement/v1', predicateType: SLSA }
     const bundle = await envelopeBundle(utf8(JSON.stringify(statement)), ours)
@@ -192,7 +195,7 @@ describe.each([
     })
   })
 
-  test('is asked nothing when the attestor cannot attest this way', async () => {
+  test('no call is made if the attestor cannot verify this kind of attestation', async () => {
     const image = await stage.image()
     stage.registry.requests.length = 0
     const found = await verify(image, attestor, verifierOf(), { name: 'a', referrer: 'sbom' })
@@ -213,7 +216,7 @@ describe.each([
   })
 
   describe('recall', () => {
-    test('gives the verdict with its payload for as long as signatures have it', async () => {
+    test('gives the verdict for the same attestation, attestor and cluster until it expires', async () => {
       const image = await stage.image()
       await attest(stage.target, image, ours, PROVENANCE)
       let now = NOW
@@ -242,7 +245,7 @@ describe.each([
       expect(recall()).toBeUndefined()
     })
 
-    test('forgets a no soon, and an outage at once', async () => {
+    test('keeps a rejection for a short time, and never an inconclusive result', async () => {
       const image = await stage.image()
       let now = NOW
       const verifier = verifierOf({ now: () => now })
@@ -258,7 +261,7 @@ describe.each([
       expect(recall()).toBeUndefined()
     })
 
-    test('keeps no yes whose payload is not surely the right one', async () => {
+    test('does not keep a verified result whose payload is uncertain', async () => {
       const image = await stage.image()
       await attest(stage.target, image, ours, PROVENANCE)
       const verifier = verifierOf()
@@ -302,7 +305,7 @@ describe.each([
     ).rejects.toBeInstanceOf(AdmissionError)
   })
 
-  test('one that is not by us beside others of other types is told with its place', async () => {
+  test('an attestation by another key is rejected with its location, and other types are not counted', async () => {
     const image = await stage.image()
     const layers = [
       await createAttestationLayer(image, theirs, PROVENANCE),
@@ -330,7 +333,7 @@ describe('the cache of attestations', () => {
   const kept = (cache: AttestationCache, ...keys: string[]) =>
     keys.filter((key) => cache.get(key, 0) !== undefined)
 
-  test('keeps as many bytes as it may, the newest', () => {
+  test('keeps the newest payloads that fit its size', () => {
     const cache = new AttestationCache(100)
     for (const key of ['a', 'b', 'c', 'd', 'e']) cache.set(key, verified(25), 1)
     expect(kept(cache, 'a', 'b', 'c', 'd', 'e')).toEqual(['b', 'c', 'd', 'e'])
@@ -350,7 +353,7 @@ describe('the cache of attestations', () => {
     })
   })
 
-  test('counts nothing for a no', () => {
+  test('counts no bytes for a rejection', () => {
     const cache = new AttestationCache(4)
     cache.set('a', verified(1), 1)
     cache.set('b', { status: 'rejected', reason: '', candidates: [] }, 1)

@@ -171,7 +171,7 @@ describe('an image signed with a key in KMS', () => {
     return madeImg11
   }
 
-  test('of another account is verified by ARN where it is shared, and cannot be told where it is not', async () => {
+  test('of another account is verified by ARN if the key is shared, and is inconclusive if not', async () => {
     const spec = { spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY', account: '444455556666' }
     const shared = await kms.createKey({ ...spec, shared: true, alias: 'alias/shared' })
     const closed = await kms.createKey({ ...spec, alias: 'alias/closed' })
@@ -238,7 +238,7 @@ describe('an image signed with a key in KMS', () => {
       expect(kms.calls.GetPublicKey).toBe(before)
     })
 
-    test('cannot be told when there is no replica in the preferred region', async () => {
+    test('is inconclusive if there is no replica in the preferred region', async () => {
       const key = await farKey()
       expect(await verifyFar(key.arn, { preferRegion: kms.region })).toMatchObject({
         status: 'inconclusive',
@@ -251,7 +251,7 @@ describe('an image signed with a key in KMS', () => {
     { name: 'disabled', operation: 'DisableKey' },
     { name: 'pending deletion', operation: 'ScheduleKeyDeletion' },
   ] as const)(
-    'with a key that becomes $name is verified from memory no longer than five minutes, and never after a refusal',
+    'is inconclusive within five minutes once its key is $name, also in a later outage',
     async ({ operation }) => {
       const { id } = await kms.createKey({ spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY' })
       const image = await stage.image()
@@ -282,7 +282,7 @@ describe('an image signed with a key in KMS', () => {
     expect(verification.status).toBe('rejected')
   })
 
-  describe('cannot be told', () => {
+  describe('is inconclusive', () => {
     test.each<{ name: string; code: ErrorCode; prepare: (keyId: string) => Promise<string> }>([
       {
         name: 'while KMS throttles',
@@ -380,7 +380,7 @@ describe('an image signed with a key in KMS', () => {
       expect([kms.calls.Verify ?? 0, keys.calls]).toEqual([before + 1, 2])
     })
 
-    test('cannot be told once the key is disabled, although its public key is still known', async () => {
+    test('is inconclusive once the key is disabled, although its public key is still known', async () => {
       const { id } = await kms.createKey({ spec: 'ECC_NIST_P256', usage: 'SIGN_VERIFY' })
       const image = await stage.image()
       await signImage(stage.target, image, [await signerOf(id)], 'tag')
@@ -424,7 +424,7 @@ describe('an image signed with a key in KMS', () => {
       expect(kms.calls.Verify ?? 0).toBe(before)
     })
 
-    test('cannot be told while KMS throttles, and is verified once it does not', async () => {
+    test('is inconclusive while KMS throttles, and is verified afterwards', async () => {
       const { id } = await kms.createKey({ spec: 'RSA_2048', usage: 'SIGN_VERIFY' })
       const image = await stage.image()
       await signImage(stage.target, image, [await signerOf(id)], 'tag')

@@ -377,12 +377,12 @@ describe('a multi-region key with a preferred region', () => {
       key: { keyId: MRK, region: 'ap-south-1' },
     },
     {
-      name: 'is not what a single-region ARN means',
+      name: 'does not change the region of a single-region ARN',
       text: `awskms:///${KEY_ARN}`,
       key: { keyId: KEY_ARN, region: 'eu-west-1' },
     },
     {
-      name: 'is not what the ARN of an alias means, even with such a name',
+      name: 'does not change the region of an alias that is named like one',
       text: `awskms:///arn:aws:kms:us-east-1:111122223333:alias/key/${MRK}`,
       key: {
         keyId: `arn:aws:kms:us-east-1:111122223333:alias/key/${MRK}`,

@@ -100,7 +100,7 @@ describe('keys in Vault', () => {
     expect(await outcome(keys.publicKey('awskms:///alias/release', never()))).toBe('ECDSA P-384')
   })
 
-  test('serve for ten minutes more while Vault is unavailable, asking every few seconds', async () => {
+  test('are used for ten more minutes while Vault is unavailable, which is retried every few seconds', async () => {
     const keys = keysOf()
     const now = () => outcome(keys.publicKey('hashivault://release', never()))
     await now()
@@ -113,7 +113,7 @@ describe('keys in Vault', () => {
     expect(await now()).toBe('KMS_UNAVAILABLE')
   })
 
-  test('serve no longer once Vault refuses them, and are asked for again after half a minute', async () => {
+  test('are no longer used once Vault refuses them, and are fetched again after half a minute', async () => {
     const keys = keysOf()
     const now = () => outcome(keys.publicKey('hashivault://release', never()))
     await now()
@@ -318,7 +318,7 @@ describe('an image signed with a key in Vault', () => {
     expect(detailsOf(verification)).toEqual(['signature does not match this ECDSA P-256 key'])
   })
 
-  test('counts while its version is the latest, as for cosign', async () => {
+  test('is verified only while its key version is the latest, as in cosign', async () => {
     const key = await newKey('ecdsa-p256')
     const old = await signedBy(key.name)
     const attestor = await attestorOf(key.name)
@@ -351,7 +351,7 @@ describe('an image signed with a key in Vault', () => {
     expect(status).toBe('rejected')
   })
 
-  describe('cannot be told', () => {
+  describe('is inconclusive', () => {
     test.each<{
       name: string
       code: ErrorCode
@@ -396,7 +396,7 @@ describe('an image signed with a key in Vault', () => {
       expect(detailsOf(verification)).toEqual([expect.stringMatching(new RegExp(`^${code}: `))])
     })
 
-    test('by Vault once the key is deleted, although its public key is still known', async () => {
+    test('with remote verification once the key is deleted, although its public key is still known', async () => {
       const { name } = await newKey('ecdsa-p256')
       const image = await signedBy(name)
       const keys = keysOf({ verifyRemotely: true })

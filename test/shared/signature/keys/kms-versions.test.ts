@@ -120,7 +120,7 @@ describe.each([
     expect((await verify(image, fields)).status).toBe('inconclusive')
   })
 
-  test('cannot tell in an outage whether a new version has signed, if that would count', async () => {
+  test('is inconclusive in an outage if a new version that would count may have signed', async () => {
     const image = await signedBy(cloud.rotate())
     await verify(image, fields)
     const next = await signedBy(cloud.rotate())
@@ -140,7 +140,7 @@ describe.each([
     expect(await judge(image, fields)).toBe('KMS_UNAVAILABLE')
   })
 
-  test('with verifyRemotely learns at once that it is disabled, though the service cannot verify', async () => {
+  test('with verifyRemotely notices at once that the version is disabled, although the service cannot verify', async () => {
     const version = cloud.rotate()
     const image = await signedBy(version)
     kms = openKeys(true)
@@ -151,7 +151,7 @@ describe.each([
 })
 
 describe('after a rotation', () => {
-  test('the old version counts only by choice, and the denial says how', async () => {
+  test('the old version is rejected unless all versions are trusted, and the reason says how to trust them', async () => {
     const image = await signedBy(cloud.rotate())
     cloud.rotate()
     expect(detailsOf(await verify(image))).toEqual([

@@ -215,7 +215,7 @@ describe('createKmsKeys', () => {
     })
   })
 
-  test('asks nobody when the reference has no region or an endpoint that is not listed', async () => {
+  test('makes no call when the reference has no region or an endpoint that is not listed', async () => {
     const keys = createKmsKeys({ port, now: () => clock })
     expect(await outcome(keys.publicKey(REFERENCE, never()))).toBe('KMS_REFERENCE_INVALID')
     const foreign = 'awskms://evil.test/arn:aws:kms:eu-central-1:111122223333:alias/a'
@@ -293,7 +293,7 @@ describe('createKmsKeys', () => {
       expect(await open().confirm(REFERENCE, wrong, never())).toBe(false)
     })
 
-    test('sends Ed25519 messages up to what KMS takes, and cannot tell about longer ones', async () => {
+    test('sends Ed25519 messages up to what KMS takes, and is inconclusive for longer ones', async () => {
       const keys = open()
       const ed25519 = { scheme: 'ED25519' } as const
       expect(await keys.confirm(REFERENCE, call(ed25519, 4096), never())).toBe(true)

@@ -42,11 +42,18 @@ function search(hints: LayoutHints, signer: string, found: Record<'tag' | 'bundl
 }
 
 test.each<[string, string, Found, Found, number, string[]]>([
-  ['the usual place alone if it is good', 'a', 'none', 'good', 0, ['bundle']],
-  ['the other at once if it is not', 'a', 'good', 'none', 0, ['bundle', 'tag']],
-  ['the other later if it stalls', 'a', 'good', 'stalls', LAYOUT_HEAD_START_MS, ['bundle', 'tag']],
-  ['both at once for another signer', 'b', 'stalls', 'good', 0, ['tag', 'bundle']],
-])('a search asks %s', async (_, signer, tag, bundle, ms, expected) => {
+  ['only the usual layout if it has a valid signature', 'a', 'none', 'good', 0, ['bundle']],
+  ['the other layout at once if the usual one has none', 'a', 'good', 'none', 0, ['bundle', 'tag']],
+  [
+    'the other layout later if the usual one stalls',
+    'a',
+    'good',
+    'stalls',
+    LAYOUT_HEAD_START_MS,
+    ['bundle', 'tag'],
+  ],
+  ['both layouts at once for another signer', 'b', 'stalls', 'good', 0, ['tag', 'bundle']],
+])('a search reads %s', async (_, signer, tag, bundle, ms, expected) => {
   vi.useFakeTimers()
   const hints = new LayoutHints()
   await search(hints, 'a', { tag: 'none', bundle: 'good' }).results

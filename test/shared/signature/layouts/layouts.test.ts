@@ -151,18 +151,21 @@ const MATERIALS: Readonly<Record<string, Material>> = {
 }
 
 describe.each(LAYOUTS)('in the layout %s', (layout) => {
-  test.each(Object.entries(MATERIALS))('%s verifies, and nothing else', async (_, material) => {
-    const attestor = await material.attestor()
-    const [good, bad] = [await stage.image(), await stage.image()]
-    await signImage(stage.target, good, [material.wrong, material.signer], layout)
-    await signImage(stage.target, bad, [material.wrong], layout)
-    const verified = await stage.verify(good, attestor)
-    expect(verified.status).toBe('verified')
-    const source = { tag: 'tag', dsse: 'bundle', message: 'bundle', oci11: 'referrer' }[layout]
-    expect(verified.candidates.find((each) => each.verified)?.source).toBe(source)
-    const rejected = await stage.verify(bad, attestor)
-    expect([rejected.status, detailsOf(rejected)]).toEqual(['rejected', [material.says]])
-  })
+  test.each(Object.entries(MATERIALS))(
+    '%s is verified, and another signer is rejected',
+    async (_, material) => {
+      const attestor = await material.attestor()
+      const [good, bad] = [await stage.image(), await stage.image()]
+      await signImage(stage.target, good, [material.wrong, material.signer], layout)
+      await signImage(stage.target, bad, [material.wrong], layout)
+      const verified = await stage.verify(good, attestor)
+      expect(verified.status).toBe('verified')
+      const source = { tag: 'tag', dsse: 'bundle', message: 'bundle', oci11: 'referrer' }[layout]
+      expect(verified.candidates.find((each) => each.verified)?.source).toBe(source)
+      const rejected = await stage.verify(bad, attestor)
+      expect([rejected.status, detailsOf(rejected)]).toEqual(['rejected', [material.says]])
+    },
+  )
 
   test('is found through the fallback tag', async () => {
     const image = await fallback.image()
@@ -245,9 +248,17 @@ describe('attestations', () => {
   const attested = { predicateType: PROVENANCE, predicate: {}, layout: 'dsse' } as const
 
   test.each([
-    { name: 'is no signature', predicateTypes: undefined, status: 'rejected' },
-    { name: 'is one when the policy says so', predicateTypes: [PROVENANCE], status: 'verified' },
-    { name: 'is none of another type', predicateTypes: ['https://x.test/a'], status: 'rejected' },
+    { name: 'is rejected as a signature', predicateTypes: undefined, status: 'rejected' },
+    {
+      name: 'is verified as a signature if the policy names its type',
+      predicateTypes: [PROVENANCE],
+      status: 'verified',
+    },
+    {
+      name: 'is rejected if the policy names another type',
+      predicateTypes: ['https://x.test/a'],
+      status: 'rejected',
+    },
   ] as const)('a provenance $name', async ({ predicateTypes, status }) => {
     const image = await stage.image()
     await attest(stage.target, image, ours, attested)
@@ -267,7 +278,7 @@ describe('attestations', () => {
     expect((await stage.verify(image, attestor)).status).toBe('verified')
   })
 
-  test('under the .att tag are no signatures, whatever the policy says', async () => {
+  test('under the .att tag are rejected as signatures, whatever the policy says', async () => {
     const image = await stage.image()
     await attest(stage.target, image, ours, { ...attested, layout: 'tag' })
     const attestor = await keyAttestor({ predicateTypes: [PROVENANCE] })
@@ -276,7 +287,7 @@ describe('attestations', () => {
 })
 
 describe('another place for signatures', () => {
-  test.each(LAYOUTS)('is where they are looked for, and nowhere else: %s', async (layout) => {
+  test.each(LAYOUTS)('is the only repository that is searched: %s', async (layout) => {
     const [here, there] = [await stage.image(), await stage.image()]
     const elsewhere = { ...stage.target, repository: 'team/signatures' }
     await signImage(stage.target, here, [ours], layout)
@@ -292,7 +303,7 @@ describe('another place for signatures', () => {
     })
   })
 
-  test('is a tag with a prefix', async () => {
+  test('can be a tag with a prefix', async () => {
     const image = await stage.image()
     await signImage(stage.target, image, [ours], 'tag', { tagPrefix: 'qa-' })
     const attestor = await keyAttestor({ source: { tagPrefix: 'qa-' } })
@@ -317,7 +328,7 @@ describe('the experimental layout of OCI 1.1', () => {
     ])
   })
 
-  test('may say its type itself', async () => {
+  test('is verified if its manifest has the artifact type', async () => {
     const image = await stage.image()
     const referrer = {
       ...oci11Referrer([await tagLayer(image, ours)]),
@@ -327,7 +338,7 @@ describe('the experimental layout of OCI 1.1', () => {
     expect((await stage.verify(image, await keyAttestor())).status).toBe('verified')
   })
 
-  test('is looked at up to a bound, beyond which nobody can tell', async () => {
+  test('is inconclusive with more layers than the limit', async () => {
     const image = await stage.image()
     const layer = await tagLayer(image, theirs)
     const layers = Array.from({ length: MAX_SIGNATURE_LAYERS }, () => layer)
@@ -340,8 +351,8 @@ describe('the experimental layout of OCI 1.1', () => {
   })
 })
 
-describe('lists of lists', () => {
-  test('are read up to a bound, beyond which nobody can tell', async () => {
+describe('many referrers with many layers each', () => {
+  test('are inconclusive past the limit of reads', async () => {
     const image = await stage.image()
     const layer = { mediaType: 'text/plain', bytes: Buffer.from('none') }
     const layers = Array.from({ length: MAX_SIGNATURE_LAYERS }, () => layer)
@@ -382,9 +393,14 @@ describe('a key in a key service', () => {
     })
 
   test.each([
-    { name: 'and a log', rekor: 'v1', confirms: true, status: 'verified' },
-    { name: 'without a log', rekor: 'none', confirms: true, status: 'rejected' },
-    { name: 'and a log, which KMS denies', rekor: 'v1', confirms: false, status: 'rejected' },
+    { name: 'with a log entry', rekor: 'v1', confirms: true, status: 'verified' },
+    { name: 'without a log entry', rekor: 'none', confirms: true, status: 'rejected' },
+    {
+      name: 'with a log entry, if KMS does not confirm the signature',
+      rekor: 'v1',
+      confirms: false,
+      status: 'rejected',
+    },
   ] as const)('$name: $status', async ({ rekor, confirms, status }) => {
     const attestor = await createCosignKeyAttestor({
       name: 'a',

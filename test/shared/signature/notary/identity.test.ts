@@ -26,7 +26,7 @@ describe('trusted identities', () => {
     expect(isTrustedIdentity(subjectOf(BASE), parseIdentities([identity]))).toBe(expected)
   })
 
-  test('* is anybody', () => {
+  test('* matches every subject', () => {
     expect(isTrustedIdentity(subjectOf([]), parseIdentities(['*']))).toBe(true)
   })
 

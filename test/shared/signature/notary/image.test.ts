@@ -63,7 +63,7 @@ const VERIFIED = 'verified by C=US, ST=WA, O=Example, CN=signer'
 describe.each([
   { name: 'with the referrers API', options: {} },
   { name: 'without the referrers API', options: { referrersApi: false } },
-])('a registry $name', ({ options }) => {
+])('in a registry $name', ({ options }) => {
   let stage: Stage
   let attestor: NotaryAttestor
   beforeAll(async () => {
@@ -75,7 +75,7 @@ describe.each([
   const push = (image: SignedImage, referrer: PushedReferrer) =>
     pushReferrer(stage.target, image.descriptor, referrer)
 
-  test.each(['JWS', 'COSE'] as const)('holds a %s signature that verifies', async (format) => {
+  test.each(['JWS', 'COSE'] as const)('a %s signature is verified', async (format) => {
     const image = await stage.image()
     await push(image, referrerOf(image, { format }))
     const found = await stage.verify(image, attestor)
@@ -86,7 +86,7 @@ describe.each([
     expect(verdict(await stage.verify(image, await attestorOf([stranger])))).toBe('rejected')
   })
 
-  test('holds nothing, which is refused', async () => {
+  test('an image without a signature is rejected', async () => {
     const image = await stage.image()
     const found = await stage.verify(image, attestor)
     expect(found).toEqual({
@@ -96,7 +96,7 @@ describe.each([
     })
   })
 
-  test('demands a timestamp once its authorities are configured', async () => {
+  test('a timestamp is required once timestamp authorities are configured', async () => {
     const image = await stage.image()
     const withTsa = await attestorOf([root], [tsa.root])
     await push(image, referrerOf(image))
@@ -107,7 +107,7 @@ describe.each([
     expect(verdict(await stage.verify(image, withTsa))).toBe(VERIFIED)
   })
 
-  test('holds a signature of another image', async () => {
+  test('a signature of another image is rejected', async () => {
     const [image, other] = [await stage.image(), await stage.image()]
     await push(image, referrerOf(other))
     const found = await stage.verify(image, attestor)
@@ -115,7 +115,7 @@ describe.each([
     expect(details(found)[0]).toMatch(/^it signs a different artifact: digest/)
   })
 
-  test('holds a bad signature beside a good one, which is found', async () => {
+  test('a valid signature is verified beside invalid ones', async () => {
     const image = await stage.image()
     await push(image, referrerOf(image, { touchSignature: true }))
     await push(image, { artifactType: NOTARY_TYPE, layers: [] })
@@ -153,7 +153,7 @@ describe.each([
       referrer: (image) => ({ ...referrerOf(image), artifactType: 'application/vnd.other' }),
       detail: [],
     },
-  ])('holds $name, which is a no and no outage', async ({ referrer, detail }) => {
+  ])('a signature with $name is rejected, not inconclusive', async ({ referrer, detail }) => {
     const image = await stage.image()
     await push(image, referrer(image))
     const found = await stage.verify(image, attestor)
@@ -161,7 +161,7 @@ describe.each([
     expect(details(found)).toEqual(detail)
   })
 
-  test('holds more than ten signatures, so that it cannot tell', async () => {
+  test('more than ten invalid signatures are inconclusive', async () => {
     const image = await stage.image()
     for (let i = 0; i < 11; i++) {
       const note = { 'com.example.note': `${i}` }
@@ -202,7 +202,7 @@ describe('a signature', () => {
     ])
   })
 
-  test('listed without its type is found, also one that says it with its config', async () => {
+  test('that is listed without its type is found, also if only its config has the type', async () => {
     for (const config of [
       undefined,
       { mediaType: NOTARY_TYPE, bytes: new TextEncoder().encode('{}') },
@@ -280,14 +280,14 @@ describe('revocation', () => {
     expect(hosts).toHaveLength(asked)
   })
 
-  test('strict: a signature nobody knows about does not hide a good one', async () => {
+  test('strict: a signature with an unknown status does not hide a valid one', async () => {
     const { revocation } = outside()
     const image = await signedBy(lost, revoked, clean)
     const found = await stage.verify(image, await attestorFor('strict'), { revocation })
     expect(verdict(found)).toBe(VERIFIED)
   })
 
-  test('strict: many signatures by one certificate are one question', async () => {
+  test('strict: many signatures by one certificate cause one lookup', async () => {
     const { hosts, revocation } = outside()
     const image = await stage.image()
     for (let i = 0; i < 4; i++) {
@@ -301,7 +301,7 @@ describe('revocation', () => {
     expect(hosts).toHaveLength(1)
   })
 
-  test('strict: a signer nobody trusts is not asked about', async () => {
+  test('strict: an untrusted signer is rejected without a lookup', async () => {
     const { hosts, revocation } = outside()
     const other = await createNotaryAttestor({
       name: 'notary',
@@ -313,7 +313,7 @@ describe('revocation', () => {
     expect(hosts).toEqual([])
   })
 
-  test('what was found out under one mode says nothing under another', async () => {
+  test('a verdict that was cached under one mode is not used under another', async () => {
     const { revocation } = outside()
     const image = await signedBy(revoked)
     const cache = new Cache<Verification>()
@@ -327,7 +327,7 @@ describe('revocation', () => {
   })
 
   test.each(['softfail', 'strict'] as const)(
-    '%s: cannot tell where there is nobody to ask',
+    '%s: a signature is inconclusive without a revocation source',
     async (mode) => {
       const image = await signedBy(clean)
       const found = await stage.verify(image, await attestorFor(mode))
@@ -336,7 +336,7 @@ describe('revocation', () => {
   )
 })
 
-test('a name without an end in a certificate is told by its beginning', async () => {
+test('a very long name in a certificate is truncated in the details', async () => {
   const stage = await openStage()
   const image = await stage.image()
   const names = [['2.5.4.3', 'x'.repeat(10_000)]] as [string, string][]

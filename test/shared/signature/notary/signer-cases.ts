@@ -199,7 +199,7 @@ export const SIGNER_CASES: readonly SignerCase[] = [
     says: "a version of AWS Signer's plugin",
   },
   {
-    name: 'a least version that is none',
+    name: 'an invalid minimum version of the plugin',
     envelope: bySigner({ [MIN_VERSION]: 'x' }),
     says: "a version of AWS Signer's plugin",
   },

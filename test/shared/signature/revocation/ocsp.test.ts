@@ -124,7 +124,7 @@ describe('a response', () => {
   })
 
   test.each(['malformedRequest', 'internalError', 'tryLater', '4', 'sigRequired', 'unauthorized'])(
-    'that is the refusal %s says nothing',
+    'with the error status %s makes the status unknown',
     async (refusal) => {
       const names = ['malformedRequest', 'internalError', 'tryLater', '4', 'sigRequired']
       const at = names.indexOf(refusal)
@@ -134,7 +134,7 @@ describe('a response', () => {
   )
 })
 
-describe('a response says nothing', () => {
+describe('the status is unknown with a response', () => {
   const critical = extension('1.2.3.4', Uint8Array.of(5, 0), true)
   test.each<{ name: string; options: Partial<OcspOptions>; detail: string }>([
     {
@@ -173,12 +173,12 @@ describe('a response says nothing', () => {
       detail: 'the OCSP response is signed by another responder',
     },
     {
-      name: 'by another than it names',
+      name: 'by another signer than the one it names',
       options: { signer: responder, named: issuer, certificates: [responder] },
       detail: 'the OCSP response is not signed by the responder that it names',
     },
     {
-      name: 'without an end',
+      name: 'without a next update',
       options: { update: [CURRENT[0]] },
       detail: 'the OCSP response has no nextUpdate',
     },
@@ -188,12 +188,12 @@ describe('a response says nothing', () => {
       detail: 'the OCSP response is not a basic one',
     },
     {
-      name: 'with a critical extension nobody knows',
+      name: 'with an unknown critical extension',
       options: { extensions: [critical] },
       detail: 'OCSP has extension 1.2.3.4, not supported',
     },
     {
-      name: 'with one for the certificate',
+      name: 'with an unknown critical extension for the certificate',
       options: { single: [critical] },
       detail: 'OCSP has extension 1.2.3.4, not supported',
     },
@@ -201,7 +201,7 @@ describe('a response says nothing', () => {
     expect(await respond(options)).toEqual({ status: 'unknown', detail })
   })
 
-  test('and an extension nobody knows that is not critical changes nothing', async () => {
+  test('but not with an unknown extension that is not critical', async () => {
     const harmless = extension('1.2.3.4', Uint8Array.of(5, 0))
     expect(said(await respond({ extensions: [harmless], single: [harmless] }))).toBe('good')
   })
@@ -268,7 +268,7 @@ describe('a delegated responder', () => {
       detail: 'is not for signatures',
     },
     {
-      name: 'with a critical extension nobody knows',
+      name: 'with an unknown critical extension',
       signer: mintResponder(issuer, {
         extra: [NO_CHECK, extension('1.2.3.4', Uint8Array.of(5, 0), true)],
       }),
@@ -299,7 +299,7 @@ describe('a delegated responder', () => {
     expect(said(await by(mintResponder(issuer, { validity })))).toBe('good')
   })
 
-  test('without the word that nobody has to ask about it is asked about', async () => {
+  test('without the no-check extension counts only if its own status is good', async () => {
     const revocable = mintResponder(issuer, { extra: [] })
     expect(said(await by(revocable, { isGood: async () => true }))).toBe('good')
     expect(said(await by(revocable, { isGood: async () => false }))).toBe(
@@ -307,13 +307,13 @@ describe('a delegated responder', () => {
     )
   })
 
-  test('is never asked about when it is the issuer itself', async () => {
+  test('needs no check if it is the issuer itself', async () => {
     const purposes = [OCSP_SIGNING]
     expect(said(await respond({}, { issuer: mintRoot({ purposes }) }))).toBe('good')
   })
 })
 
-describe('bytes that are no response', () => {
+describe('a malformed response', () => {
   const good = mintOcsp({ certificate: leaf, issuer })
   const nested = (depth: number) =>
     Array.from({ length: depth }).reduce<Uint8Array>(
@@ -363,7 +363,7 @@ describe('bytes that are no response', () => {
     )
   })
 
-  test('no bit of one can be changed and make it say more', async () => {
+  test('a changed bit never gives another definite status', async () => {
     const revoked = mintOcsp({
       certificate: leaf,
       issuer,

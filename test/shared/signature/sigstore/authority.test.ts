@@ -41,7 +41,7 @@ const judge = (shape: Shape) => {
   return judgeBundle(world.bundle(), world.rootWith([middle, anchor]), NO_SCT)
 }
 
-describe('a chain holds', () => {
+describe('a chain is verified', () => {
   test.each<{ name: string; shape: Shape }>([
     { name: 'through an intermediate', shape: {} },
     {
@@ -83,26 +83,26 @@ describe('a chain holds', () => {
       shape: { root: { ca: { pathLength: 1 } }, intermediate: { ca: { pathLength: 0 } } },
     },
     {
-      name: 'to the second the intermediate begins',
+      name: 'in the first second of the intermediate',
       shape: { intermediate: { validity: [secondsOf(0), day('2027-01-01')] } },
     },
     {
-      name: 'to the second the intermediate ends',
+      name: 'in the last second of the intermediate',
       shape: { intermediate: { validity: [day('2025-01-01'), secondsOf(0)] } },
     },
     {
-      name: 'to the second the signer begins',
+      name: 'in the first second of the signer',
       shape: { signer: { validity: [secondsOf(0), secondsOf(600)] } },
     },
     {
-      name: 'to the second the signer ends',
+      name: 'in the last second of the signer',
       shape: { signer: { validity: [secondsOf(-600), secondsOf(0)] } },
     },
   ])('$name', async ({ shape }) => {
     expect(await judge(shape)).toMatchObject({ status: 'verified' })
   })
 
-  test('for a signer of the root itself, which is another authority of the chain', async () => {
+  test('for a signer that the root issued directly', async () => {
     const { anchor, middle } = threeOf()
     const world = new SignerWorld(mintSigner({ issuer: anchor }))
     expect(
@@ -118,7 +118,7 @@ describe('a chain holds', () => {
     })
   })
 
-  test('by the one of two authorities of a name that counted then', async () => {
+  test('by the authority that was valid then, of two with the same name', async () => {
     const { anchor, middle, world } = threeOf()
     const other = mintRoot({ keyName: 'older' })
     const older = mintIntermediate(other, { keyName: 'older intermediate' })
@@ -130,7 +130,7 @@ describe('a chain holds', () => {
   test.each([
     { name: 'begins', validFor: { start: secondsOf(0).toISOString() } },
     { name: 'ends', validFor: { start: '2025-01-01T00:00:00Z', end: secondsOf(0).toISOString() } },
-  ])('to the second the authority $name', async ({ validFor }) => {
+  ])('in the second in which the authority $name', async ({ validFor }) => {
     const { anchor, middle, world } = threeOf()
     const root = world.rootWith()
     root.certificateAuthorities = [authorityOf([middle, anchor], validFor)]
@@ -138,7 +138,7 @@ describe('a chain holds', () => {
   })
 })
 
-describe('a chain does not hold', () => {
+describe('a chain is rejected', () => {
   const constraint = (critical: boolean) =>
     extension(
       '2.5.29.30',
@@ -146,7 +146,7 @@ describe('a chain does not hold', () => {
       critical,
     )
   test.each<{ name: string; shape: Shape; verdict?: Json }>([
-    { name: 'an intermediate that is no authority', shape: { intermediate: { ca: null } } },
+    { name: 'an intermediate that is not a CA', shape: { intermediate: { ca: null } } },
     {
       name: 'an intermediate that may not sign certificates',
       shape: { intermediate: { usages: [6] } },
@@ -161,7 +161,7 @@ describe('a chain does not hold', () => {
       shape: { root: { ca: { pathLength: 0 } } },
     },
     {
-      name: 'name constraints, which are not judged',
+      name: 'name constraints, which are not supported',
       shape: { intermediate: { extra: [constraint(true)] } },
     },
     {
@@ -169,7 +169,7 @@ describe('a chain does not hold', () => {
       shape: { root: { extra: [constraint(false)] } },
     },
     {
-      name: 'a critical extension nobody knows on the root',
+      name: 'an unknown critical extension on the root',
       shape: { root: { extra: [extension('1.2.3', utf8('x'), true)] } },
     },
     { name: 'an intermediate signed with SHA-1', shape: { intermediate: { hash: 'sha1' } } },
@@ -191,14 +191,14 @@ describe('a chain does not hold', () => {
       verdict: UNTIMELY,
     },
     {
-      name: 'a signer with a critical extension nobody knows',
+      name: 'a signer with an unknown critical extension',
       shape: {
         signer: { more: [extension('1.3.6.1.4.1.11129.2.4.3', Uint8Array.of(5, 0), true)] },
       },
       verdict: refused('certificate has extension 1.3.6.1.4.1.11129.2.4.3, not supported'),
     },
     {
-      name: 'a signer for everything',
+      name: 'a signer whose only purpose is anyExtendedKeyUsage',
       shape: { signer: { purposes: ['2.5.29.37.0'] } },
       verdict: refused('certificate is not for code signing'),
     },
@@ -209,7 +209,7 @@ describe('a chain does not hold', () => {
         'certificate: public key: found an RSA key of 1024 bits, expected 2048 to 8192',
       ),
     },
-  ])('$name', async ({ shape, verdict = NOBODY }) => {
+  ])('with $name', async ({ shape, verdict = NOBODY }) => {
     expect(await judge(shape)).toEqual(verdict)
   })
 
@@ -223,7 +223,7 @@ describe('a chain does not hold', () => {
     expect(await judgeBundle(forged.bundle(), root, NO_SCT)).toEqual(NOBODY)
   })
 
-  test('with a signer as authority of another', async () => {
+  test("if a signer's certificate has issued another", async () => {
     const { anchor, middle } = threeOf()
     const signer = mintSigner({ issuer: middle, subject: NOTARY_NAME('signer'), keyName: 'first' })
     const world = new SignerWorld(mintSigner({ issuer: signer, subject: NOTARY_NAME('second') }))
@@ -231,7 +231,7 @@ describe('a chain does not hold', () => {
     expect(await judgeBundle(bundle, world.rootWith([middle, anchor]), NO_SCT)).toEqual(NOBODY)
   })
 
-  test('through a broken chain of the root: what is above the break still counts', async () => {
+  test('below a break in the trusted chain, and verified above it', async () => {
     const { anchor, middle, world } = threeOf()
     const stranger = mintRoot({ subject: NOTARY_NAME('stranger'), keyName: 'stranger' })
     expect(await judgeBundle(world.bundle(), world.rootWith([middle, stranger]), NO_SCT)).toEqual(
@@ -242,7 +242,7 @@ describe('a chain does not hold', () => {
     expect(await judgeBundle(direct.bundle(), root, NO_SCT)).toMatchObject({ status: 'verified' })
   })
 
-  test('through an intermediate that is brought with a key nobody takes', async () => {
+  test('with an intermediate in the bundle whose key is too short', async () => {
     const { anchor, world } = threeOf()
     const weak = mintIntermediate(anchor, { spec: 'RSA 1024', keyName: 'weak' })
     const forged = new SignerWorld(mintSigner({ issuer: weak }))
@@ -253,9 +253,9 @@ describe('a chain does not hold', () => {
   })
 
   test.each([
-    { name: 'before the authority counts', validFor: { start: secondsOf(1).toISOString() } },
+    { name: 'before the authority is valid', validFor: { start: secondsOf(1).toISOString() } },
     {
-      name: 'after the authority counted',
+      name: 'after the authority expired',
       validFor: { start: '2025-01-01T00:00:00Z', end: secondsOf(-1).toISOString() },
     },
   ])('a second $name', async ({ validFor }) => {
@@ -273,7 +273,7 @@ describe('a chain does not hold', () => {
     expect(await judgeBundle(bundle, world.rootWith([anchor]), NO_SCT)).toEqual(UNTIMELY)
   })
 
-  test('at one of several times', async () => {
+  test('if it is invalid at one of several signing times', async () => {
     const { anchor, middle, world } = threeOf({
       intermediate: { validity: [day('2025-01-01'), secondsOf(0)] },
     })

@@ -29,8 +29,8 @@ function errorOf(act: () => unknown): string | undefined {
   }
 }
 
-describe('a certificate names', () => {
-  test('every subject there is, in its own order', () => {
+describe('the identity of a certificate', () => {
+  test('lists every subject alternative name in order', () => {
     const other = (oid: string, value: Uint8Array) =>
       der.context(0, der.oid(oid), der.context(0, value))
     const names = concat(
@@ -60,7 +60,7 @@ describe('a certificate names', () => {
       more: [raw(1, ISSUER), encoded(8, ISSUER)],
       expected: ISSUER,
     },
-  ])('its issuer: $name', ({ more, expected }) => {
+  ])('has an issuer: $name', ({ more, expected }) => {
     expect(readIdentity(certificateWith({ oidcIssuer: null, more })).issuer).toBe(expected)
   })
 
@@ -68,11 +68,11 @@ describe('a certificate names', () => {
     { name: 'two issuers that differ', more: [raw(1, 'https://elsewhere.test')] },
     { name: 'an issuer that is not UTF-8', more: [extension(`${ARC}.1`, Uint8Array.of(0xff))] },
     {
-      name: 'another name that is no text',
+      name: 'an otherName that is not text',
       names: der.context(0, der.oid(`${ARC}.7`), der.context(0, der.integer(Uint8Array.of(1)))),
     },
     {
-      name: 'another name with two values',
+      name: 'an otherName with two values',
       names: der.context(
         0,
         der.oid(`${ARC}.7`),
@@ -80,11 +80,11 @@ describe('a certificate names', () => {
         der.context(0, der.utf8String('b')),
       ),
     },
-  ])('nobody with $name', (options) => {
+  ])('is malformed with $name', (options) => {
     expect(errorOf(() => readIdentity(certificateWith(options)))).toBe('SIGNATURE_MALFORMED')
   })
 
-  test('somebody or nobody, whatever is in its names', () => {
+  test('is read or malformed, whatever bytes its names hold', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (names) =>
         [undefined, 'SIGNATURE_MALFORMED'].includes(
@@ -124,7 +124,7 @@ describe('an extension of Fulcio', () => {
     `${ARC}.x`,
     '1.2.3',
     'constructor',
-  ])('is none called %j', (name) => {
+  ])('called %j does not exist', (name) => {
     expect(extensionId(name)).toBeUndefined()
   })
 })
@@ -153,11 +153,11 @@ describe('an identity with extensions', () => {
     [{ githubWorkflowRepository: 'shop/api', runnerEnvironment: 'github-hosted' }, false],
     [{ buildTrigger: 'push' }, false],
     [{ buildTrigger: '' }, false],
-  ])('%j is the certificate’s: %s', async (extensions, expected) => {
+  ])('%j matches the certificate: %s', async (extensions, expected) => {
     expect(await matches(extensions)).toBe(expected)
   })
 
-  test('is none where the certificate’s is not what its number says', async () => {
+  test('is malformed if the extension of the certificate has the wrong encoding', async () => {
     const broken = certificateWith({ more: [raw(12, 'https://git.test/shop/api')] })
     const matcher = await createIdentityMatcher([
       {
@@ -169,11 +169,14 @@ describe('an identity with extensions', () => {
     expect(errorOf(() => matcher(readIdentity(broken)))).toBe('SIGNATURE_MALFORMED')
   })
 
-  test.each(['sourceRepository', '1.2.3'])('cannot ask for %j', async (name) => {
-    const identity: Identity = { issuer: ISSUER, subject: SUBJECT, extensions: { [name]: 'x' } }
-    await expect(createIdentityMatcher([identity])).rejects.toMatchObject({
-      code: 'POLICY_INVALID',
-      message: `identity: ${JSON.stringify(name)} is not a Fulcio extension`,
-    })
-  })
+  test.each(['sourceRepository', '1.2.3'])(
+    'is invalid if it requires the unknown extension %j',
+    async (name) => {
+      const identity: Identity = { issuer: ISSUER, subject: SUBJECT, extensions: { [name]: 'x' } }
+      await expect(createIdentityMatcher([identity])).rejects.toMatchObject({
+        code: 'POLICY_INVALID',
+        message: `identity: ${JSON.stringify(name)} is not a Fulcio extension`,
+      })
+    },
+  )
 })

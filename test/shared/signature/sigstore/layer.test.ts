@@ -148,7 +148,7 @@ const GITHUB: SigstoreTrust = {
 const IGNORING: SigstoreTrust = { ...ROOT, ignoreTlog: true }
 const RSA = generatePair('RSA')
 
-describe('a layer holds', () => {
+describe('a layer is verified', () => {
   test.each<{ name: string } & Setup>([
     { name: 'a signature by an identity' },
     { name: 'a signature by an identity with a timestamp as well', timestamp: SIGNED_AT + 1 },
@@ -230,11 +230,11 @@ describe('a layer holds', () => {
         layer.chain = pemOf(mintIntermediate(mintRoot()))
       },
     },
-  ])('$name', async (setup) => {
+  ])('with $name', async (setup) => {
     expect(await judge(setup)).toMatchObject({ status: 'verified' })
   })
 
-  test('whose statement is given back', async () => {
+  test('and its statement is returned', async () => {
     expect(await judge({ att: true })).toMatchObject({
       signer: `${SUBJECT} (${IDENTITY.issuer})`,
       statement: STATEMENT,
@@ -243,16 +243,16 @@ describe('a layer holds', () => {
   })
 })
 
-describe('a layer does not hold', () => {
+describe('a layer is rejected', () => {
   const bare = `-----BEGIN PUBLIC KEY-----\n${toBase64(exportSpki(P256))}\n-----END PUBLIC KEY-----\n`
   test.each<{ name: string; reason: string } & Setup>([
     {
-      name: 'a certificate',
+      name: 'without a certificate',
       change: (layer) => delete layer.certificate,
       reason: 'signature has no signing certificate',
     },
     {
-      name: 'a certificate in the place of a bare key',
+      name: 'with a public key in place of the certificate',
       signer: P256,
       change: (layer) => {
         layer.certificate = bare
@@ -260,99 +260,99 @@ describe('a layer does not hold', () => {
       reason: 'certificates: found a PEM block that is not a certificate',
     },
     {
-      name: 'one certificate',
+      name: 'with two certificates',
       change: (layer) => {
         layer.certificate = `${layer.certificate}${layer.certificate}`
       },
       reason: 'certificate annotation holds several certificates',
     },
     {
-      name: 'PEM',
+      name: 'with a certificate annotation that is not PEM',
       change: (layer) => {
         layer.certificate = 'x'
       },
       reason: 'certificate annotation holds no certificate',
     },
     {
-      name: 'a chain in its place',
+      name: 'with a public key in place of the chain',
       change: (layer) => {
         layer.chain = bare
       },
       reason: 'certificates: found a PEM block that is not a certificate',
     },
     {
-      name: 'a chain that ends',
+      name: 'with a chain of too many certificates',
       change: (layer) => {
         layer.chain = pemOf(mintRoot()).repeat(11)
       },
       reason: 'chain of 11 certificates, at most 10',
     },
     {
-      name: 'the identity that is asked for',
+      name: 'with another identity',
       leaf: { names: { uri: ['https://evil.test'] } },
       reason: `signed by ["https://evil.test"] of "${IDENTITY.issuer}", expected another identity`,
     },
     {
-      name: 'a signature by its certificate',
+      name: 'with the certificate of another key',
       change: (layer) => {
         layer.certificate = pemOf({ der: world.leaf(newPair()) as Bytes })
       },
       reason: 'signature does not verify under the key of the signer',
     },
     {
-      name: 'a signature with PKCS#1 where the certificate is of RSA',
+      name: 'with a PSS signature under an RSA certificate',
       signer: RSA,
       pss: true,
       reason:
         'signature matches this RSA 2048 key, but was made with RSASSA-PSS, expected PKCS #1 v1.5',
     },
     {
-      name: 'an entry',
+      name: 'without a log entry',
       rekor: 'none',
       timestamp: SIGNED_AT,
       reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
-      name: 'an entry of a known log',
+      name: 'with an entry of an unknown log',
       rekor: 'unknown',
       timestamp: SIGNED_AT,
       reason:
         'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root',
     },
     {
-      name: 'an entry for a key',
+      name: 'by a key without a log entry',
       plainKey: true,
       rekor: 'none',
       reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
-      name: 'JSON for a promise',
+      name: 'with an empty object as its bundle annotation',
       change: (layer) => {
         layer.bundle = '{}'
       },
       reason: 'log id is not 64 hex digits',
     },
     {
-      name: 'a promise',
+      name: 'without an inclusion promise',
       changePromise: (promise) => delete promise.SignedEntryTimestamp,
       reason: 'inclusion promise is missing',
     },
     {
-      name: 'the promised time',
+      name: 'with a changed time in the promise',
       changePromise: (promise) => {
         promise.Payload.integratedTime++
       },
       reason: 'inclusion promise does not verify',
     },
     {
-      name: 'the promised index',
+      name: 'with a changed index in the promise',
       changePromise: (promise) => {
         promise.Payload.logIndex++
       },
       reason: 'inclusion promise does not verify',
     },
     {
-      name: 'the promised body',
+      name: 'with a changed body in the promise',
       changePromise: (promise) => {
         promise.Payload.body = toBase64(
           concat(fromBase64(promise.Payload.body) as Bytes, utf8(' ')),
@@ -361,47 +361,47 @@ describe('a layer does not hold', () => {
       reason: 'inclusion promise does not verify',
     },
     {
-      name: 'a log id in lower case',
+      name: 'with a log id in upper case',
       changePromise: (promise) => {
         promise.Payload.logID = promise.Payload.logID.toUpperCase()
       },
       reason: 'log id is not 64 hex digits',
     },
     {
-      name: 'a body that is base64',
+      name: 'with an entry body that is not strict base64',
       changePromise: (promise) => {
         promise.Payload.body = ` ${promise.Payload.body}`
       },
       reason: 'log entry body is not strict base64 of 1 to 2097152 bytes',
     },
     {
-      name: 'a body of some kind',
+      name: 'with an entry that has no kind',
       changePromise: (promise) => {
         promise.Payload.body = toBase64(utf8('{}'))
       },
       reason: 'log entry without a kind',
     },
     {
-      name: 'an entry of a kind that is known',
+      name: 'with an entry of an unknown kind',
       kind: 'rekord 0.0.1',
       reason: 'log entry is of the unknown kind "rekord 0.0.1"',
     },
     {
-      name: 'an entry about its signature',
+      name: 'with an entry for another signature',
       changeBody: (body: Json) => {
         body.spec.signature.content = toBase64(signWith(PAYLOAD, P256))
       },
       reason: 'log entry is for a different signature',
     },
     {
-      name: 'an entry about its payload',
+      name: 'with an entry for another payload',
       changeBody: (body: Json) => {
         body.spec.data.hash.value = toHex(computeDigest(utf8('x')))
       },
       reason: 'log entry is for different content',
     },
     {
-      name: 'an entry about its key',
+      name: 'with an entry for another key',
       plainKey: true,
       changeBody: (body: Json) => {
         body.spec.signature.publicKey.content = btoa(bare)
@@ -409,7 +409,7 @@ describe('a layer does not hold', () => {
       reason: 'log entry is for a different key',
     },
     {
-      name: 'an entry with a certificate for a key',
+      name: 'by a key, with an entry that holds a certificate',
       plainKey: true,
       signer: P256,
       changeBody: (body: Json) => {
@@ -418,7 +418,7 @@ describe('a layer does not hold', () => {
       reason: 'log entry is for a different key',
     },
     {
-      name: 'an attestation in an entry about its payload',
+      name: 'with an attestation whose entry is for another payload',
       att: true,
       changeBody: (body: Json) => {
         body.spec.payloadHash.value = toHex(computeDigest(PAYLOAD))
@@ -426,32 +426,32 @@ describe('a layer does not hold', () => {
       reason: 'log entry is for different content',
     },
     {
-      name: 'a payload in an entry of an attestation',
+      name: "with a signature whose entry is of an attestation's kind",
       kind: 'intoto 0.0.1',
       reason: 'log entry of the kind "intoto" does not match this type of signature',
     },
     {
-      name: 'an entry from before its log',
+      name: 'with an entry from before its log was valid',
       integratedTime: SIGNED_AT - 400_000_000,
       reason: 'log key was not valid at the integrated time',
     },
     {
-      name: 'a certificate that was valid at the promised time',
+      name: 'with a certificate that had expired at the promised time',
       integratedTime: SIGNED_AT + 301,
       reason: 'certificate was not valid when the signature was made',
     },
     {
-      name: 'a certificate that was valid at both times',
+      name: 'with a certificate that had expired at the time of the timestamp',
       timestamp: SIGNED_AT + 301,
       reason: 'certificate was not valid when the signature was made',
     },
     {
-      name: 'a certificate that is valid now, logs ignored',
+      name: 'with an expired certificate when logs are ignored',
       trust: IGNORING,
       reason: `certificate expired at 2025-06-15T15:11:40.000Z, and ${UNWITNESSED}`,
     },
     {
-      name: 'an attestation with a timestamp over its envelope, but over its signature',
+      name: 'with an attestation whose timestamp is not over its envelope',
       att: true,
       rekor: 'none',
       timestamp: SIGNED_AT,
@@ -462,7 +462,7 @@ describe('a layer does not hold', () => {
         'the signature has no trusted signing time: timestamp: its imprint does not match the signature',
     },
     {
-      name: 'a timestamp in its annotation',
+      name: 'with a timestamp annotation that holds no timestamp',
       rekor: 'none',
       change: (layer) => {
         layer.timestamp = '{}'
@@ -471,24 +471,24 @@ describe('a layer does not hold', () => {
       reason: 'timestamp is not strict base64 of 1 to 65536 bytes',
     },
     {
-      name: 'JSON in its annotation',
+      name: 'with a timestamp annotation that is not JSON',
       change: (layer) => {
         layer.timestamp = '{'
       },
       reason: 'JSON is not valid at offset 1 (line 1, column 2): expected a key, found the end',
     },
-    { name: 'a time', rekor: 'none', trust: GITHUB, reason: UNWITNESSED },
+    { name: 'without a trusted signing time', rekor: 'none', trust: GITHUB, reason: UNWITNESSED },
   ])('$name', async ({ name: _, reason, ...setup }) => {
     expect(await judge(setup)).toMatchObject(refused(reason))
   })
 
-  test('anything at all: that is nobody’s to publish', async () => {
+  test('unless the layer itself is missing, which is inconclusive as an internal error', async () => {
     const content = { message: PAYLOAD as Bytes, signature: PAYLOAD as Bytes }
     const verdict = await checkSigstore(content, await byIdentity(), await createTrust(ROOT), AT)
     expect(verdict).toMatchObject({ status: 'inconclusive', error: { code: 'INTERNAL' } })
   })
 
-  test('whatever its annotations are', async () => {
+  test('or verified, but never inconclusive, whatever its annotations hold', async () => {
     const trust = await createTrust(ROOT)
     const signer = await byIdentity()
     const { layer, ...content } = contentOf({ timestamp: SIGNED_AT })

@@ -49,7 +49,7 @@ const few = (seen: number, wanted: number, why = '') =>
 const INVALID = ': a signed certificate timestamp does not verify'
 const UNTIMELY = ': a log key was not valid when the certificate was logged'
 
-describe('a certificate that enough logs have seen', () => {
+describe('a certificate is verified with these certificate timestamps', () => {
   test.each<{ name: string } & Setup>([
     { name: 'one', scts: [sct()] },
     {
@@ -73,21 +73,21 @@ describe('a certificate that enough logs have seen', () => {
       wanted: 2,
     },
     { name: 'one beside an unknown one', scts: [sct({ log: stranger }), sct()] },
-    { name: 'one beside a version nobody knows', scts: [sct({ version: 1 }), sct()] },
+    { name: 'one beside one of an unknown version', scts: [sct({ version: 1 }), sct()] },
     { name: 'one beside a forged one', scts: [sct({ issuer: stranger }), sct()] },
     {
-      name: 'to the millisecond the log begins',
+      name: 'one in the first millisecond of the log',
       scts: [sct()],
       logs: [logOf(log, { start: new Date(AT).toISOString() })],
     },
     {
-      name: 'to the millisecond the log ends',
+      name: 'one in the last millisecond of the log',
       scts: [sct()],
       logs: [logOf(log, { start: '2025-01-01T00:00:00Z', end: new Date(AT).toISOString() })],
     },
-    { name: 'none where none is asked for', logs: [], wanted: 0 },
+    { name: 'none, if none is required', logs: [], wanted: 0 },
     {
-      name: 'none where none is asked for, with a list that is none',
+      name: 'a malformed list, if none is required',
       sctValue: der.octets(Uint8Array.of(9)),
       wanted: 0,
     },
@@ -96,24 +96,24 @@ describe('a certificate that enough logs have seen', () => {
   })
 })
 
-describe('a certificate that too few logs have seen', () => {
+describe('a certificate is rejected with these certificate timestamps', () => {
   test.each<{ name: string; verdict: Json } & Setup>([
     { name: 'none', verdict: few(0, 1) },
-    { name: 'an unknown one', scts: [sct({ log: stranger })], verdict: few(0, 1) },
+    { name: 'one of an unknown log', scts: [sct({ log: stranger })], verdict: few(0, 1) },
     {
-      name: 'one twice, in place of two',
+      name: 'two of one log, if two logs are required',
       scts: [sct(), sct({ time: AT - 1 })],
       logs: [logOf(log), logOf(second)],
       wanted: 2,
       verdict: few(1, 2),
     },
     {
-      name: 'one whose key signed for another authority',
+      name: 'one that was signed for another issuer',
       scts: [sct({ issuer: stranger })],
       verdict: few(0, 1, INVALID),
     },
     {
-      name: 'one whose name another key uses',
+      name: 'one with the id of the log and the signature of another key',
       scts: [sct({ log: stranger, logId: computeDigest(exportSpki(log)) })],
       verdict: few(0, 1, INVALID),
     },
@@ -124,11 +124,11 @@ describe('a certificate that too few logs have seen', () => {
       verdict: few(0, 1, INVALID),
     },
     {
-      name: 'one with an algorithm nobody knows',
+      name: 'one with an unknown algorithm',
       scts: [sct({ algorithm: [2, 3] })],
       verdict: few(0, 1),
     },
-    { name: 'one of a version nobody knows', scts: [sct({ version: 1 })], verdict: few(0, 1) },
+    { name: 'one of an unknown version', scts: [sct({ version: 1 })], verdict: few(0, 1) },
     {
       name: 'one a millisecond before its log begins',
       scts: [sct()],
@@ -162,7 +162,7 @@ describe('a certificate that too few logs have seen', () => {
       verdict: refused('a certificate timestamp is cut off'),
     },
     {
-      name: 'more than anybody has',
+      name: 'more than the limit',
       scts: Array.from({ length: 33 }, () => sct({ version: 1 })),
       verdict: refused('too many certificate timestamps'),
     },
@@ -171,7 +171,7 @@ describe('a certificate that too few logs have seen', () => {
   })
 })
 
-test('whatever the list holds, the answer is a no', async () => {
+test('a list of arbitrary bytes', async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
       const { status } = await judge({ sctValue: der.octets(bytes) })

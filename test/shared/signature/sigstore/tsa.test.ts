@@ -116,12 +116,12 @@ describe('a timestamp counts', () => {
     },
     { name: 'granted with modifications', token: {}, status: 1 },
     {
-      name: 'to the second the authority begins to count',
+      name: 'in the first second in which the authority is trusted',
       token: {},
       validFor: { start: iso(AT) },
     },
     {
-      name: 'to the second the authority ends to count',
+      name: 'in the last second in which the authority is trusted',
       token: {},
       validFor: { start: '2025-01-01T00:00:00Z', end: iso(AT) },
     },
@@ -134,16 +134,19 @@ describe('a timestamp counts', () => {
     expect(await stamp(setup)).toMatchObject({ time: AT })
   })
 
-  test.each(['begins', 'ends'] as const)('to the second its certificate %s', async (end) => {
-    const validity =
-      end === 'begins'
-        ? ([new Date(AT), new Date(AT + 5000)] as const)
-        : ([new Date(AT - 5000), new Date(AT)] as const)
-    const tsa = mintTsa({ validity })
-    expect(await stamp({ token: { chain: tsa.chain }, trusted: tsa.chain })).toMatchObject({
-      time: AT,
-    })
-  })
+  test.each(['begins', 'ends'] as const)(
+    'in the second in which its certificate %s',
+    async (end) => {
+      const validity =
+        end === 'begins'
+          ? ([new Date(AT), new Date(AT + 5000)] as const)
+          : ([new Date(AT - 5000), new Date(AT)] as const)
+      const tsa = mintTsa({ validity })
+      expect(await stamp({ token: { chain: tsa.chain }, trusted: tsa.chain })).toMatchObject({
+        time: AT,
+      })
+    },
+  )
 
   test('at a fraction of a second', async () => {
     expect(await stamp({ token: { genTime: digits(AT).replace('Z', '.25Z') } })).toMatchObject({
@@ -281,20 +284,20 @@ describe('a timestamp does not count', () => {
     expect(await stamp(setup)).toEqual({ refused: `timestamp: ${why}` })
   })
 
-  test('where nobody stamps', async () => {
+  test('if no timestamp authority is trusted', async () => {
     const token = mintToken({ message: SIGNATURE, chain: usual.chain, genTime: digits(AT) })
     expect(await verifyTimestamp(response(token), SIGNATURE, [])).toEqual({
       refused: 'timestamp is not from a trusted authority',
     })
   })
 
-  test('by an authority of the root whose certificates are no chain: it is none', async () => {
+  test('by a listed authority whose certificates do not form a chain', async () => {
     expect(await stamp({ trusted: [usual.signer, stranger.root] })).toEqual({
       refused: 'timestamp is not from a trusted authority',
     })
   })
 
-  test('whatever bytes it is made of', async () => {
+  test('if it is cut off, and a changed byte never changes its time', async () => {
     const trust = await createTrust({ tsaCertChain: pems(usual.chain), ignoreTlog: true })
     const { timestampAuthorities } = trust[0]!
     const whole = response(
@@ -314,7 +317,7 @@ describe('a timestamp does not count', () => {
   })
 })
 
-describe('thresholds of times', () => {
+describe('the required number of trusted times', () => {
   const world = new SigstoreWorld()
   const other = mintTsa({ keyName: 'second tsa' }, { keyName: 'second root' })
   /** GitHub's kind of root: no logs, several authorities. */
@@ -338,40 +341,40 @@ describe('thresholds of times', () => {
     return bundle
   }
 
-  test('one is enough for a root without logs', async () => {
+  test('is met by one timestamp under a root without logs', async () => {
     expect(await judgeBundle(world.bundle(GITHUB), github())).toMatchObject({
       status: 'verified',
       times: [AT],
     })
   })
 
-  test('none is not', async () => {
+  test('is not met without a timestamp', async () => {
     const bundle = world.bundle({ ...GITHUB, timestamps: [] })
     expect(await judgeBundle(bundle, github())).toEqual(refused(UNWITNESSED))
   })
 
-  test('two authorities are two', async () => {
+  test('counts two authorities as two', async () => {
     const bundle = byOther(world.bundle(GITHUB))
     expect(await judgeBundle(bundle, github(), { thresholds: { times: 2 } })).toMatchObject({
       status: 'verified',
     })
   })
 
-  test('one authority twice is one', async () => {
+  test('counts two timestamps of one authority as one', async () => {
     const bundle = world.bundle({ ...GITHUB, timestamps: [AT / 1000, AT / 1000 + 1] })
     expect(await judgeBundle(bundle, github(), { thresholds: { times: 2 } })).toEqual(
       refused('timestamps from 1 trusted sources, expected 2'),
     )
   })
 
-  test('a log and an authority are two', async () => {
+  test('counts a log and an authority as two', async () => {
     const bundle = world.bundle({ timestamps: [AT / 1000] })
     expect(
       await judgeBundle(bundle, world.trustedRoot(), { thresholds: { times: 2 } }),
     ).toMatchObject({ status: 'verified' })
   })
 
-  test('a timestamp that does not count beside one that does is nothing', async () => {
+  test('ignores an untrusted timestamp beside a trusted one', async () => {
     const bundle = byOther(world.bundle(GITHUB))
     expect(
       await judgeBundle(bundle, { ...world.trustedRoot(), tlogs: [], ctlogs: [] }),

@@ -207,7 +207,7 @@ describe('isIssuedBy', () => {
   const rows = SPECS.flatMap((spec) =>
     (['sha256', 'sha384', 'sha512'] as const).map((hash) => ({ spec, hash })),
   )
-  test.each(rows)('a $spec issuer with $hash', async ({ spec, hash }) => {
+  test.each(rows)('is true for a $spec issuer with $hash', async ({ spec, hash }) => {
     const root = mintRoot({ spec, hash })
     const [issuer, issued] = [root, mint({ issuer: root, hash })].map((each) =>
       parseCertificate(each.der),
@@ -220,19 +220,19 @@ describe('isIssuedBy', () => {
     expect(await isIssuedBy({ ...issued!, tbs: touched }, issuer!)).toBe(false)
   })
 
-  test('an RSA issuer with RSASSA-PSS', async () => {
+  test('is true for an RSA issuer with RSASSA-PSS', async () => {
     const root = parseCertificate(mintRoot({ spec: 'RSA 2048', pss: true }).der)
     expect(await isIssuedBy(root, root)).toBe(true)
   })
 
-  test('never with SHA-1', async () => {
+  test('is false with SHA-1', async () => {
     for (const spec of ['RSA 2048', 'P-256'] as const) {
       const root = parseCertificate(mintRoot({ spec, hash: 'sha1' }).der)
       expect(await isIssuedBy(root, root)).toBe(false)
     }
   })
 
-  test('never by another key of the same name', async () => {
+  test('is false for another key of the same name', async () => {
     const root = mintRoot()
     const other = parseCertificate(mintRoot({ keyName: 'other' }).der)
     expect(await isIssuedBy(parseCertificate(mint({ issuer: root }).der), other)).toBe(false)

@@ -36,40 +36,45 @@ describe('buildChain', () => {
     anchors: readonly Minted[]
     length?: number
   }>([
-    { name: 'through an intermediate', given: [middle], anchors: [root], length: 3 },
+    { name: 'finds a chain through an intermediate', given: [middle], anchors: [root], length: 3 },
     {
-      name: 'among others in any order',
+      name: 'finds a chain among other certificates in any order',
       given: [leaf, root, mintRoot({ keyName: 'x' }), middle],
       anchors: [root],
       length: 3,
     },
-    { name: 'to an intermediate that is trusted itself', given: [], anchors: [middle], length: 2 },
-    { name: 'to a leaf that is trusted itself', given: [], anchors: [leaf], length: 1 },
-    { name: 'not without the intermediate', given: [], anchors: [root] },
-    { name: 'not to nobody', given: [middle, root], anchors: [] },
     {
-      name: 'not to another key of the name',
+      name: 'ends at an intermediate that is trusted itself',
+      given: [],
+      anchors: [middle],
+      length: 2,
+    },
+    { name: 'ends at a leaf that is trusted itself', given: [], anchors: [leaf], length: 1 },
+    { name: 'finds none without the intermediate', given: [], anchors: [root] },
+    { name: 'finds none without a trust anchor', given: [middle, root], anchors: [] },
+    {
+      name: 'finds none to another key of the same name',
       given: [middle],
       anchors: [mintRoot({ keyName: 'x' })],
     },
     {
-      name: 'not through an intermediate for other purposes',
+      name: 'finds none through an intermediate for other purposes',
       given: [mintIntermediate(root, { purposes: ['1.2.3'] })],
       anchors: [root],
     },
     {
-      name: 'through an intermediate for all purposes',
+      name: 'finds a chain through an intermediate for all purposes',
       given: [mintIntermediate(root, { purposes: ['2.5.29.37.0'] })],
       anchors: [root],
       length: 3,
     },
     {
-      name: 'not through an intermediate that is no authority',
+      name: 'finds none through an intermediate that is not a CA',
       given: [mintIntermediate(root, { ca: null })],
       anchors: [root],
     },
     {
-      name: 'not to a root whose path length it exceeds',
+      name: 'finds none that exceeds the path length of the root',
       given: [middle],
       anchors: [mintRoot({ ca: { pathLength: 0 } })],
     },

@@ -74,7 +74,7 @@ describe('a timestamp token', () => {
   test.each([
     { name: 'qualified statements', extra: extension(QUALIFIED, der.sequence()) },
     { name: 'critical qualified statements', extra: extension(QUALIFIED, der.sequence(), true) },
-    { name: 'an extension that nobody knows', extra: extension('1.2.3', NULL) },
+    { name: 'an unknown extension', extra: extension('1.2.3', NULL) },
   ])('with $name in it and in its certificates is valid', async ({ extra }) => {
     const { chain, root } = mintTsa({ extra: [extra] }, { extra: [extra] })
     expect(await check({ chain, infoTail: [der.context(1, extra)] }, [root])).toBe(OK)
@@ -161,7 +161,7 @@ describe('a timestamp token', () => {
       expected: bad('CMS does not have exactly one signer'),
     },
     {
-      name: 'with an algorithm nobody knows',
+      name: 'with an unknown algorithm',
       options: { writeAlgorithm: algorithm('1.2.3') },
       expected: 'its signature algorithm is not supported',
     },
@@ -186,7 +186,7 @@ describe('a timestamp token', () => {
       expected: 'its signature algorithm is not supported',
     },
     {
-      name: 'with a critical extension that nobody knows',
+      name: 'with an unknown critical extension',
       options: { infoTail: [der.context(1, extension('1.2.3', NULL, true))] },
       expected: bad('TSTInfo has extension 1.2.3, not supported'),
     },
@@ -307,7 +307,7 @@ describe('a timestamp token', () => {
     expect(await check({ chain }, [root])).toBe(expected)
   })
 
-  test('by an authority nobody trusts, or of the trusted name with another key, is refused', async () => {
+  test('by an untrusted authority, or by another key with the trusted name, is invalid', async () => {
     const impostor = mintTsa({}, { keyName: 'impostor' })
     const expected = 'its authority does not chain to a trusted certificate'
     expect(await check({}, [])).toBe(expected)
@@ -332,7 +332,7 @@ describe('a timestamp token', () => {
     )
   })
 
-  test('every bit of it counts, or the answer stays the same', async () => {
+  test('is invalid after a changed bit, except in the few bytes that are never read', async () => {
     const token = mintToken({ message: MESSAGE, chain: tsa.chain })
     const accepted: number[] = []
     for (let at = 0; at < token.length; at++) {
@@ -344,7 +344,7 @@ describe('a timestamp token', () => {
     expect(accepted.length).toBeLessThan(25)
   })
 
-  test('whatever bytes it is made of, the answer is a refusal', async () => {
+  test('of arbitrary bytes causes no unexpected error', async () => {
     const token = mintToken({ message: MESSAGE, chain: tsa.chain })
     const edit = fc.tuple(fc.nat(token.length - 1), fc.uint8Array({ maxLength: 6 }))
     await fc.assert(

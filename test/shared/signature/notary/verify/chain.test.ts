@@ -24,73 +24,73 @@ describe('the chain', () => {
 
   test.each<{ name: string; chain: () => readonly Minted[]; expected: string }>([
     {
-      name: 'without its root is refused',
+      name: 'without its root is rejected',
       chain: () => [leaf, intermediate],
       expected: `rejected: the chain ends with ${middle}, which is not self-signed`,
     },
     {
-      name: 'without its middle is refused',
+      name: 'without its middle is rejected',
       chain: () => [leaf, root],
       expected: `rejected: ${signer} is not issued by C=US, ST=WA, O=Example, CN=root`,
     },
     {
-      name: 'with its root twice is refused',
+      name: 'with its root twice is rejected',
       chain: () => [...CHAIN, root],
       expected:
         'rejected: C=US, ST=WA, O=Example, CN=root is self-signed but not the end of the chain',
     },
     {
-      name: 'of another order is refused',
+      name: 'of another order is rejected',
       chain: () => [leaf, root, intermediate],
       expected: `rejected: the chain ends with ${middle}, which is not self-signed`,
     },
     {
-      name: 'with a leaf signed with SHA-1 is refused',
+      name: 'with a leaf signed with SHA-1 is rejected',
       chain: () => issued({ hash: 'sha1' }),
       expected: `rejected: ${signer} is not issued by ${middle}`,
     },
     {
-      name: 'with a leaf that is an authority is refused',
+      name: 'with a leaf that is an authority is rejected',
       chain: () => issued({ ca: {} }),
       expected: `rejected: ${signer} is a certificate authority`,
     },
     {
-      name: 'with a leaf without key usage is refused',
+      name: 'with a leaf without key usage is rejected',
       chain: () => issued({ usages: null }),
       expected: `rejected: ${signer} has no key usage`,
     },
     {
-      name: 'with a leaf for certificates is refused',
+      name: 'with a leaf for certificates is rejected',
       chain: () => issued({ usages: [0, 5] }),
       expected: `rejected: ${signer} has key usage keyCertSign`,
     },
     {
-      name: 'with a leaf for encryption is refused',
+      name: 'with a leaf for encryption is rejected',
       chain: () => issued({ usages: [2] }),
       expected: `rejected: ${signer} is not for signatures`,
     },
     {
-      name: 'with a leaf that decipherOnly marks is refused',
+      name: 'with a leaf that decipherOnly marks is rejected',
       chain: () => issued({ usages: [0, 8] }),
       expected: `rejected: ${signer} has key usage decipherOnly`,
     },
     {
-      name: 'with a leaf whose key usage is not critical is refused',
+      name: 'with a leaf whose key usage is not critical is rejected',
       chain: () => issued({ usageCritical: false }),
       expected: `rejected: the key usage of ${signer} is not critical`,
     },
     {
-      name: 'with a leaf for every purpose is refused',
+      name: 'with a leaf for every purpose is rejected',
       chain: () => issued({ purposes: ['2.5.29.37.0'] }),
       expected: `rejected: ${signer} has extended key usage 2.5.29.37.0`,
     },
     {
-      name: 'with a leaf for servers too is refused',
+      name: 'with a leaf for servers too is rejected',
       chain: () => issued({ purposes: ['1.3.6.1.5.5.7.3.3', '1.3.6.1.5.5.7.3.1'] }),
       expected: `rejected: ${signer} has extended key usage 1.3.6.1.5.5.7.3.1`,
     },
     {
-      name: 'with a leaf for timestamps is refused',
+      name: 'with a leaf for timestamps is rejected',
       chain: () => issued({ purposes: ['1.3.6.1.5.5.7.3.8'] }),
       expected: `rejected: ${signer} has extended key usage 1.3.6.1.5.5.7.3.8`,
     },
@@ -115,28 +115,28 @@ describe('the chain', () => {
       expected: 'verified',
     },
     {
-      name: 'with an RSA key that is too short cannot be told',
+      name: 'with an RSA key that is too short is inconclusive',
       chain: () => issued({ spec: 'RSA 1024' }),
       expected:
         'inconclusive: KEY_INVALID: public key: found an RSA key of 1024 bits, expected 2048 to 8192',
     },
     {
-      name: 'with an authority that is none is refused',
+      name: 'with an intermediate that is not a CA is rejected',
       chain: () => under({ ca: null }),
       expected: `rejected: ${middle} is not a certificate authority`,
     },
     {
-      name: 'with an authority whose constraints are not critical is refused',
+      name: 'with an authority whose constraints are not critical is rejected',
       chain: () => under({ ca: { critical: false } }),
       expected: `rejected: the basic constraints of ${middle} are not critical`,
     },
     {
-      name: 'with an authority that may not sign certificates is refused',
+      name: 'with an authority that may not sign certificates is rejected',
       chain: () => under({ usages: [6] }),
       expected: `rejected: ${middle} may not sign certificates`,
     },
     {
-      name: 'with an authority without key usage is refused',
+      name: 'with an authority without key usage is rejected',
       chain: () => under({ usages: null }),
       expected: `rejected: the key usage of ${middle} is not critical`,
     },
@@ -150,7 +150,7 @@ describe('the chain', () => {
     expect(verdict(await verify({ chain: chain() }, rules))).toBe(expected)
   })
 
-  test('longer than its root allows is refused', async () => {
+  test('longer than its root allows is rejected', async () => {
     const short = mintRoot({ ca: { pathLength: 0 } })
     const middleOne = mintIntermediate(short)
     const chain = [mint({ issuer: middleOne }), middleOne, short]
@@ -159,7 +159,7 @@ describe('the chain', () => {
     )
   })
 
-  test('with a middle of the same name but another key is refused', async () => {
+  test('with a middle of the same name but another key is rejected', async () => {
     const impostor = mintIntermediate(root, { keyName: 'impostor' })
     const chain = [leaf, impostor, root]
     expect(verdict(await verify({ chain }))).toBe(`rejected: ${signer} is not issued by ${middle}`)

@@ -44,22 +44,22 @@ describe.each(FORMATS)('in %s', (format) => {
 
   test.each<{ name: string; signed: EnvelopeOptions['signed']; expected: string }>([
     {
-      name: 'a critical attribute nobody knows is refused',
+      name: 'an unknown critical attribute is inconclusive',
       signed: { crit: [SCHEME, 'com.example.new'], 'com.example.new': 'x' },
       expected: malformed('critical attribute "com.example.new" is not supported'),
     },
     {
-      name: 'a critical attribute that is not there is refused',
+      name: 'a critical attribute that is not there is inconclusive',
       signed: { crit: [SCHEME, EXPIRY] },
       expected: malformed(`critical attribute ${EXPIRY} is missing`),
     },
     {
-      name: 'a critical attribute named twice is refused',
+      name: 'a critical attribute named twice is inconclusive',
       signed: { crit: [SCHEME, SCHEME] },
       expected: malformed(`attribute ${SCHEME} is marked critical twice`),
     },
     {
-      name: 'a critical verification plugin is refused',
+      name: 'a critical verification plugin is inconclusive',
       signed: {
         crit: [SCHEME, 'io.cncf.notary.verificationPlugin'],
         'io.cncf.notary.verificationPlugin': 'com.example.plugin',
@@ -67,76 +67,76 @@ describe.each(FORMATS)('in %s', (format) => {
       expected: malformed('it requires a verification plugin, which is not supported'),
     },
     {
-      name: 'a verification plugin that is not critical is refused as well',
+      name: 'a verification plugin that is not critical is inconclusive as well',
       signed: { 'io.cncf.notary.verificationPlugin': 'com.example.plugin' },
       expected: malformed('it requires a verification plugin, which is not supported'),
     },
     {
-      name: 'a signing scheme that is not critical is refused',
+      name: 'a signing scheme that is not critical is inconclusive',
       signed: { crit: [EXPIRY], [EXPIRY]: { time: '2027-01-01T00:00:00Z' } },
       expected: malformed(`attribute ${SCHEME} is not marked critical`),
     },
     {
-      name: 'an unknown signing scheme is refused',
+      name: 'an unknown signing scheme is inconclusive',
       signed: { [SCHEME]: 'notary.other' },
       expected: malformed('the signing scheme is not supported'),
     },
     {
-      name: 'no critical attributes are refused',
+      name: 'an empty list of critical attributes is inconclusive',
       signed: { crit: [] },
       expected: malformed(`${format} has no crit`),
     },
     {
-      name: 'another payload type is refused',
+      name: 'another payload type is inconclusive',
       signed: { cty: 'text/plain' },
       expected: malformed('the payload type is not application/vnd.cncf.notary.payload.v1+json'),
     },
     {
-      name: 'an algorithm outside the six is refused',
+      name: 'an algorithm outside the six is inconclusive',
       signed: { alg: 'RS256' },
       expected: malformed(`${format} algorithm is not supported`),
     },
     {
-      name: 'an algorithm that is not the key’s is refused',
+      name: 'an algorithm that is not the key’s is rejected',
       signed: { alg: 'ES384' },
       expected: 'rejected: the algorithm is ES384, the key is ECDSA P-256',
     },
     {
-      name: 'a signature without a signing time is refused',
+      name: 'a signature without a signing time is inconclusive',
       signed: { [TIME]: undefined },
       expected: malformed(
         `attribute ${TIME} is not an ${format === 'JWS' ? 'RFC 3339' : 'epoch'} time`,
       ),
     },
     {
-      name: 'a signing time that is no time is refused',
+      name: 'a signing time that is not a time is inconclusive',
       signed: { [TIME]: 'yesterday' },
       expected: malformed(
         `attribute ${TIME} is not an ${format === 'JWS' ? 'RFC 3339' : 'epoch'} time`,
       ),
     },
     {
-      name: 'the time of a signing authority in the other scheme is refused',
+      name: 'the time of a signing authority in the other scheme is inconclusive',
       signed: { [AUTHENTIC]: { time: '2026-01-01T00:00:00Z' } },
       expected: malformed(`attribute ${AUTHENTIC} is not for scheme notary.x509`),
     },
     {
-      name: 'the time of a signing authority that is not critical is refused',
+      name: 'the time of a signing authority that is not critical is inconclusive',
       signed: { ...authority, crit: [SCHEME] },
       expected: malformed(`attribute ${AUTHENTIC} is not marked critical`),
     },
     {
-      name: 'an expiry that is not critical is refused',
+      name: 'an expiry that is not critical is inconclusive',
       signed: { [EXPIRY]: { time: '2027-01-01T00:00:00Z' } },
       expected: malformed(`attribute ${EXPIRY} is not marked critical`),
     },
     {
-      name: 'an expiry before the signing time is refused',
+      name: 'an expiry before the signing time is inconclusive',
       signed: { crit: [SCHEME, EXPIRY], [EXPIRY]: { time: '2025-12-31T00:00:00Z' } },
       expected: malformed('it expires before it was signed'),
     },
     {
-      name: 'a signature that expired is refused',
+      name: 'a signature that expired is rejected',
       signed: { crit: [SCHEME, EXPIRY], [EXPIRY]: { time: '2026-05-31T23:59:59Z' } },
       expected: 'rejected: it expired 2026-05-31T23:59:59.000Z',
     },
@@ -146,7 +146,7 @@ describe.each(FORMATS)('in %s', (format) => {
       expected: 'verified',
     },
     {
-      name: 'a signing authority that only the other store trusts is refused',
+      name: 'a signing authority that only the other store trusts is rejected',
       signed: authority,
       expected: 'rejected: no certificate of the chain is in the signingAuthority store',
     },
@@ -166,7 +166,7 @@ describe.each(FORMATS)('in %s', (format) => {
       expected: 'verified',
     },
     {
-      name: 'before a certificate was valid is refused',
+      name: 'before a certificate was valid is rejected',
       time: '2024-12-31T23:59:59Z',
       expected: 'rejected: a certificate was not valid at the authentic signing time',
     },
@@ -218,12 +218,12 @@ describe.each(FORMATS)('in %s', (format) => {
     expect(verdict(await verify({ format, payload }))).toBe(expected)
   })
 
-  test('a digest named twice in the payload cannot be told', async () => {
+  test('a digest named twice in the payload is inconclusive', async () => {
     const payload = `{"targetArtifact":{"digest":"${ARTIFACT.digest}","digest":"x"}}`
     expect(verdict(await verify({ format, payload }))).toMatch(/^inconclusive: SIGNATURE_MALFORMED/)
   })
 
-  test('an unprotected header that belongs to the signed ones is refused', async () => {
+  test('an unprotected header that belongs to the signed ones is inconclusive', async () => {
     for (const header of [{ alg: 'ES256' }, { [TIME]: { time: '2026-01-01T00:00:00Z' } }]) {
       expect(verdict(await verify({ format, header }))).toBe(
         malformed(`${format} has an unprotected header that must be protected`),
@@ -231,7 +231,7 @@ describe.each(FORMATS)('in %s', (format) => {
     }
   })
 
-  test('no certificate, too many and broken ones cannot be told', async () => {
+  test('a missing, broken or too long chain is inconclusive', async () => {
     for (const x5c of [
       undefined,
       [],
@@ -244,7 +244,7 @@ describe.each(FORMATS)('in %s', (format) => {
     }
   })
 
-  test('no bit can be changed without a refusal', async () => {
+  test('an envelope with a changed bit is never verified', async () => {
     const { envelope, mediaType } = mintEnvelope({ format, chain: CHAIN })
     const policy = policyOf()
     for (let at = 0; at < envelope.length; at += 11) {
@@ -259,7 +259,7 @@ describe.each(FORMATS)('in %s', (format) => {
     }
   })
 
-  test('whatever bytes it is made of, the answer is a verdict', async () => {
+  test('arbitrary bytes give a verdict, and never throw', async () => {
     const { envelope, mediaType } = mintEnvelope({ format, chain: CHAIN })
     const edit = fc.record({
       at: fc.nat(envelope.length - 1),
@@ -375,7 +375,7 @@ describe('envelopes', () => {
       mediaType: COSE,
       message: 'COSE algorithm is not supported',
     },
-  ])('$name cannot be told', async ({ envelope, mediaType, message }) => {
+  ])('$name is inconclusive', async ({ envelope, mediaType, message }) => {
     expect(verdict(await notary(envelope, mediaType))).toBe(
       `inconclusive: SIGNATURE_MALFORMED: ${message}`,
     )

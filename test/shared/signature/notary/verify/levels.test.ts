@@ -69,7 +69,7 @@ describe('levels', () => {
     expect(await verify({ touchSignature: true }, { level: 'skip' })).toEqual({ status: 'skipped' })
   })
 
-  test('what a level relaxes may be unreadable too', async () => {
+  test('a level that relaxes a check also verifies if its input cannot be read', async () => {
     const found = await verify(
       { token: () => Uint8Array.of(1) },
       { level: 'permissive', tsa: [tsa.root] },

@@ -22,19 +22,19 @@ describe('revocation', () => {
   const notKnown = 'revocation status is unknown: unknown it is'
 
   test.each<{ name: string; revocation: NotaryPolicy['revocation']; expected: string }>([
-    { name: 'skip asks nobody', revocation: { mode: 'skip' }, expected: 'verified' },
+    { name: 'skip verifies without a lookup', revocation: { mode: 'skip' }, expected: 'verified' },
     {
       name: 'strict and good verifies',
       revocation: { mode: 'strict', source: source('good', 'good') },
       expected: 'verified',
     },
     {
-      name: 'strict and unknown cannot be told',
+      name: 'strict and unknown is inconclusive',
       revocation: { mode: 'strict', source: source('unknown') },
       expected: `inconclusive: REVOCATION_UNKNOWN: ${notKnown}`,
     },
     {
-      name: 'strict without an answer cannot be told',
+      name: 'strict without an answer is inconclusive',
       revocation: { mode: 'strict', source: down },
       expected: 'inconclusive: REGISTRY_UNREACHABLE: no answer',
     },
@@ -49,7 +49,7 @@ describe('revocation', () => {
       expected: 'verified',
     },
     {
-      name: 'softfail cannot be told if the review itself cut the lookup short',
+      name: 'softfail is inconclusive if the review itself cut the lookup short',
       revocation: {
         mode: 'softfail',
         source: {
@@ -59,22 +59,22 @@ describe('revocation', () => {
       expected: `inconclusive: REVOCATION_UNKNOWN: ${notKnown}`,
     },
     {
-      name: 'softfail with an error of our own cannot be told',
+      name: 'softfail is inconclusive after an internal error',
       revocation: { mode: 'softfail', source: failing(new TypeError('a bug')) },
       expected: 'inconclusive: INTERNAL: revocation: TypeError: a bug',
     },
     {
-      name: 'softfail and revoked is refused',
+      name: 'softfail and revoked is rejected',
       revocation: { mode: 'softfail', source: source('revoked') },
       expected: 'rejected: revoked it is',
     },
     {
-      name: 'revoked weighs more than unknown',
+      name: 'a revoked certificate is rejected, although another status is unknown',
       revocation: { mode: 'strict', source: source('unknown', 'revoked') },
       expected: 'rejected: revoked it is',
     },
     {
-      name: 'a revoked timestamp authority is refused',
+      name: 'a revoked timestamp authority is rejected',
       revocation: { mode: 'softfail', source: source('good', 'revoked') },
       expected: 'rejected: revoked it is',
     },
@@ -94,13 +94,13 @@ describe('revocation', () => {
     ])
   })
 
-  test('is asked without a time when only the signer says it', async () => {
+  test('is checked without a signing time if no timestamp is trusted', async () => {
     const strict = source()
     await verify({ token: stamped() }, { revocation: { mode: 'strict', source: strict } })
     expect(strict.asked).toEqual([expect.objectContaining({ signedAt: undefined })])
   })
 
-  test('is not asked about a chain that nobody trusts, whatever the level', async () => {
+  test('is not checked for an untrusted chain, whatever the level', async () => {
     const strict = source()
     const rules: Rules = { ca: [], level: 'audit', revocation: { mode: 'strict', source: strict } }
     const found = await verify({}, rules)

@@ -2,39 +2,47 @@ import { describe, expect, test } from 'vitest'
 import { mint, mintRoot, NOTARY_NAME } from '#test/fakes/pki.ts'
 import { intermediate, leaf, type Rules, root, verdict, verify } from './setup.ts'
 
-describe('trust', () => {
+describe('a signature', () => {
   const stranger = mintRoot({ keyName: 'stranger' })
   test.each<{ name: string; rules: Rules; expected: string }>([
-    { name: 'in the root verifies', rules: { ca: [root] }, expected: 'verified' },
-    { name: 'in the middle verifies', rules: { ca: [intermediate] }, expected: 'verified' },
-    { name: 'in the leaf verifies', rules: { ca: [stranger, leaf] }, expected: 'verified' },
+    { name: 'is verified if its root is trusted', rules: { ca: [root] }, expected: 'verified' },
     {
-      name: 'in a root of the same name is refused',
+      name: 'is verified if its intermediate is trusted',
+      rules: { ca: [intermediate] },
+      expected: 'verified',
+    },
+    {
+      name: 'is verified if its leaf is trusted',
+      rules: { ca: [stranger, leaf] },
+      expected: 'verified',
+    },
+    {
+      name: 'is rejected if another root of the same name is trusted',
       rules: { ca: [stranger] },
       expected: 'rejected: no certificate of the chain is in the ca store',
     },
     {
-      name: 'in nobody is refused',
+      name: 'is rejected if no certificate is trusted',
       rules: { ca: [] },
       expected: 'rejected: no certificate of the chain is in the ca store',
     },
     {
-      name: 'in the other scheme is refused',
+      name: 'is rejected if its root is trusted only for the other signing scheme',
       rules: { ca: [], authority: [root] },
       expected: 'rejected: no certificate of the chain is in the ca store',
     },
     {
-      name: 'in the signer’s name verifies',
+      name: 'is verified if its signer is a trusted identity',
       rules: { identities: ['x509.subject: C=US, ST=WA, O=Example'] },
       expected: 'verified',
     },
     {
-      name: 'in another common name is refused',
+      name: 'is rejected if the trusted identity has another common name',
       rules: { identities: ['x509.subject: C=US, ST=WA, O=Example, CN=other'] },
       expected: 'rejected: C=US, ST=WA, O=Example, CN=signer is not a trusted identity',
     },
     {
-      name: 'in one of two names verifies',
+      name: 'is verified if its signer is one of two trusted identities',
       rules: {
         identities: [
           'x509.subject: C=US, ST=WA, O=Other',
@@ -47,7 +55,7 @@ describe('trust', () => {
     expect(verdict(await verify({}, rules))).toBe(expected)
   })
 
-  test('a name that the subject has twice matches nobody', async () => {
+  test("is rejected if the signer's subject has an attribute twice", async () => {
     const chain = [
       mint({ issuer: intermediate, subject: [...NOTARY_NAME('signer'), ['2.5.4.10', 'Evil']] }),
       intermediate,
@@ -58,7 +66,7 @@ describe('trust', () => {
   })
 })
 
-test('a chain that nobody trusts is refused before its signatures are checked', async () => {
+test("with an untrusted chain is rejected before the chain's signatures are checked", async () => {
   const found = await verify({ touchSignature: true }, { ca: [] })
   const detail = 'no certificate of the chain is in the ca store'
   expect(found).toEqual({

@@ -41,8 +41,13 @@ describe('a delta CRL', () => {
     said: string
     until?: number
   }>([
-    { name: 'adds nothing to a clean list', delta: delta(), said: 'good' },
-    { name: 'ends what both say', delta: delta({ update: soon }), said: 'good', until: NOW + 1000 },
+    { name: 'that is empty leaves the status good', delta: delta(), said: 'good' },
+    {
+      name: 'that expires sooner shortens the status',
+      delta: delta({ update: soon }),
+      said: 'good',
+      until: NOW + 1000,
+    },
     { name: 'revokes', delta: delta(gone), said: 'keyCompromise' },
     { name: 'holds', delta: delta(held), said: 'certificateHold' },
     { name: 'leaves a hold as it is', options: held, delta: delta(), said: 'certificateHold' },
@@ -53,11 +58,15 @@ describe('a delta CRL', () => {
       delta: delta(gone),
       said: 'keyCompromise',
     },
-    { name: 'is not asked about what is revoked', options: gone, said: 'keyCompromise' },
-    { name: 'that is gone leaves a clean list open', said: 'it is gone' },
+    {
+      name: 'is not needed for a certificate that is already revoked',
+      options: gone,
+      said: 'keyCompromise',
+    },
+    { name: 'that is gone makes a good status unknown', said: 'it is gone' },
     { name: 'that is gone leaves a hold as it is', options: held, said: 'certificateHold' },
     {
-      name: 'that has expired leaves it open',
+      name: 'that has expired makes the status unknown',
       delta: delta({ update: [CURRENT[0], new Date(NOW - 1000)] }),
       said: 'the CRL has expired',
     },
@@ -67,17 +76,17 @@ describe('a delta CRL', () => {
       said: 'keyCompromise',
     },
     {
-      name: 'by somebody else leaves it open',
+      name: 'by another signer makes the status unknown',
       delta: delta({ signer: stranger }),
       said: 'the delta CRL is not signed by the issuer',
     },
     {
-      name: 'that goes on from a later list leaves it open',
+      name: 'based on a later CRL makes the status unknown',
       delta: delta({ extensions: [from(6)] }),
       said: 'the delta CRL does not match the base CRL',
     },
     {
-      name: 'that goes on from an earlier list counts',
+      name: 'based on an earlier CRL counts',
       delta: delta({ ...gone, extensions: [from(3)] }),
       said: 'keyCompromise',
     },
@@ -87,7 +96,7 @@ describe('a delta CRL', () => {
       said: 'good',
     },
     {
-      name: 'of another scope leaves it open',
+      name: 'of another scope makes the status unknown',
       delta: delta({ extensions: [from(5), scope] }),
       said: 'the delta CRL does not match the base CRL',
     },
@@ -98,22 +107,22 @@ describe('a delta CRL', () => {
       said: 'keyCompromise',
     },
     {
-      name: 'that is a complete one leaves it open',
+      name: 'that is really a complete CRL makes the status unknown',
       delta: mintCrl({ issuer, number: 7 }),
       said: 'the delta CRL has no delta CRL indicator',
     },
     {
-      name: 'that cannot be read leaves it open',
+      name: 'that cannot be read makes the status unknown',
       delta: Uint8Array.of(1),
       said: 'CRL is not strict DER',
     },
     {
-      name: 'without a number leaves it open',
+      name: 'without a number makes the status unknown',
       delta: delta({ number: null }),
       said: 'the delta CRL does not match the base CRL',
     },
     {
-      name: 'of a list without a number leaves it open',
+      name: 'for a CRL without a number makes the status unknown',
       options: { number: null },
       delta: delta(),
       said: 'the delta CRL does not match the base CRL',

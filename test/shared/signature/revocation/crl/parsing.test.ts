@@ -9,7 +9,7 @@ import { extension } from '#test/fakes/pki.ts'
 import { CURRENT, crlEntry, mintCrl } from '#test/fakes/revocation.ts'
 import { ask, issuer, leaf, list, NOW, other, read, said, UNTIL } from './setup.ts'
 
-describe('bytes that are no list', () => {
+describe('a malformed CRL', () => {
   const good = mintCrl({ issuer, revoked: [{ certificate: other, reason: 1 }] })
   const entry = crlEntry({ certificate: other, reason: 1 })
   const strange = extension('1.2.3.4', Uint8Array.of(5, 0), true)
@@ -51,7 +51,7 @@ describe('bytes that are no list', () => {
       }),
     },
     {
-      name: 'an entry of another certificate with a critical extension nobody knows',
+      name: 'an entry of another certificate with an unknown critical extension',
       bytes: mintCrl({ issuer, revoked: [{ certificate: other, extra: [strange] }] }),
     },
     {
@@ -88,7 +88,7 @@ describe('bytes that are no list', () => {
     )
   })
 
-  test('no bit of one can be changed and make it say more', async () => {
+  test('a changed bit never gives another definite status', async () => {
     const revoked = mintCrl({ issuer, revoked: [{ certificate: leaf, reason: 1 }] })
     const original = await ask(revoked)
     for (let bit = 0; bit < 8 * revoked.length; bit++) {
@@ -111,7 +111,7 @@ describe('bytes that are no list', () => {
     )
   })
 
-  test('signed entries of any bytes are refused with a code, or say nothing of the certificate', async () => {
+  test('signed entries of arbitrary bytes throw an AdmissionError, or leave the status good', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
         const found = await list({ entries: der.sequence(bytes) }).catch(
@@ -125,7 +125,7 @@ describe('bytes that are no list', () => {
   })
 })
 
-describe('a list as long as one may be', () => {
+describe('a CRL of the maximum size', () => {
   const entries = (last: Uint8Array[]) => {
     const entry = crlEntry({ certificate: other, reason: 1 })
     const count = Math.floor((MAX_CRL_BYTES - 1000) / entry.length)
@@ -134,7 +134,7 @@ describe('a list as long as one may be', () => {
     return { count, entries: der.sequence(concat(all, ...last)) }
   }
 
-  test('is gone through without being copied', async () => {
+  test('is searched without being copied', async () => {
     const { count, entries: long } = entries([crlEntry({ certificate: leaf, reason: 1 })])
     expect(count).toBeGreaterThan(80_000)
     const bytes = mintCrl({ issuer, entries: long })
@@ -147,7 +147,7 @@ describe('a list as long as one may be', () => {
     expect(said(found)).toBe('revoked')
   })
 
-  test('costs a hash when nobody signed it', async () => {
+  test('gives no status if its signature is invalid', async () => {
     const { entries: long } = entries([])
     const bytes = mintCrl({ issuer, entries: long, touchSignature: true })
     expect(said(await ask(bytes))).toBe('the CRL is not signed by the issuer')

@@ -26,11 +26,11 @@ import {
 
 const middle = mintIntermediate(issuer, { extra: askAt({ crl: [URL] }) })
 
-describe('a list', () => {
+describe('a CRL', () => {
   test.each<{ name: string; options: Partial<CrlOptions>; finding: CertificateStatus }>([
-    { name: 'of nobody', options: {}, finding: { status: 'good', until: UNTIL } },
+    { name: 'without entries', options: {}, finding: { status: 'good', until: UNTIL } },
     {
-      name: 'of nobody, written as an empty one',
+      name: 'with an empty sequence of entries',
       options: { entries: der.sequence() },
       finding: { status: 'good', until: UNTIL },
     },
@@ -83,7 +83,7 @@ describe('a list', () => {
   )
 })
 
-describe('a list says nothing', () => {
+describe('the status is unknown with a CRL', () => {
   const critical = extension('1.2.3.4', Uint8Array.of(5, 0), true)
   test.each<{ name: string; options: Partial<CrlOptions>; asked?: Asked; detail: string }>([
     {
@@ -118,7 +118,7 @@ describe('a list says nothing', () => {
       detail: 'the CRL is from an issuer that may not sign CRLs',
     },
     {
-      name: 'with a critical extension nobody knows',
+      name: 'with an unknown critical extension',
       options: { extensions: [critical] },
       detail: 'the CRL has extension 1.2.3.4, not supported',
     },
@@ -132,7 +132,7 @@ describe('a list says nothing', () => {
   })
 })
 
-describe('the scope of a list', () => {
+describe('the scope of a CRL', () => {
   const scope = (...members: Uint8Array[]) => [
     extension('2.5.29.28', der.sequence(...members), true),
   ]
@@ -144,21 +144,26 @@ describe('the scope of a list', () => {
   const place = 'the CRL is for another distribution point'
   test.each<{ name: string; members: Uint8Array[]; leaf: string; authority: string }>([
     { name: 'everything', members: [], leaf: 'good', authority: 'good' },
-    { name: 'a place both name', members: [at(URL)], leaf: 'good', authority: 'good' },
     {
-      name: 'a place only one names',
+      name: 'a distribution point that both certificates name',
+      members: [at(URL)],
+      leaf: 'good',
+      authority: 'good',
+    },
+    {
+      name: 'a distribution point that only the signer names',
       members: [at('http://crl.example.com/b.crl')],
       leaf: 'good',
       authority: place,
     },
     {
-      name: 'a place nobody names',
+      name: 'a distribution point that neither names',
       members: [at('http://crl.example.com/c.crl')],
       leaf: place,
       authority: place,
     },
     {
-      name: 'a place without a URL',
+      name: 'a distribution point without a URL',
       members: [der.context(0, der.context(1, new Uint8Array()))],
       leaf: place,
       authority: place,

@@ -23,8 +23,8 @@ import {
   world,
 } from './setup.ts'
 
-describe('how often somebody is asked', () => {
-  test('once about a certificate in a review, whatever the answer', async () => {
+describe('revocation lookups', () => {
+  test('are made once for a certificate in a review, whatever the answer', async () => {
     for (const answer of [ocsp(), ocsp({}), 404]) {
       const outside = world({ 'ocsp.example.com': answer, 'crl.example.com': 404 })
       const sourceFor = sourceOf(outside.fetch)
@@ -36,7 +36,7 @@ describe('how often somebody is asked', () => {
     }
   })
 
-  test('once for a list that two certificates name', async () => {
+  test('fetch a CRL once that two certificates name', async () => {
     const leaves = ['one', 'two', 'three'].map((name) => leafAt({ crl: [CRL] }, name))
     const outside = world({ 'crl.example.com': crl([{ certificate: leaves[1]! }]) })
     const source = sourceOf(outside.fetch)(review())
@@ -49,15 +49,19 @@ describe('how often somebody is asked', () => {
   const soon: [Date, Date] = [CURRENT[0], new Date(NOW + 60_000)]
   test.each([
     { name: 'good, for an hour at most', answer: ocsp(), lasts: MAX_REVOCATION_TTL_MS },
-    { name: 'revoked, the same', answer: ocsp({ reason: 1 }), lasts: MAX_REVOCATION_TTL_MS },
     {
-      name: 'good, until it ends',
+      name: 'revoked, for an hour at most',
+      answer: ocsp({ reason: 1 }),
+      lasts: MAX_REVOCATION_TTL_MS,
+    },
+    {
+      name: 'good, until its next update',
       answer: mintOcsp({ certificate, issuer: root, update: soon }),
       lasts: 60_000,
     },
-    { name: 'a hold, for a moment', answer: ocsp({ reason: 6 }), lasts: REJECTION_TTL_MS },
-    { name: 'nothing at all when nobody could tell', answer: ocsp('unknown'), lasts: 0 },
-  ])('other reviews keep $name', async ({ answer, lasts }) => {
+    { name: 'on hold, for a short time', answer: ocsp({ reason: 6 }), lasts: REJECTION_TTL_MS },
+    { name: 'unknown, not at all', answer: ocsp('unknown'), lasts: 0 },
+  ])('are cached for other reviews: $name', async ({ answer, lasts }) => {
     expect(lasts).toBeLessThan(week)
     const outside = world({ 'ocsp.example.com': answer, 'crl.example.com': 404 })
     const clock = { now: NOW }
@@ -74,7 +78,7 @@ describe('how often somebody is asked', () => {
     expect(await askAnew()).toBe(true)
   })
 
-  test('a certificate of the same bytes under another key is another one', async () => {
+  test('are not shared between issuers with the same name and different keys', async () => {
     const twin = mintRoot({ usages, keyName: 'twin' })
     const outside = world({ 'ocsp.example.com': ocsp(), 'crl.example.com': 404 })
     const sourceFor = sourceOf(outside.fetch)
@@ -83,7 +87,7 @@ describe('how often somebody is asked', () => {
     expect(found.status).toBe('unknown')
   })
 
-  test('within the connections, calls and bytes of the review', async () => {
+  test('count against the connections, calls and bytes of the review', async () => {
     const leaves = Array.from({ length: 8 }, (_, i) =>
       leafAt({ ocsp: [`http://o${i}.example.com`] }, `leaf ${i}`),
     )
@@ -109,7 +113,7 @@ describe('how often somebody is asked', () => {
     expect(told.bytes).toBe(Object.values(answers).reduce((sum, { length }) => sum + length, 0))
   })
 
-  test('a review that has had its bytes cannot tell', async () => {
+  test('give an unknown status once the review has spent its bytes', async () => {
     const context = {
       ...review(),
       onBytes: () => {
@@ -125,7 +129,7 @@ describe('how often somebody is asked', () => {
     { blamed: 'itself', waitedMs: 999, isCutShort: true },
     { blamed: 'the responder', waitedMs: 1000, isCutShort: undefined },
   ])(
-    'a review that ends after $waitedMs ms cannot tell, and attributes that to $blamed',
+    'give an unknown status if the review ends after $waitedMs ms, and attribute that to $blamed',
     async ({ waitedMs, isCutShort }) => {
       const ending = new AbortController()
       let now = NOW

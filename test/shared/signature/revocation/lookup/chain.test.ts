@@ -30,17 +30,17 @@ describe('a chain', () => {
 
   test.each<{ name: string; answers: Answers; status: RevocationStatus }>([
     {
-      name: 'is good when all of it is',
+      name: 'is good if all its certificates are good',
       answers: { 'crl.example.com': crl(), 'b.example.com': below() },
       status: GOOD,
     },
     {
-      name: 'is revoked with its leaf',
+      name: 'is revoked if its leaf is revoked',
       answers: { 'crl.example.com': crl(), 'b.example.com': below([{ certificate: leaf }]) },
       status: revoked('unspecified'),
     },
     {
-      name: 'is revoked with an authority, whatever is known of the leaf',
+      name: 'is revoked if an intermediate is revoked, whatever is known of the leaf',
       answers: { 'crl.example.com': crl([{ certificate: middle, reason: 2 }]) },
       status: {
         status: 'revoked',
@@ -48,7 +48,7 @@ describe('a chain', () => {
       },
     },
     {
-      name: 'is unknown with an authority',
+      name: 'is unknown if the status of an intermediate is unknown',
       answers: { 'crl.example.com': 404, 'b.example.com': below() },
       status: {
         status: 'unknown',
@@ -56,7 +56,7 @@ describe('a chain', () => {
       },
     },
     {
-      name: 'is unknown with a list of the wrong authority',
+      name: 'is unknown if a CRL is signed by the wrong authority',
       answers: { 'crl.example.com': crl(), 'b.example.com': crl() },
       status: unknown('the CRL is not signed by the issuer'),
     },
@@ -64,7 +64,7 @@ describe('a chain', () => {
     expect((await ask(answers, chain)).status).toEqual(status)
   })
 
-  test('of one certificate asks nobody: roots are revoked by hand', async () => {
+  test('of one self-signed certificate is good without a lookup', async () => {
     const self = mint({ extra: askAt({ crl: [CRL] }) })
     const found = await ask({}, [self])
     expect(found.status).toEqual({
@@ -91,7 +91,7 @@ describe('a certificate that became invalid at a time', () => {
     expect(await source.status([certificate, root].map(read), signedAt)).toEqual(status)
   })
 
-  test('counts as revoked before, when nobody says since when', async () => {
+  test('is revoked for every signing time if the response has no invalidity date', async () => {
     const source = sourceOf(world({ 'ocsp.example.com': ocsp({}) }).fetch)(review())
     expect(await source.status([certificate, root].map(read), 0)).toEqual(revoked('unspecified'))
   })

@@ -28,7 +28,7 @@ import {
   world,
 } from './setup.ts'
 
-describe('a certificate with both', () => {
+describe('a certificate with an OCSP responder and a CRL', () => {
   test.each<{ name: string; answers: Answers; status: RevocationStatus; asked: number }>([
     { name: 'is good by OCSP alone', answers: { o: ocsp() }, status: GOOD, asked: 1 },
     {
@@ -68,19 +68,19 @@ describe('a certificate with both', () => {
       asked: 2,
     },
     {
-      name: 'is unknown when nobody can tell',
+      name: 'is unknown if neither gives a status',
       answers: { o: ocsp('unknown'), c: 410 },
       status: unknown('the responder does not know the certificate; crl.example.com: answered 410'),
       asked: 2,
     },
     {
-      name: 'is unknown when nobody is there',
+      name: 'is unknown if neither can be reached',
       answers: {},
       status: unknown('ocsp.example.com: connection failed; crl.example.com: connection failed'),
       asked: 4,
     },
     {
-      name: 'is unknown when what comes is too long',
+      name: 'is unknown if both responses are too large',
       answers: { o: new Uint8Array(MAX_OCSP_BYTES + 1), c: new Uint8Array(MAX_CRL_BYTES + 1) },
       status: unknown(
         'ocsp.example.com: more than 65536 bytes; crl.example.com: more than 4194304 bytes',
@@ -106,34 +106,34 @@ describe('a certificate with both', () => {
   })
 })
 
-describe('whom a certificate names', () => {
+describe('the revocation URLs of a certificate', () => {
   test.each<{ name: string; leaf: Minted; status: RevocationStatus; hosts: string[] }>([
     {
-      name: 'nobody: it counts as good, as the Notary Project specifies',
+      name: 'without any, it is good, as the Notary Project specifies',
       leaf: mint({ issuer: root }),
       status: { status: 'good', detail: 'no certificate has an OCSP or CRL URL' },
       hosts: [],
     },
     {
-      name: 'a directory only',
+      name: 'with only an LDAP URL, it is unknown',
       leaf: leafAt({ crl: ['ldap://directory.example.com/cn=a'] }),
       status: unknown('it has no usable OCSP or CRL URL'),
       hosts: [],
     },
     {
-      name: 'a place without an address',
+      name: 'with a distribution point without a URL, it is unknown',
       leaf: leafAt({ crl: [] }),
       status: unknown('it has no usable OCSP or CRL URL'),
       hosts: [],
     },
     {
-      name: 'an address that is none',
+      name: 'with an invalid URL, it is unknown',
       leaf: leafAt({ ocsp: ['http://'] }),
       status: unknown('it has no usable OCSP or CRL URL'),
       hosts: [],
     },
     {
-      name: 'more than two, of which two are asked',
+      name: 'of more than two, only two are called',
       leaf: leafAt({ crl: ['a', 'b', 'c'].map((host) => `http://${host}.example.com/`) }),
       status: unknown('a.example.com: answered 404; b.example.com: answered 404'),
       hosts: ['a.example.com', 'b.example.com'],
@@ -145,7 +145,7 @@ describe('whom a certificate names', () => {
     expect(found.hosts()).toEqual(hosts)
   })
 
-  test('two, of which the second can tell', async () => {
+  test('the second gives the status if the first fails', async () => {
     const leaf = leafAt({ crl: [CRL, 'http://b.example.com/'] })
     const answers = { 'crl.example.com': 404, 'b.example.com': crl([{ certificate: leaf }]) }
     expect((await ask(answers, [leaf, root])).status).toEqual(revoked('unspecified'))
@@ -197,14 +197,14 @@ describe('whom a certificate names', () => {
     expect(inward.hosts()).toEqual(['crl.example.com'])
   })
 
-  test('a host of the operator’s that is no host is refused at once', () => {
+  test('an invalid allowed host is a config error', () => {
     expect(() => sourceOf(world({}).fetch, { allowedHosts: ['http://x'] })).toThrow(
       expect.objectContaining({ code: 'CONFIG_INVALID' }),
     )
   })
 })
 
-describe('a list with a delta CRL', () => {
+describe('a delta CRL that the CRL names', () => {
   const leaf = leafAt({ crl: [CRL] })
   const freshest = (...urls: string[]) => {
     const points = urls.map((url) =>
@@ -222,18 +222,18 @@ describe('a list with a delta CRL', () => {
   })
   test.each<{ name: string; urls: string[]; there?: Uint8Array; status: RevocationStatus }>([
     {
-      name: 'is asked for as well',
+      name: 'is fetched too',
       urls: ['ldap://d.example.com/', 'http://d.example.com/'],
       there: delta,
       status: revoked('keyCompromise'),
     },
     {
-      name: 'that is gone leaves it open',
+      name: 'makes the status unknown if it is gone',
       urls: ['http://d.example.com/'],
       status: unknown('d.example.com: connection failed'),
     },
     {
-      name: 'that is in a directory leaves it open',
+      name: 'makes the status unknown if it has only an LDAP URL',
       urls: ['ldap://d.example.com/'],
       status: unknown('its delta CRL has no usable URL'),
     },
@@ -243,7 +243,7 @@ describe('a list with a delta CRL', () => {
   })
 })
 
-describe('a responder that has to be asked about itself', () => {
+describe('a responder whose own status must be checked', () => {
   const signer = mintResponder(root, { extra: askAt({ crl: [CRL] }) })
   const response = mintOcsp({ certificate, issuer: root, signer })
   test.each<{ name: string; list: Answers[string]; status: RevocationStatus }>([
@@ -255,7 +255,7 @@ describe('a responder that has to be asked about itself', () => {
       status: GOOD,
     },
     {
-      name: 'does not count when nobody can tell',
+      name: 'does not count when its status is unknown',
       list: 404,
       status: unknown('the responder may be revoked itself; crl.example.com: answered 404'),
     },
@@ -266,7 +266,7 @@ describe('a responder that has to be asked about itself', () => {
     expect(found.asked).toHaveLength(2)
   })
 
-  test('does not count when it names nobody', async () => {
+  test('does not count when its certificate has no revocation URL', async () => {
     const lone = mintResponder(root, { extra: [] })
     const leaf = leafAt({ ocsp: [OCSP] })
     const answer = mintOcsp({ certificate: leaf, issuer: root, signer: lone })
@@ -275,7 +275,7 @@ describe('a responder that has to be asked about itself', () => {
   })
 })
 
-test('over a real connection, and loaded when it is first asked for', async () => {
+test('a revocation is found over a real connection, by a source that is loaded on first use', async () => {
   const server = http.createServer((request, response) => {
     const name = decodeURIComponent(request.url ?? '').slice(1)
     response.end(name.startsWith('M') ? Buffer.from(ocsp({ reason: 1 }, local)) : 'no')

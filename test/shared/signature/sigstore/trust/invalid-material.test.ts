@@ -9,7 +9,7 @@ import { mintTsa } from '#test/fakes/tsa.ts'
 import { refused } from '../setup.ts'
 import { changedRoot, judge, keyPem, OURS, pem, pems, ROOT, TSA, world } from './setup.ts'
 
-describe('material that is wrong', () => {
+describe('invalid trust material', () => {
   const root = mintRoot()
   const many = (count: number) =>
     Array.from({ length: count }, (_, i) =>
@@ -22,12 +22,12 @@ describe('material that is wrong', () => {
       says: `ctlog: set a trusted root or a transparency log key, or ignore the log`,
     },
     {
-      name: 'authorities without a word on certificate logs',
+      name: 'authorities without a certificate log key or ignoreSct',
       trust: { roots: OURS.roots!, ignoreTlog: true },
       says: `keyless.roots: set a trusted root or a certificate log key, or ignore the log`,
     },
     {
-      name: 'a root without anybody who sees signatures',
+      name: 'a root without a log or timestamp authority',
       trust: { root: changedRoot({ tlogs: [], timestampAuthorities: [] }) },
       says: 'trusted root: has neither a transparency log nor a timestamp authority',
     },
@@ -38,17 +38,17 @@ describe('material that is wrong', () => {
       says: 'ctlog.rekorPubKey: public key: found a certificate',
     },
     {
-      name: 'a log key that is none',
+      name: 'an invalid log key',
       trust: { rekorPubKey: 'x' },
       says: 'ctlog.rekorPubKey: public key: found no PEM block',
     },
     {
-      name: 'a certificate log key on a curve nobody takes',
+      name: 'a certificate log key on an unsupported curve',
       trust: { root: ROOT, ctLogPubKey: keyPem(newPair('secp256k1')) },
       says: 'ctlog.ctLogPubKey: public key: found ECDSA secp256k1',
     },
     {
-      name: 'roots that are none',
+      name: 'invalid roots',
       trust: { root: ROOT, roots: 'x' },
       says: 'keyless.roots: no certificate',
     },
@@ -98,7 +98,7 @@ describe('material that is wrong', () => {
     await expect(made).rejects.toThrow(says)
   })
 
-  test('of one kind in a root does not spoil the rest', async () => {
+  test('in some entries of a root leaves the other entries usable', async () => {
     const document = world.trustedRoot()
     const unknown = {
       baseUrl: 'https://old.example.com',
@@ -117,7 +117,7 @@ describe('material that is wrong', () => {
     })
   })
 
-  test('with a checkpoint key of its own, as short as a key hint', async () => {
+  test('such as a wrong checkpoint key id rejects a signature that the right id verifies', async () => {
     const document = world.trustedRoot()
     document.tlogs[0].checkpointKeyId = {
       keyId: toBase64(computeDigest(exportSpki(world.rekor)).subarray(0, 4)),

@@ -66,7 +66,7 @@ const CHAIN = pems([between, pki])
 const later = new Date(AT + 60_000)
 const brief = signerOf({ validity: [new Date(AT - 60_000), later] })
 
-describe('certificates of one’s own hold', () => {
+describe('own certificates are verified', () => {
   const logged = (place: SigstoreWorld) => ({ rekorPubKey: keyPem(place.rekor) })
   test.each<{ name: string } & OwnSetup>([
     { name: 'by a chain that signatures bring the certificate for', policy: { chain: CHAIN } },
@@ -119,12 +119,12 @@ describe('certificates of one’s own hold', () => {
       trust: logged,
       bundle: { rekor: 'v1', plainKey: true },
     },
-    { name: 'to the second they end', policy: { chain: CHAIN }, own: brief, now: later.getTime() },
+    { name: 'in their last second', policy: { chain: CHAIN }, own: brief, now: later.getTime() },
   ])('$name', async (setup) => {
     expect(await judgeOwn(setup)).toMatchObject({ status: 'verified' })
   })
 
-  test('and say whose they are', async () => {
+  test('and the result names the signer and its issuer', async () => {
     expect(await judgeOwn({ policy: { chain: CHAIN } })).toMatchObject({
       signer:
         'C=US, ST=WA, O=Example, CN=builder, https://ci.example.com/shop/api/release.yml@refs/heads/main (C=US, ST=WA, O=Example, CN=intermediate)',
@@ -132,7 +132,7 @@ describe('certificates of one’s own hold', () => {
   })
 })
 
-describe('certificates of one’s own do not hold', () => {
+describe('own certificates are rejected', () => {
   const other = mintRoot({ keyName: 'other', subject: NOTARY_NAME('other') })
   test.each<{ name: string; reason: string } & OwnSetup>([
     {
@@ -170,7 +170,7 @@ describe('certificates of one’s own do not hold', () => {
       reason: 'certificate is not for code signing',
     },
     {
-      name: 'of an authority',
+      name: 'if the signer is a CA',
       policy: { chain: CHAIN },
       own: signerOf({ ca: {} }),
       reason: 'certificate is a CA certificate, expected a leaf',
@@ -195,7 +195,7 @@ describe('certificates of one’s own do not hold', () => {
       reason: 'certificate is not trusted: seen by 0 known certificate logs, expected 1',
     },
     {
-      name: 'one pinned certificate, of which the log has another',
+      name: 'if the log entry has another certificate than the pinned one',
       policy: { certificate: pemOf(builder) },
       trust: (place) => ({ rekorPubKey: keyPem(place.rekor) }),
       bundle: {
@@ -223,7 +223,7 @@ describe('certificates of one’s own do not hold', () => {
       says: 'certificate.cert: certificates: found a PEM block that is not a certificate',
     },
     {
-      name: 'a key nobody takes',
+      name: 'an unsupported key',
       policy: { certificate: pemOf(mint({ spec: 'RSA 1024' })) },
       says: 'certificate.cert: public key: found an RSA key of 1024 bits',
     },
@@ -242,7 +242,7 @@ describe('certificates of one’s own do not hold', () => {
       policy: { certificate: pemOf(builder), chain: pemOf(other) },
       says: 'certificate.cert: a certificate that does not chain to certChain',
     },
-  ])('is refused when the policy loads: $name', async ({ policy, says }) => {
+  ])('when the policy loads: $name', async ({ policy, says }) => {
     const made = createCertificateSigner(policy)
     await expect(made).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
     await expect(made).rejects.toThrow(says)

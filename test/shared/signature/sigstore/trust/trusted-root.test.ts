@@ -22,21 +22,21 @@ const FOREIGN = JSON.stringify(new SigstoreWorld().trustedRoot())
 
 const FUTURE = { until: SIGNED_AT + 10_000 }
 
-describe('trust holds', () => {
+describe('a signature is verified', () => {
   test.each<{ name: string } & Setup>([
-    { name: 'in a trusted root', trust: { root: ROOT } },
-    { name: 'in keys and certificates alone', trust: OURS },
+    { name: 'with a trusted root', trust: { root: ROOT } },
+    { name: 'with keys and certificates alone', trust: OURS },
     {
-      name: 'in keys and certificates in the place of a foreign root’s',
+      name: 'with keys and certificates that replace those of a foreign root',
       trust: { root: FOREIGN, ...OURS },
     },
     {
-      name: 'in keys and certificates, for Rekor v1 with a timestamp as well',
+      name: 'with keys and certificates, for Rekor v1 with a timestamp as well',
       trust: OURS,
       bundle: { timestamps: [SIGNED_AT] },
     },
     {
-      name: 'in a log by its key alone, whatever its checkpoints are called',
+      name: 'with the key of its log alone, whatever the checkpoints are called',
       trust: { ...OURS, root: ROOT },
       bundle: {
         note: (note) => note.replace('rekor.example.com', 'log.example.org'),
@@ -44,12 +44,12 @@ describe('trust holds', () => {
       },
     },
     {
-      name: 'in Rekor v2 by its key alone',
+      name: 'with the key of Rekor v2 alone',
       trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
       bundle: { rekor: 'v2' },
     },
     {
-      name: 'in Rekor v2 by its key alone, named together with its origin',
+      name: 'with the key of Rekor v2 alone, if the log id includes the origin',
       trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
       bundle: { rekor: 'v2' },
       change: nameByOrigin,
@@ -80,7 +80,7 @@ describe('trust holds', () => {
       bundle: { leaf: { sct: 'none' } },
     },
     {
-      name: 'in empty fields as in absent ones',
+      name: 'with empty fields, which count as absent',
       trust: { root: ROOT, roots: '', rekorPubKey: '', ctLogPubKey: '', tsaCertChain: '' },
     },
   ])('$name', async (setup) => {
@@ -88,40 +88,40 @@ describe('trust holds', () => {
   })
 })
 
-describe('trust does not hold', () => {
+describe('a signature is rejected', () => {
   const FOREIGN_ENTRIES =
     'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root'
   const issued =
     'certificate is not trusted: its issuer CN=Example CA is unknown: an intermediate certificate is missing, or it is from another authority'
   test.each<{ name: string; reason: string } & Setup>([
     {
-      name: 'in a foreign root',
+      name: 'with a foreign root',
       trust: { root: FOREIGN },
       reason: FOREIGN_ENTRIES,
     },
     {
-      name: 'in foreign authorities in the place of the root’s',
+      name: 'with foreign authorities that replace those of the root',
       trust: { root: ROOT, roots: pemOf(mintRoot()) },
       reason: issued,
     },
     {
-      name: 'in a foreign log key in the place of the root’s',
+      name: 'with a foreign log key that replaces that of the root',
       trust: { root: ROOT, rekorPubKey: keyPem(newPair()) },
       reason: FOREIGN_ENTRIES,
     },
     {
-      name: 'in a foreign certificate log key in the place of the root’s',
+      name: 'with a foreign certificate log key that replaces that of the root',
       trust: { root: ROOT, ctLogPubKey: keyPem(newPair()) },
       reason: 'certificate is not trusted: seen by 0 known certificate logs, expected 1',
     },
     {
-      name: 'in a foreign timestamp authority in the place of the root’s',
+      name: 'with a foreign timestamp authority that replaces that of the root',
       trust: { root: ROOT, tsaCertChain: pems(mintTsa().chain) },
       bundle: { rekor: 'v2' },
       reason: 'the signature has no trusted signing time: timestamp: it has a different signer',
     },
     {
-      name: 'in a log key alone when nobody issued the certificate',
+      name: 'with only a log key, and no authority for its certificate',
       trust: { rekorPubKey: keyPem(world.rekor) },
       reason: issued,
     },
@@ -132,31 +132,31 @@ describe('trust does not hold', () => {
       reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
-      name: 'with logs ignored in a certificate that has ended',
+      name: 'with an expired certificate when logs are ignored',
       trust: { ...OURS, ignoreTlog: true },
       bundle: { rekor: 'none', timestamps: [] },
       now: AT + 301_000,
       reason: `certificate expired at 2025-06-15T15:11:40.000Z, and ${NO_TIME}`,
     },
     {
-      name: 'with logs ignored in what an entry says of the time',
+      name: 'with an expired certificate when logs are ignored, although an entry has a time',
       trust: { ...OURS, ignoreTlog: true },
       now: AT + 301_000,
       reason: `certificate expired at 2025-06-15T15:11:40.000Z, and ${NO_TIME}`,
     },
     {
-      name: 'with certificate logs ignored in certificates of nobody',
+      name: 'with an untrusted certificate when certificate logs are ignored',
       trust: { ...OURS, roots: pemOf(mintRoot()), ignoreSct: true },
       reason: issued,
     },
     {
-      name: 'in a certificate no log has seen unless that is ignored',
+      name: 'with a certificate that no log has seen, unless that is ignored',
       trust: OURS,
       bundle: { leaf: { sct: 'none' } },
       reason: 'certificate is not trusted: seen by 0 known certificate logs, expected 1',
     },
     {
-      name: 'in a key named together with another origin',
+      name: 'with a log id that includes another origin',
       trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
       bundle: { rekor: 'v2' },
       change: (bundle) => {
@@ -167,7 +167,7 @@ describe('trust does not hold', () => {
       reason: FOREIGN_ENTRIES,
     },
     {
-      name: 'with more witnesses asked for than there are',
+      name: 'with fewer trusted times than required',
       trust: OURS,
       thresholds: { times: 2 },
       reason: 'timestamps from 1 trusted sources, expected 2',
@@ -177,7 +177,7 @@ describe('trust does not hold', () => {
   })
 })
 
-describe('a key in a root that names no log', () => {
+describe('a signature by a key, under a root without logs,', () => {
   const signer = generatePair('P-256')
   const root = changedRoot({ tlogs: [], ctlogs: [] })
   const judgeKey = async (timestamps: number[], trust: SigstoreTrust) => {
@@ -191,16 +191,16 @@ describe('a key in a root that names no log', () => {
     })
   }
 
-  test('counts with a timestamp', async () => {
+  test('is verified with a timestamp', async () => {
     expect(await judgeKey([SIGNED_AT], { root })).toMatchObject({ status: 'verified' })
   })
 
-  test('says no without one, since nobody at all has seen the signature', async () => {
+  test('is rejected without a timestamp', async () => {
     const reason = NO_TIME
     expect(await judgeKey([], { root })).toEqual(refused(reason))
   })
 
-  test('counts without one where no witness is asked for', async () => {
+  test('is verified without a timestamp under ignoreTlog', async () => {
     expect(await judgeKey([], { root, ignoreTlog: true })).toMatchObject({ status: 'verified' })
   })
 })

@@ -4,14 +4,14 @@ import type { Identity } from '#shared/signature/types.ts'
 import { ARTIFACT, generatePair, ISSUER, type Json, SUBJECT } from '#test/fakes/sigstore.ts'
 import { judge } from './setup.ts'
 
-describe('what cannot be told', () => {
-  test('a message signature of which only the digest is known', async () => {
+describe('inputs that allow no verdict', () => {
+  test('a message signature of which only the digest is known is inconclusive', async () => {
     const value = (await sha256(ARTIFACT)) as Bytes
     const verdict = await judge({ artifact: { digest: { algorithm: 'sha256', value } } })
     expect(verdict).toMatchObject({ status: 'inconclusive', error: { code: 'INTERNAL' } })
   })
 
-  test('a digest of another algorithm than the signed one', async () => {
+  test('a digest of another algorithm than the signed one is inconclusive', async () => {
     const value = (await sha256(ARTIFACT)) as Bytes
     const verdict = await judge({
       bundle: { signer: generatePair('P-384'), hash: 'sha384' },
@@ -22,19 +22,19 @@ describe('what cannot be told', () => {
 
   test.each([
     {
-      name: 'no log key beginning',
+      name: 'no start time of a log key',
       change: (root: Json) => delete root.tlogs[0].publicKey.validFor.start,
     },
     {
-      name: 'no certificate log key beginning',
+      name: 'no start time of a certificate log key',
       change: (root: Json) => delete root.ctlogs[0].publicKey.validFor,
     },
     {
-      name: 'no beginning of an authority',
+      name: 'no start time of an authority',
       change: (root: Json) => delete root.certificateAuthorities[0].validFor.start,
     },
     {
-      name: 'a beginning of a timestamp authority that is no time',
+      name: 'an invalid start time of a timestamp authority',
       change: (root: Json) => Object.assign(root.timestampAuthorities[0].validFor, { start: 'x' }),
     },
     { name: 'another media type', change: (root: Json) => delete root.mediaType },
@@ -55,7 +55,7 @@ describe('what cannot be told', () => {
       change: (root: Json) =>
         Object.assign(root.timestampAuthorities[0].certChain.certificates[0], { rawBytes: 'AAAA' }),
     },
-  ])('a trusted root with $name', async ({ change }) => {
+  ])('a trusted root with $name is a config error', async ({ change }) => {
     await expect(judge({ changeRoot: change })).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
   })
 
@@ -68,8 +68,8 @@ describe('what cannot be told', () => {
       name: 'both forms of one',
       identities: [{ issuer: ISSUER, issuerRegExp: 'x', subject: SUBJECT }],
     },
-    { name: 'what is not RE2', identities: [{ issuer: ISSUER, subjectRegExp: '(?=a)' }] },
-  ])('identities with $name', async ({ identities }) => {
+    { name: 'a pattern that is not RE2', identities: [{ issuer: ISSUER, subjectRegExp: '(?=a)' }] },
+  ])('identities with $name are a policy error', async ({ identities }) => {
     await expect(judge({ identities })).rejects.toMatchObject({ code: 'POLICY_INVALID' })
   })
 })

@@ -39,7 +39,7 @@ function flipped(text: string): string {
   return toBase64(bytes)
 }
 
-describe('bundles that do not', () => {
+describe('a bundle is rejected', () => {
   const rows: ({ name: string; reason: string } & Setup)[] = [
     // the content
     {
@@ -90,7 +90,7 @@ describe('bundles that do not', () => {
       reason: 'message signature is not base64 of at most 2048 bytes',
     },
     {
-      name: 'a hash algorithm of no use',
+      name: 'an unsupported hash algorithm',
       change: (bundle) => {
         bundle.messageSignature.messageDigest.algorithm = 'SHA3_256'
       },
@@ -135,7 +135,7 @@ describe('bundles that do not', () => {
       reason: 'bundle holds one timestamp twice',
     },
     {
-      name: 'more entries than anybody needs',
+      name: 'more entries than the limit',
       change: (bundle) => {
         bundle.verificationMaterial.tlogEntries = Array(33).fill(entryOf(bundle))
       },
@@ -368,7 +368,7 @@ describe('bundles that do not', () => {
       reason: UNWITNESSED,
     },
     {
-      name: 'an integrated time that nobody promised',
+      name: 'an integrated time without a promise',
       bundle: { promise: false },
       reason: UNWITNESSED,
     },
@@ -388,7 +388,7 @@ describe('bundles that do not', () => {
         'the signature has no trusted signing time: timestamp: its imprint does not match the signature',
     },
     {
-      name: 'a timestamp by an authority nobody trusts',
+      name: 'a timestamp by an untrusted authority',
       bundle: { rekor: 'v2' },
       changeRoot: (root) => {
         root.timestampAuthorities = new SigstoreWorld().trustedRoot().timestampAuthorities
@@ -453,13 +453,13 @@ describe('bundles that do not', () => {
       reason: 'certificate was not valid when the signature was made',
     },
     {
-      name: 'an expired certificate where nobody has to say when',
+      name: 'an expired certificate where no signing time is required',
       bundle: { rekor: 'none', timestamps: [], leaf: { sct: 'none' } },
       thresholds: { logs: 0, times: 0, certificateLogs: 0 },
       reason: `certificate expired at 2025-06-15T15:11:40.000Z, and ${UNWITNESSED}`,
     },
     {
-      name: 'a certificate authority nobody trusts',
+      name: 'an untrusted certificate authority',
       changeRoot: (root) => {
         root.certificateAuthorities = new SigstoreWorld().trustedRoot().certificateAuthorities
       },
@@ -491,7 +491,7 @@ describe('bundles that do not', () => {
       reason: 'certificate is not for code signing',
     },
     {
-      name: 'a certificate for nothing in particular',
+      name: 'a certificate that is not for code signing',
       bundle: { leaf: { usages: [] } },
       reason: 'certificate is not for code signing',
     },
@@ -534,7 +534,7 @@ describe('bundles that do not', () => {
       reason: 'certificate names two issuers that differ',
     },
     {
-      name: 'bytes that are no certificate',
+      name: 'a malformed certificate',
       change: (bundle) => {
         bundle.verificationMaterial.certificate.rawBytes = 'AAAA'
       },
@@ -611,18 +611,18 @@ describe('bundles that do not', () => {
       reason: 'found in 0 trusted transparency logs, expected 1',
     },
   ]
-  test.each(rows)('$name', async ({ name: _, reason, ...setup }) => {
+  test.each(rows)('with $name', async ({ name: _, reason, ...setup }) => {
     expect(await judge(setup)).toMatchObject({ status: 'rejected', reason })
   })
 })
 
-test('a certificate beside a configured key means nothing', async () => {
+test('if its log entry holds a certificate in place of the configured key', async () => {
   const verdict = await judge({ bundle: { signer: P256 }, key: spkiOf(P256) })
   // The entry holds the certificate, which is not the key.
   expect(verdict).toEqual({ status: 'rejected', reason: 'log entry is for a different key' })
 })
 
-test('ASN.1 nested to the bound is a no', async () => {
+test('with deeply nested ASN.1', async () => {
   let nested: Uint8Array = new Uint8Array()
   while (nested.length < 30_000) nested = der.octets(nested)
   const extra = [der.sequence(der.oid('1.2.3.4'), der.octets(nested))]
@@ -640,7 +640,7 @@ test('ASN.1 nested to the bound is a no', async () => {
   expect(verdict).toMatchObject({ status: 'rejected' })
 })
 
-test('no bundle whatsoever throws, and none without its bytes verifies', async () => {
+test('if it is cut off, and a changed byte never makes it inconclusive', async () => {
   const trust = await loadTrustedRoots(utf8(JSON.stringify(world.trustedRoot())))
   const identity = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT }])
   const whole = utf8(JSON.stringify(world.bundle()))

@@ -16,7 +16,7 @@ import {
 
 const GITHUB = { tlogs: [], ctlogs: [] }
 
-describe('bundles that hold', () => {
+describe('a bundle is verified', () => {
   const rows: ({ name: string } & Setup)[] = [
     { name: 'a message signature in Rekor v1' },
     { name: 'a DSSE envelope in Rekor v1', bundle: DSSE },
@@ -48,8 +48,8 @@ describe('bundles that hold', () => {
           entryOf(world.bundle({ rekor: 'unknown' })),
         ),
     },
-    { name: 'a certificate to the second it begins', bundle: { leaf: { from: SIGNED_AT } } },
-    { name: 'a certificate to the second it ends', bundle: { leaf: { until: SIGNED_AT } } },
+    { name: 'a certificate in its first second', bundle: { leaf: { from: SIGNED_AT } } },
+    { name: 'a certificate in its last second', bundle: { leaf: { until: SIGNED_AT } } },
     {
       name: 'P-384 with SHA-384',
       bundle: { signer: generatePair('P-384'), hash: 'sha384' },
@@ -118,11 +118,11 @@ describe('bundles that hold', () => {
       ],
     },
   ]
-  test.each(rows)('$name', async (setup) => {
+  test.each(rows)('with $name', async (setup) => {
     expect(await judge(setup)).toMatchObject({ status: 'verified' })
   })
 
-  test('say who signed, what and when', async () => {
+  test('and the result has the signer, the statement and the times', async () => {
     const verdict = await judge({ bundle: DSSE })
     expect(verdict).toMatchObject({
       status: 'verified',
