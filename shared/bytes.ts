@@ -1,5 +1,6 @@
 import { AdmissionError } from './errors.ts'
 import { MAX_HASHED_IN_PLACE_BYTES } from './limits/registry.ts'
+import { quote } from './truncate.ts'
 
 /** Bytes whose buffer is an ArrayBuffer, as WebCrypto requires. */
 export type Bytes = Uint8Array<ArrayBuffer>
@@ -150,7 +151,7 @@ export async function assertDigest(bytes: Uint8Array, digest: string, what: stri
   if (expected === undefined) {
     throw new AdmissionError(
       'REGISTRY_RESPONSE_INVALID',
-      `${what}: digest ${JSON.stringify(digest.slice(0, 80))} is not sha256:<64 hex>`,
+      `${what}: digest ${quote(digest)} is not sha256:<64 hex>`,
     )
   }
   const actual = await sha256(bytes)

@@ -1,3 +1,5 @@
+import { truncateMiddle } from './truncate.ts'
+
 /** The longest message or name, in characters. A message can quote a whole object. */
 const MAX_REPORTED_CHARS = 2000
 
@@ -9,17 +11,9 @@ const NOT_ASCII = /[^ -~]/
 
 /** Escapes text from the input as one line of bounded length. */
 export function printable(text: string, maxChars = MAX_REPORTED_CHARS): string {
-  const short = shorten(text, maxChars)
+  const short = truncateMiddle(text, maxChars)
   if (!NOT_ASCII.test(short)) return short
   return short.replaceAll(/[\t\r\n][\t\r\n ]*/g, ' ').replaceAll(UNPRINTABLE, escapeCharacter)
-}
-
-/** Cuts out the middle: a message that quotes a long value says what is wrong at its end. */
-export function shorten(text: string, maxChars: number): string {
-  if (text.length <= maxChars) return text
-  const half = Math.floor((maxChars - 1) / 2)
-  const start = text.slice(0, half).replace(/\p{Cs}$/u, '')
-  return `${start}…${text.slice(-half).replace(/^\p{Cs}/u, '')}`
 }
 
 /** JSON on one line that is safe to print, and reads back as the same value. */

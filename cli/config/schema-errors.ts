@@ -1,8 +1,10 @@
 // Turns zod's issues into messages that name the path and the fix. No message quotes a string of
 // the config, because it may be a secret that was pasted in place of its variable's name.
+
 import * as z from 'zod'
 import { didYouMean } from '#shared/edit-distance.ts'
 import type { Diagnostic } from '#shared/errors.ts'
+import { quote } from '#shared/truncate.ts'
 
 type Path = readonly PropertyKey[]
 
@@ -122,7 +124,7 @@ function formatPath(path: Path): string {
   const parts = path.map((key) => {
     if (typeof key !== 'string') return `[${String(key)}]`
     const isPlain = /^[A-Za-z_$][\w$-]*$/.test(key)
-    return isPlain ? `.${key}` : `[${JSON.stringify(key.slice(0, MAX_KEY_CHARS))}]`
+    return isPlain ? `.${key}` : `[${quote(key, MAX_KEY_CHARS)}]`
   })
   return parts.join('').replace(/^\./, '') || '(document)'
 }

@@ -2,6 +2,7 @@ import { type Bytes, concat, fromUtf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { estimateMemory } from '#shared/json.ts'
 import { REVIEW_COST_BYTES } from '#shared/limits/review.ts'
+import { quote } from '#shared/truncate.ts'
 import { bodyTooLate, type ReviewMemory } from './concurrency.ts'
 import type { Bindings, BodySource } from './http.ts'
 
@@ -28,7 +29,7 @@ export async function readBody(
   memory: ReviewMemory,
 ): Promise<Body> {
   if (!/^application\/json *(;|$)/i.test(type)) {
-    const message = `Content-Type must be application/json, is ${JSON.stringify(type.slice(0, 100))}`
+    const message = `Content-Type must be application/json, is ${quote(type)}`
     const error = new AdmissionError('CONTENT_TYPE_UNSUPPORTED', message)
     return { status: 'refused', error, head: '' }
   }

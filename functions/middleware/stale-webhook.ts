@@ -12,6 +12,7 @@ import {
   URL_HASH_CHARS,
 } from '#shared/policy/url-hashes.ts'
 import type { HashPort } from '#shared/ports.ts'
+import { quote } from '#shared/truncate.ts'
 
 /** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
 export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
@@ -117,7 +118,7 @@ export function reportUnknownPolicies(
   onAllowed?: (message: string) => Decision,
 ): EngineDecision {
   if (names.length === 0) return decision
-  const listed = names.slice(0, 5).map((name) => JSON.stringify(name.slice(0, 100)))
+  const listed = names.slice(0, 5).map((name) => quote(name))
   const list = listed.join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
   const text = `not evaluated: the webhook URL names ${list}, but this cluster has no such policy loaded: an operator has to deploy it, or apply \`countersign webhooks\` without it`
   const { allowed, status } = (decision.allowed && onAllowed?.(text)) || decision

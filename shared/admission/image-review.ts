@@ -1,7 +1,8 @@
 import { AdmissionError } from '../errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_REVIEWED_IMAGES } from '../limits/review.ts'
-import { describe, isAbsent, quote, Reader } from './reader.ts'
+import { quote } from '../truncate.ts'
+import { describe, isAbsent, Reader } from './reader.ts'
 import { cleanAuditAnnotations, denialMessage } from './response.ts'
 import type { AdmissionRequest, Decision } from './types.ts'
 

@@ -1,6 +1,7 @@
 import { AdmissionError, type Diagnostic } from '../errors.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_ERRORS, MAX_IDENTIFIER_CHARS, MAX_LISTED_ERRORS } from '../limits/review.ts'
+import { quote } from '../truncate.ts'
 
 /** Reads members of the review and remembers everything that is wrong with them. */
 export class Reader {
@@ -104,9 +105,4 @@ export function describe(value: JsonValue | undefined): string {
   return isJsonObject(value)
     ? 'an object'
     : `a ${typeof value === 'boolean' ? 'boolean' : 'number'}`
-}
-
-/** A JSON string of the text, cut to 80 characters. */
-export function quote(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text)
 }

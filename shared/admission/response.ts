@@ -8,6 +8,7 @@ import {
   MAX_WARNING_CHARS,
   MAX_WARNINGS_CHARS,
 } from '../limits/review.ts'
+import { truncate } from '../truncate.ts'
 import { encodePatch } from './patch.ts'
 import {
   ADMISSION_API_VERSION,
@@ -129,7 +130,7 @@ type Causes = NonNullable<AdmissionStatus['details']>['causes']
 function toCauses(causes: Causes): Causes {
   return causes
     .slice(0, MAX_LISTED_ERRORS)
-    .map((cause) => ({ ...cause, message: cut(cause.message, MAX_CAUSE_CHARS) }))
+    .map((cause) => ({ ...cause, message: truncate(cause.message, MAX_CAUSE_CHARS) }))
 }
 
 /** The API server drops warnings with control characters; JSON cannot carry lone surrogates. */
@@ -143,7 +144,7 @@ function cleanWarnings(warnings: readonly string[]): string[] {
   const lines = warnings.map((each) => each.replace(/\s+/g, ' ').replace(UNPRINTABLE, '').trim())
   const whole = [...new Set(lines)].filter((warning) => warning !== '')
   if (whole.reduce((sum, each) => sum + [...each].length, 0) <= MAX_WARNINGS_CHARS) return whole
-  const distinct = [...new Set(whole.map((warning) => cut(warning, MAX_WARNING_CHARS)))]
+  const distinct = [...new Set(whole.map((warning) => truncate(warning, MAX_WARNING_CHARS)))]
   const out: string[] = []
   let chars = 0
   for (const warning of distinct) {
@@ -169,7 +170,7 @@ export function cleanAuditAnnotations(
     const base = cleanKey(key)
     let name = base
     for (let n = 2; Object.hasOwn(out, name); n++) name = `${base.slice(0, 58)}.${n}`
-    out[name] = cut(wellFormed(value), MAX_AUDIT_VALUE_CHARS)
+    out[name] = truncate(wellFormed(value), MAX_AUDIT_VALUE_CHARS)
   }
   return out
 }
@@ -184,13 +185,6 @@ function cleanKey(key: string): string {
 
 /** Returns a denial message that is never empty and short enough for a terminal. */
 export function denialMessage(status: AdmissionStatus | undefined): string {
-  const message = cut(status?.message.trim() ?? '', MAX_MESSAGE_CHARS)
+  const message = truncate(status?.message.trim() ?? '', MAX_MESSAGE_CHARS)
   return message === '' ? 'denied without explanation' : message
-}
-
-/** Truncates to `max` code points, ending in `…` if anything was cut. */
-function cut(text: string, max: number): string {
-  if (text.length <= max) return text
-  const characters = [...text]
-  return characters.length <= max ? text : `${characters.slice(0, max - 1).join('')}…`
 }

@@ -1,6 +1,7 @@
 import { copyJson, getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_IDENTIFIER_CHARS } from '../limits/review.ts'
-import { describe, isAbsent, quote, Reader } from './reader.ts'
+import { quote } from '../truncate.ts'
+import { describe, isAbsent, Reader } from './reader.ts'
 import {
   ADMISSION_API_VERSION,
   type AdmissionRequest,

@@ -9,6 +9,7 @@ import {
   MAX_RECORDED_CHARS,
 } from '../limits/events.ts'
 import { isImagePolicy } from '../policy/types.ts'
+import { truncate } from '../truncate.ts'
 
 /**
  * Statuses as policy reports spell them. `warn`: admitted unevaluated, because failurePolicy is
@@ -297,8 +298,6 @@ function boundedProperties(
   return Object.fromEntries(entries.map(([key, value]) => [cut(key), cut(value)]))
 }
 
-/** Truncates without splitting a surrogate pair. */
 function cut(text: string): string {
-  if (text.length <= MAX_RECORDED_CHARS) return text
-  return `${text.slice(0, MAX_RECORDED_CHARS - 1).replace(/[\uD800-\uDBFF]$/, '')}…`
+  return truncate(text, MAX_RECORDED_CHARS)
 }

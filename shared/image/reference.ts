@@ -1,6 +1,7 @@
 import { isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { MAX_REFERENCE_CHARS } from '../limits/review.ts'
+import { quote } from '../truncate.ts'
 import type { ImageReference } from './types.ts'
 
 /** Docker Hub's canonical name in go-containerregistry, and its usual alias. */
@@ -104,6 +105,8 @@ function splitRegistry(text: string, base: string): { registry: string; reposito
 }
 
 function invalid(text: string, problem: string): AdmissionError {
-  const shown = JSON.stringify(text.length > 200 ? `${text.slice(0, 200)}…` : text)
-  return new AdmissionError('IMAGE_REFERENCE_INVALID', `image reference ${shown}: ${problem}`)
+  return new AdmissionError(
+    'IMAGE_REFERENCE_INVALID',
+    `image reference ${quote(text, 200)}: ${problem}`,
+  )
 }

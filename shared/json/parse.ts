@@ -1,6 +1,7 @@
 import { fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { MAX_JSON_DEPTH } from '../limits/inputs.ts'
+import { quote } from '../truncate.ts'
 import { JsonDouble, type JsonValue, NINE, setOwn, ZERO } from './value.ts'
 
 export interface ParseOptions {
@@ -203,7 +204,7 @@ class Parser {
       const at = this.#at
       const key = this.#string()
       if (Object.hasOwn(out, key) && !this.#bounds.allowsDuplicates) {
-        throw this.#error(`key ${show(key)} occurs twice`, at)
+        throw this.#error(`key ${quote(key)} occurs twice`, at)
       }
       this.#expect(':')
       setOwn(out, key, this.#value(depth + 1))
@@ -281,7 +282,7 @@ class Parser {
   #unexpected(expected: string): AdmissionError {
     const found = this.#peek()
     return this.#error(
-      `expected ${expected}, found ${found === '' ? 'the end' : show(found)}`,
+      `expected ${expected}, found ${found === '' ? 'the end' : quote(found)}`,
       this.#at,
     )
   }
@@ -295,8 +296,4 @@ class Parser {
       cause,
     })
   }
-}
-
-function show(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text)
 }

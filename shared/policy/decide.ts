@@ -1,7 +1,8 @@
 import type { AdmissionStatus, Decision } from '../admission/types.ts'
 import { MAX_RECORDED_CHARS } from '../limits/events.ts'
 import { MAX_AUDIT_VALUE_CHARS } from '../limits/review.ts'
-import { denialStatus, type PolicyResult, resultKey, sentence, truncate } from './denial-message.ts'
+import { truncate } from '../truncate.ts'
+import { denialStatus, type PolicyResult, resultKey, sentence } from './denial-message.ts'
 import { type CompiledPolicy, compareTexts, type ValidationAction } from './types.ts'
 
 /** The parts of a Decision that follow from what the policies found. */

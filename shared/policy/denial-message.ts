@@ -1,6 +1,7 @@
 import type { AdmissionStatus } from '../admission/types.ts'
 import { MAX_CAUSE_CHARS, MAX_LISTED_ERRORS, MAX_MESSAGE_CHARS } from '../limits/review.ts'
 import type { OutcomeStatus } from '../seal/types.ts'
+import { truncate } from '../truncate.ts'
 import type { ValidationAction } from './types.ts'
 
 /** An image that failed a policy. */
@@ -84,9 +85,4 @@ type Causes = NonNullable<AdmissionStatus['details']>['causes']
 /** The key that results are ordered and reported by. */
 export function resultKey({ key, policy }: PolicyResult): string {
   return key ?? policy
-}
-
-/** The text in at most `most` characters, ending in `…` if it was longer. */
-export function truncate(text: string, most: number): string {
-  return text.length <= most ? text : `${text.slice(0, most - 1)}…`
 }

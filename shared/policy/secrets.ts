@@ -2,7 +2,7 @@ import type { Node } from '../cel/ast.ts'
 import { type Chain, findAllChains } from '../cel/chains.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import type { CheckedExpression, Host, HostCall } from '../cel/types.ts'
-import { truncate } from './denial-message.ts'
+import { truncate } from '../truncate.ts'
 import { Dependencies } from './dependencies.ts'
 import { type CompiledPolicy, type PlannedExpression, SECRET_RESOURCES } from './types.ts'
 

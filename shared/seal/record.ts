@@ -2,6 +2,7 @@ import type { AdmissionRequest } from '../admission/types.ts'
 import { sha256, toHex, utf8 } from '../bytes.ts'
 import { goJson, goJsonString, type JsonValue, parseJson } from '../json.ts'
 import { MAX_OUTCOMES_BYTES } from '../limits/seal.ts'
+import { truncate } from '../truncate.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from './annotation.ts'
 import type { IncomingSeal } from './incoming.ts'
 import type { OutcomeRecord } from './types.ts'
@@ -25,7 +26,10 @@ export function formatOutcomes(
   const whole = write(records, (record) => record)
   if (fits(whole, maxBytes)) return whole
   for (let chars = FIRST_CUT; chars >= 1; chars = Math.floor(chars / 2)) {
-    const text = write(records, (record) => ({ ...record, message: cut(record.message, chars) }))
+    const text = write(records, (record) => ({
+      ...record,
+      message: truncate(record.message, chars),
+    }))
     if (fits(text, maxBytes)) return text
   }
   const bare = write(records, ({ properties: _, ...record }) => ({ ...record, message: '' }))
@@ -78,11 +82,6 @@ function writeRecord(record: Partial<OutcomeRecord>): string {
     if (value !== undefined) written.push(`"${key}":${goJson(value)}`)
   }
   return `{${written.join(',')}}`
-}
-
-function cut(text: string, chars: number): string {
-  const characters = [...text]
-  return characters.length <= chars ? text : `${characters.slice(0, chars - 1).join('')}…`
 }
 
 function fits(text: string, maxBytes: number): boolean {

@@ -4,6 +4,7 @@ import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_SIGNATURE_BYTES } from '../limits/signature.ts'
 import { getMaxValues } from '../registry/json-object.ts'
 import type { Descriptor } from '../registry/types.ts'
+import { quote as quoteText } from '../truncate.ts'
 
 /**
  * Codes that mean the published content is not a valid signature, now or later. Anyone with push
@@ -43,9 +44,7 @@ export function dig(
 
 /** A value from a registry for a message: JSON, cut to a readable length. */
 export function quote(value: JsonValue | undefined): string {
-  if (typeof value === 'string') {
-    return JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}…` : value)
-  }
+  if (typeof value === 'string') return quoteText(value)
   return value === undefined
     ? 'nothing'
     : `a value of type ${Array.isArray(value) ? 'list' : typeof value}`

@@ -1,7 +1,8 @@
 import type { Io } from '#cli/common/io.ts'
 import type { WebhookCall } from '#cli/emulators/apiserver/calls.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
-import { cut, wrap } from '#shared/tools/reports/terminal/layout.ts'
+import { wrap } from '#shared/tools/reports/terminal/layout.ts'
+import { truncate } from '#shared/truncate.ts'
 import { listImages } from './pod.ts'
 import type { ScenarioResult, StepResult } from './scenario.ts'
 
@@ -32,7 +33,7 @@ function formatStep(io: Io, { sent, admission, checks }: StepResult, bodies: boo
   const details = (body: object, patch: readonly JsonObject[] = []) => {
     const lines = bodies
       ? JSON.stringify(body, null, 2).split('\n')
-      : patch.map((operation) => cut(formatPatch(operation), width))
+      : patch.map((operation) => truncate(formatPatch(operation), width))
     return lines.map((line) => ' '.repeat(LABEL_CHARS) + dim(line))
   }
   const seal = admission.seal === undefined ? '' : ` · seal ${admission.seal}`

@@ -4,7 +4,7 @@ import { findGaps, findNarrowingTerms } from '#shared/tools/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
 import { formatNames } from './names.ts'
-import { truncate } from './reviews.ts'
+import { excerpt } from './reviews.ts'
 import { type AppliedWebhooks, type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
 const CHECK = 'coverage'
@@ -96,7 +96,7 @@ function describeDifferences(differences: readonly Difference[]): string {
     .map((text) => {
       const needs = differences.filter((each) => each.text === text).map(({ need }) => need)
       const phases = [...new Set(needs.map(({ phase }) => PHASE_NAMES[phase]))].join(', ')
-      return `for ${formatNames(needs.map(({ source }) => source.key))} (${phases}) ${truncate(text)}`
+      return `for ${formatNames(needs.map(({ source }) => source.key))} (${phases}) ${excerpt(text)}`
     })
     .join('; ')
 }

@@ -1,4 +1,5 @@
 import { AUDIT_FAILED_OPEN, AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
+import { truncateMiddle } from '#shared/truncate.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
 /** Functions of earlier releases say "no manifest". */
@@ -99,7 +100,7 @@ export function diagnoseFindings(
   // `found` may be truncated, and the cause of an error is at its end.
   const text = found.includes(sentence)
     ? found
-    : `${found.split(/[;:]/, 1)[0]}; ${shorten(sentence)}`
+    : `${found.split(/[;:]/, 1)[0]}; ${truncateMiddle(sentence, MAX_QUOTED_CHARS)}`
   return status === 'fail' ? fail(check, text, fix) : warn(check, text, fix)
 }
 
@@ -112,9 +113,4 @@ export function getFindings(annotations: Readonly<Record<string, unknown>>): unk
 function splitMessages(text: string): string[] {
   const sentences = text.split(MESSAGE_START).filter((each) => each.search(MESSAGE_START) === 0)
   return sentences.length === 0 ? [text] : sentences.map((each) => each.replace(/; $/, ''))
-}
-
-function shorten(text: string): string {
-  const half = MAX_QUOTED_CHARS / 2
-  return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, half)}…${text.slice(-half)}`
 }

@@ -5,7 +5,7 @@ import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.t
 import { buildRouteUrl, findEndpoint } from './endpoints.ts'
 import { diagnoseFindings, getFindings } from './findings.ts'
 import { createImageReviewBody } from './pods.ts'
-import { diagnosePolicySet, type Probe, truncate } from './reviews.ts'
+import { diagnosePolicySet, excerpt, type Probe } from './reviews.ts'
 import { type Diagnosis, fail, type ProbeTarget } from './types.ts'
 
 const CHECK = 'image-review'
@@ -74,7 +74,7 @@ function diagnoseVerdict(status: JsonObject, target: ProbeTarget): Diagnosis {
   const found =
     getOwn(status, 'allowed') === true
       ? 'allowed'
-      : `denied: ${truncate(typeof reason === 'string' ? reason : 'no reason given')}`
+      : `denied: ${excerpt(typeof reason === 'string' ? reason : 'no reason given')}`
   return diagnoseFindings(CHECK, found, [reason, ...getFindings(getAnnotations(status))], target)
 }
 

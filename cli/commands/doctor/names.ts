@@ -6,7 +6,7 @@ import {
 } from '#functions/fleet/deployment-check.ts'
 import { AUDIT_NOT_LOADED } from '#functions/middleware/stale-webhook.ts'
 import { createTestPod } from './pods.ts'
-import { type Probe, review, truncate, withLocalHashes } from './reviews.ts'
+import { excerpt, type Probe, review, withLocalHashes } from './reviews.ts'
 import { type AppliedWebhook, type Diagnosis, fail, ok, skip, warn } from './types.ts'
 
 const POLICIES_UNKNOWN = 'the validate function did not report its policies'
@@ -121,5 +121,5 @@ async function validate(probe: Probe, named: NamedPolicies) {
 /** Names in quotes, sorted, and cut short if they are many. */
 export function formatNames(names: readonly string[]): string {
   const each = [...new Set(names)].sort().map((name) => JSON.stringify(name))
-  return truncate(each.join(', '))
+  return excerpt(each.join(', '))
 }

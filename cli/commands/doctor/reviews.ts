@@ -14,6 +14,7 @@ import {
 import { CallFailure } from '#shared/tools/apiserver/webhooks/failure.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
+import { truncate } from '#shared/truncate.ts'
 import type { Caller, TimedResponse } from './caller.ts'
 import { buildRouteUrl, type Endpoint, findEndpoint } from './endpoints.ts'
 import { diagnoseFindings, getFindings } from './findings.ts'
@@ -71,7 +72,7 @@ export async function review(
     }
   } catch (thrown) {
     if (!(thrown instanceof CallFailure)) throw thrown
-    return { status: 'unusable', reason: truncate(thrown.message), answered }
+    return { status: 'unusable', reason: excerpt(thrown.message), answered }
   }
 }
 
@@ -156,7 +157,7 @@ function diagnosePhase(
   }
   const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
   const code = Number(status?.code ?? 0)
-  const message = truncate(String(status?.message ?? ''))
+  const message = excerpt(String(status?.message ?? ''))
   const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
   const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
   const error = auditAnnotations['mutate-error']
@@ -164,11 +165,11 @@ function diagnosePhase(
     const what = error === undefined ? found : `${found}; did not finish: ${error}`
     return fail(phase, what, 'the function failed: check its log')
   }
-  const warned = warnings.length === 0 ? '' : `; warns: ${truncate(warnings.join('; '))}`
+  const warned = warnings.length === 0 ? '' : `; warns: ${excerpt(warnings.join('; '))}`
   // Under Audit, an unreachable registry appears only in this annotation.
   const findings = allowed && warned === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
   const audited =
-    findings === undefined ? '' : `; admitted under Audit: ${truncate(String(findings))}`
+    findings === undefined ? '' : `; admitted under Audit: ${excerpt(String(findings))}`
   const texts = [
     ...errors,
     // Validate reports everything that mutate finds, so findings are read from it alone.
@@ -192,7 +193,7 @@ export function diagnosePolicySet(
     ? fail(check, 'the response has no policy set', 'deploy the functions of this version')
     : fail(
         check,
-        `policy set ${truncate(deployed)} is deployed, but the local files have ${expected}`,
+        `policy set ${excerpt(deployed)} is deployed, but the local files have ${expected}`,
         `run \`countersign build\` and deploy: the policies, exceptions or policy list of ${cluster} differ from the deployed ones${order}`,
       )
 }
@@ -239,7 +240,7 @@ export async function checkBodyLimit(probe: Probe): Promise<Diagnosis> {
   }
   const code = Number(reviewed.response.status?.code)
   if (code >= 429) {
-    const found = `a review of 3 MiB is denied (${code}): ${truncate(String(reviewed.response.status?.message))}`
+    const found = `a review of 3 MiB is denied (${code}): ${excerpt(String(reviewed.response.status?.message))}`
     return fail(check, found, 'the function failed: check its log')
   }
   if (code !== 413) return ok(check, 'a review of 3 MiB is accepted')
@@ -283,6 +284,6 @@ function getTimeout({ timeouts }: ClusterConfig, phase: Phase): number {
   return timeouts[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
 }
 
-export function truncate(text: string): string {
-  return text.length <= MAX_QUOTED_CHARS ? text : `${text.slice(0, MAX_QUOTED_CHARS - 1)}…`
+export function excerpt(text: string): string {
+  return truncate(text, MAX_QUOTED_CHARS)
 }

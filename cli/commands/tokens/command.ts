@@ -14,6 +14,7 @@ import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { quote } from '#shared/truncate.ts'
 import { replaceHashes } from './edit-config.ts'
 
 interface TokenOptions {
@@ -59,7 +60,7 @@ export function tokensCommand(cli: Cli): Command {
 function checkClusterName(name: string): void {
   const rejection = getRejection(CLUSTER_NAME, name)
   if (rejection === undefined) return
-  const message = `--cluster ${JSON.stringify(name.slice(0, 100))}: ${rejection}`
+  const message = `--cluster ${quote(name)}: ${rejection}`
   throw new AdmissionError('CONFIG_INVALID', message)
 }
 

@@ -1,4 +1,5 @@
 import type { CheckedExpression } from '../../cel/types.ts'
+import { quote } from '../../truncate.ts'
 import { notaryRevocation, signaturePredicates } from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
 import { listExpressions } from '../document/expressions.ts'
@@ -178,8 +179,7 @@ async function compileVariant(
   )
   for (const error of found.found) {
     const source = sources.get(formatPath(error.path))
-    const where =
-      source === undefined ? '' : `, where it is ${JSON.stringify(source.slice(0, 200))}`
+    const where = source === undefined ? '' : `, where it is ${quote(source, 200)}`
     // Drop the offset: it refers to the rewritten expression, which is not in the file.
     const { offset, ...rest } = error
     errors.report({ ...rest, message: `for ${controllers}${where}: ${error.message}` })

@@ -1,4 +1,5 @@
 import type { RevocationMode } from '../../signature/revocation/types.ts'
+import { quote } from '../../truncate.ts'
 import { WITHOUT_SCHEME } from './attestations.ts'
 import { annotationOf } from './metadata.ts'
 import { type Diagnostics, type Path, unsupportedValue } from './shape.ts'
@@ -36,10 +37,7 @@ export function signaturePredicates(
   const types = value.split(',').map((type) => type.trim())
   for (const type of types) {
     if (URI.test(type) || WITHOUT_SCHEME.test(type)) continue
-    errors.add(
-      where,
-      `Invalid value: ${JSON.stringify(type.slice(0, 100))}: not the URI of a predicate type`,
-    )
+    errors.add(where, `Invalid value: ${quote(type)}: not the URI of a predicate type`)
   }
   if (types.length > MAX_PREDICATE_TYPES) {
     errors.add(where, `Too many: ${types.length}: must have at most ${MAX_PREDICATE_TYPES} items`)

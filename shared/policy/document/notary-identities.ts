@@ -2,6 +2,7 @@ import { AdmissionError } from '../../errors.ts'
 import { isRecord } from '../../json.ts'
 import { IDENTITIES_ANNOTATION } from '../../signature/notary/attestor.ts'
 import { parseIdentities } from '../../signature/notary/parse-identities.ts'
+import { quote } from '../../truncate.ts'
 import { NOTARY_REVOCATION } from './annotations.ts'
 import { annotationOf } from './metadata.ts'
 import { readDocuments } from './read.ts'
@@ -43,7 +44,7 @@ export function readNotaryIdentities(
   const entries = isRecord(value) ? Object.entries(value) : []
   if (entries.length === 0) refuse([problems[0]?.message ?? [], EXPECTED].flat().join(': '))
   for (const [name, list] of entries) {
-    const shown = JSON.stringify(name.slice(0, 100))
+    const shown = quote(name)
     const texts = Array.isArray(list) ? list.map(toText) : [undefined]
     if (!names.includes(name)) {
       refuse(`the policy has no notary attestor ${shown}`)

@@ -1,5 +1,6 @@
 import { parseKmsReference } from '../../signature/keys/kms-reference.ts'
 import { ALL_KEY_VERSIONS } from '../../signature/keys/kms-service.ts'
+import { quote } from '../../truncate.ts'
 import type { AttestorFields } from './attestors.ts'
 import { annotationOf } from './metadata.ts'
 import type { PolicySpec } from './schema.ts'
@@ -22,7 +23,7 @@ export function readAllKeyVersions(
     const why = whyNoVersions(attestors.find((each) => each.name === name))
     if (why === undefined) continue
     const where = [...path, 'metadata', 'annotations', ALL_KEY_VERSIONS]
-    errors.add(where, `Invalid value: ${JSON.stringify(name.slice(0, 100))}: ${why}`)
+    errors.add(where, `Invalid value: ${quote(name)}: ${why}`)
   }
   return names
 }

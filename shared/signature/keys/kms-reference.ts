@@ -1,5 +1,6 @@
 import { AdmissionError } from '../../errors.ts'
 import type { AzureKey, CloudKey, GoogleKey, KmsKey, VaultKey } from '../../ports.ts'
+import { quote } from '../../truncate.ts'
 import {
   type AzureReference,
   isAzureHost,
@@ -269,11 +270,7 @@ function toUrl(text: string): URL | undefined {
 }
 
 function invalid(text: string, reason: string): AdmissionError {
-  return new AdmissionError('KMS_REFERENCE_INVALID', `KMS reference ${quote(text)}: ${reason}`)
-}
-
-function quote(text: string): string {
-  return JSON.stringify(text.length > 120 ? `${text.slice(0, 120)}…` : text)
+  return new AdmissionError('KMS_REFERENCE_INVALID', `KMS reference ${quote(text, 120)}: ${reason}`)
 }
 
 /** Why references of a scheme are refused and what to do instead, or undefined when the scheme is unknown or supported. */

@@ -2,6 +2,7 @@ import { type Bytes, concat, fromBase64, fromHex, sha256 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { MAX_KEY_VERSIONS } from '../../limits/kms.ts'
 import type { VaultKey, VaultPort, VaultPublicKey, VaultVerification } from '../../ports.ts'
+import { quote } from '../../truncate.ts'
 import { computeDigest, importVerifyingKey, type VerifyingKey } from './key.ts'
 import { type ConfirmCall, type FetchedKey, TRUST_OLDER, type VersionList } from './kms-service.ts'
 import { publicKeyFromPem } from './pem.ts'
@@ -96,7 +97,7 @@ async function toVerifyingKey(answer: VaultPublicKey, target: VaultKey): Promise
   if (expected === undefined) {
     throw unfit(
       target,
-      `type ${JSON.stringify(type.slice(0, 40))} is not supported, only ${Object.keys(TYPES).join(', ')}`,
+      `type ${quote(type, 40)} is not supported, only ${Object.keys(TYPES).join(', ')}`,
     )
   }
   if (publicKey === '')

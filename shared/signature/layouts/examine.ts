@@ -1,5 +1,6 @@
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { MAX_SIGNATURE_READS, SIGNATURE_BATCH } from '../../limits/signature.ts'
+import { truncate } from '../../truncate.ts'
 import type { FoundSignature, FoundSignatures, Omission } from '../content.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { Candidate, CheckStep, KeyVersion, SignerIdentity } from '../types.ts'
@@ -162,7 +163,7 @@ function record<Content>(
   else if (outcome instanceof AdmissionError) recordError({ source, location }, outcome, recording)
   else if (isVerdict(outcome)) {
     const verified = outcome.kind === 'verified'
-    const detail = truncate(
+    const detail = cutDetail(
       outcome.kind === 'inconclusive' ? describeError(outcome.error) : outcome.detail,
     )
     const candidate = { source, location, verified, detail }
@@ -190,7 +191,7 @@ export function byVersion(a: Pick<LayoutResult, 'keyVersion'>, b: typeof a): num
 
 function stepsOf({ kind, steps }: SignatureVerdict, detail: string): readonly CheckStep[] {
   const decisive = { check: 'signature', passed: kind === 'verified', detail }
-  const made = (steps ?? [decisive]).map((step) => ({ ...step, detail: truncate(step.detail) }))
+  const made = (steps ?? [decisive]).map((step) => ({ ...step, detail: cutDetail(step.detail) }))
   return [{ check: 'content', passed: true, detail: 'about this image' }, ...made]
 }
 
@@ -205,7 +206,7 @@ function recordError(
 ): void {
   const { result, thorough } = recording
   const isContent = isContentError(error)
-  const detail = truncate(isContent ? error.message : describeError(error))
+  const detail = cutDetail(isContent ? error.message : describeError(error))
   const checks = thorough ? { checks: [{ check: 'content', passed: false, detail }] } : {}
   result.candidates.push({ ...where, verified: false, detail, ...checks })
   if (error.code === 'REGISTRY_NOT_FOUND') {
@@ -215,8 +216,8 @@ function recordError(
 }
 
 /** Details are cached with the verdict, and may quote certificate names of any length. */
-function truncate(detail: string): string {
-  return detail.length > MAX_DETAIL_CHARS ? `${detail.slice(0, MAX_DETAIL_CHARS)}…` : detail
+function cutDetail(detail: string): string {
+  return truncate(detail, MAX_DETAIL_CHARS)
 }
 
 function describeError(error: AdmissionError): string {

@@ -2,6 +2,7 @@ import { type Bytes, equal } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../../json.ts'
 import type { Descriptor } from '../../registry/types.ts'
+import { quote } from '../../truncate.ts'
 import { ecdsaSignatureToDer } from '../der.ts'
 import { importVerifyingKey, type Scheme } from '../keys/key.ts'
 import type { RevocationStatus } from '../revocation/types.ts'
@@ -255,7 +256,7 @@ function whyNotTarget(payload: Bytes, artifact: Descriptor): string | undefined 
 }
 
 function show(value: JsonValue | undefined): string {
-  if (typeof value === 'string') return JSON.stringify(value.slice(0, 100))
+  if (typeof value === 'string') return quote(value)
   return typeof value === 'number' ? String(value) : 'of another type'
 }
 

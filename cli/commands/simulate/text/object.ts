@@ -1,7 +1,7 @@
 import { diffObjects, type ObjectDiffLine } from '#shared/tools/apiserver/display/diff.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
-import { cut } from '#shared/tools/reports/terminal/layout.ts'
 import type { Printer } from '#shared/tools/reports/terminal/printer.ts'
+import { truncate } from '#shared/truncate.ts'
 
 const MAX_LINES = 120
 const STYLES = { ' ': 'dim', '+': 'green', '-': 'red' } as const
@@ -26,7 +26,7 @@ export function writeObject(printer: Printer, { request, result }: Simulation): 
       const isWhole = printer.isVerbose || /^[ -]*image: /.test(text)
       printer.line('  ', [
         STYLES[sign],
-        `${sign} ${isWhole ? text : cut(text, printer.columns - 4)}`,
+        `${sign} ${isWhole ? text : truncate(text, printer.columns - 4)}`,
       ])
     },
   )

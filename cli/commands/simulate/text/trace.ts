@@ -11,8 +11,8 @@ import type {
   TraceStep,
 } from '#shared/tools/apiserver/trace.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'
-import { cut } from '#shared/tools/reports/terminal/layout.ts'
 import type { Printer, Style } from '#shared/tools/reports/terminal/printer.ts'
+import { truncate } from '#shared/truncate.ts'
 
 const STYLES: Readonly<Record<StepOutcome, Style>> = {
   skipped: 'dim',
@@ -116,7 +116,7 @@ function summarizeChanges(changes: readonly ObjectChange[], room: number): strin
       ),
     ),
   ].join(', ')
-  return cut(fields, room)
+  return truncate(fields, room)
 }
 
 function describeCall({ call, outcome, ms, place, param }: TraceStep): string {
@@ -137,10 +137,10 @@ function writeChange(printer: Printer, { path, before, after }: ObjectChange): v
     each === undefined ? [] : [stringifyJson(each)],
   )
   const room = printer.columns - INDENT.length - 2
-  const text = `${path}: ${values.map((each) => (printer.isVerbose ? each : cut(each, room - 2))).join(' → ')}`
+  const text = `${path}: ${values.map((each) => (printer.isVerbose ? each : truncate(each, room - 2))).join(' → ')}`
   printer.paragraph(
     `${INDENT}${sign} `,
-    printer.isVerbose || values.length > 1 ? text : cut(text, room),
+    printer.isVerbose || values.length > 1 ? text : truncate(text, room),
     style,
   )
 }

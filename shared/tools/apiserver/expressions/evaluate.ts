@@ -15,6 +15,7 @@ import {
   mapEntries,
   Optional,
 } from '../../../cel/values.ts'
+import { truncate } from '../../../truncate.ts'
 import type { ChainContext } from '../context.ts'
 import type { InputObject, InputPlace } from '../source.ts'
 import type { ExpressionTrace } from '../trace.ts'
@@ -143,9 +144,7 @@ const MAX_TRACED_VALUE_CHARS = 200
 
 /** The start of a value in CEL's notation. What does not fit is never visited. */
 function formatPreview(value: CelValue): string {
-  const text = appended('', value)
-  if (text.length <= MAX_TRACED_VALUE_CHARS) return text
-  return `${text.slice(0, MAX_TRACED_VALUE_CHARS - 1).replace(/[\ud800-\udbff]$/, '')}…`
+  return truncate(appended('', value), MAX_TRACED_VALUE_CHARS)
 }
 
 function appended(text: string, value: CelValue): string {

@@ -18,10 +18,6 @@ export function wrap(text: string, width: number): string[] {
   return wrapAtSpaces(words.join(' '), width)
 }
 
-export function cut(text: string, width: number): string {
-  return text.length <= width ? text : `${text.slice(0, width - 1)}…`
-}
-
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a colour code starts with ESC.
 const COLOR_CODE = /\u001b\[\d+m/g
 

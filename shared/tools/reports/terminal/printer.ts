@@ -1,4 +1,5 @@
-import { printable, shorten } from '../../../text.ts'
+import { printable } from '../../../text.ts'
+import { truncateMiddle } from '../../../truncate.ts'
 import { numberText } from '../../apiserver/display/numbers.ts'
 import { wrap } from './layout.ts'
 
@@ -24,7 +25,7 @@ const MAX_PRINTED_CHARS = 4000
 
 /** Escapes a message, but keeps its line breaks. */
 export function escapeLines(text: string): string {
-  const lines = shorten(text, MAX_PRINTED_CHARS).split('\n')
+  const lines = truncateMiddle(text, MAX_PRINTED_CHARS).split('\n')
   return lines.map((line) => printable(line, MAX_PRINTED_CHARS)).join('\n')
 }
 
