@@ -6,8 +6,8 @@ import { CredentialCache } from '#functions/adapters/login/cache.ts'
 import { getVariables } from '#functions/adapters/ports.ts'
 import type { AzureCloudName, AzureLogin } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { MAX_SECRET_BYTES, SIGNING_CALL_MS } from '#shared/limits/signing.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 import { parseSecretJson } from './credential-helpers.ts'
 
 /**
@@ -65,7 +65,7 @@ function askCli(resource: string, variables: CloudPlatform['env'], signal: Abort
   const options = { env, signal, timeout: SIGNING_CALL_MS, maxBuffer: MAX_SECRET_BYTES }
   return new Promise<string>((resolve, reject) => {
     execFile('az', args, options, (error, output) => {
-      const token = error === null ? dig(parseSecretJson(output), 'accessToken') : undefined
+      const token = error === null ? fieldAt(parseSecretJson(output), 'accessToken') : undefined
       if (typeof token === 'string' && /^[\x21-\x7e]+$/.test(token)) return resolve(token)
       const why = error?.code === 'ENOENT' ? 'az is not on the PATH' : 'az returned no token'
       const advice =

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_SECRET_BYTES, SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort, RegistryCredential } from '#shared/ports.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 import { dockerConfigFile, readDockerCredentials } from './docker-config.ts'
 import type { Io } from './io.ts'
 
@@ -51,7 +51,7 @@ async function getHelperCredential(
 ): Promise<RegistryCredential | undefined> {
   const config = parseSecretJson((await readTextIfThere(dockerConfigFile(env))) ?? '')
   const server = host === DOCKER_HUB.host ? DOCKER_HUB.server : host
-  const name = dig(config, 'credHelpers', server) ?? dig(config, 'credsStore')
+  const name = fieldAt(config, 'credHelpers', server) ?? fieldAt(config, 'credsStore')
   if (typeof name !== 'string' || name === '') return undefined
   const program = `docker-credential-${name}`
   const failed = (why: string) =>
@@ -63,7 +63,7 @@ async function getHelperCredential(
   if (code !== 0) throw failed(code ? `failed (${code}); run it to see why` : 'timed out')
   const response = parseSecretJson(output)
   if (!isJsonObject(response)) throw failed('returned no credentials')
-  const [username, secret] = [dig(response, 'Username'), dig(response, 'Secret')]
+  const [username, secret] = [fieldAt(response, 'Username'), fieldAt(response, 'Secret')]
   if (typeof username !== 'string' || typeof secret !== 'string' || secret === '') return undefined
   return username === '<token>'
     ? { kind: 'identity', token: secret }

@@ -7,6 +7,7 @@ import type {
   SinkConfig,
 } from '#functions/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
+import { valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
 import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
@@ -40,11 +41,6 @@ export function parseConfig(input: unknown): Config {
   const errors = listErrors(result.error.issues)
   const lines = errors.map(({ path, message }) => `${path}: ${message}`)
   throw new AdmissionError('CONFIG_INVALID', `invalid config:\n${lines.join('\n')}`, { errors })
-}
-
-/** The value at a path of a document that may have any shape. */
-function valueAt(document: unknown, ...path: string[]): unknown {
-  return path.reduce((value, key) => (isRecord(value) ? value[key] : undefined), document)
 }
 
 /** Checks that the config's own KMS key references resolve with its `kms` settings. */

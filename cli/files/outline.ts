@@ -1,5 +1,5 @@
+import { fieldAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
-import { fieldAt } from '#shared/tools/apiserver/fields.ts'
 
 /** The top-level keys of a document, each with its value if that is a single word. */
 export type Outline = ReadonlyMap<string, string>

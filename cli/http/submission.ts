@@ -5,9 +5,9 @@ import type {
   Operation,
   UserInfo,
 } from '#shared/admission/types.ts'
+import { objectAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
 import type { Catalog } from '#shared/tools/apiserver/catalog.ts'
-import { objectAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import type { ChainRequest } from '#shared/tools/apiserver/types.ts'
 
 /** What a client asks the API server to do. */

@@ -1,10 +1,10 @@
+import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { stringifyJson } from '#shared/json.ts'
 import {
   createScriptedClient,
   type ScriptedAnswer,
   scriptedReply,
 } from '#shared/tools/apiserver/answers/scripted.ts'
-import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { readAnswers } from '#shared/tools/apiserver/input/answers.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'

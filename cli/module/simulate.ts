@@ -1,4 +1,4 @@
-import { objectAt } from '#shared/tools/apiserver/fields.ts'
+import { objectAt } from '#shared/json/fields.ts'
 import { findContradiction, toSettings } from '#shared/tools/apiserver/input/flags.ts'
 import { abortable } from './abort.ts'
 import { createWebhookClients } from './answers.ts'

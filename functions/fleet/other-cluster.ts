@@ -1,7 +1,7 @@
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { getObjects } from '#shared/json/fields.ts'
+import { objectsAt } from '#shared/json/fields.ts'
 import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
 
 const WEBHOOKS = {
@@ -36,7 +36,7 @@ export async function refuseOtherCluster(
 async function listCalledClusters(client: KubeClient): Promise<string[]> {
   try {
     const names = await client.list(WEBHOOKS, (configuration) =>
-      getObjects(configuration, 'webhooks').flatMap((each) => parseWebhookUrl(each)?.cluster ?? []),
+      objectsAt(configuration, 'webhooks').flatMap((each) => parseWebhookUrl(each)?.cluster ?? []),
     )
     return names.flat()
   } catch (thrown) {

@@ -1,4 +1,5 @@
 import { AdmissionError } from '../errors.ts'
+import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_REVIEWED_IMAGES } from '../limits/review.ts'
 import { quote } from '../truncate.ts'
@@ -62,7 +63,7 @@ function readImages(reader: Reader, list: JsonValue | undefined): string[] {
   }
   return list.flatMap((container, index) => {
     const path = `spec.containers[${index}]`
-    const image = isJsonObject(container) ? getOwn(container, 'image') : undefined
+    const image = fieldAt(container, 'image')
     if (typeof image === 'string' && image !== '') return [image]
     if (!isJsonObject(container)) reader.object(path, container)
     else reader.addError(`${path}.image`, `must be an image reference, is ${describe(image)}`)

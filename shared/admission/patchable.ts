@@ -1,4 +1,4 @@
-import { getOwn, isJsonObject } from '../json.ts'
+import { fieldAt } from '../json/fields.ts'
 import { isControllerOwned } from './owner.ts'
 import type { AdmissionRequest } from './types.ts'
 
@@ -26,9 +26,5 @@ export function isPatchable(request: AdmissionRequest): boolean {
 export function isMirrorPod({ object, kind, userInfo }: AdmissionRequest): boolean {
   const isPod = kind.group === '' && kind.kind === 'Pod'
   if (object === null || !isPod || !userInfo.groups?.includes('system:nodes')) return false
-  const metadata = getOwn(object, 'metadata')
-  const annotations = isJsonObject(metadata) ? getOwn(metadata, 'annotations') : undefined
-  return (
-    isJsonObject(annotations) && getOwn(annotations, 'kubernetes.io/config.mirror') !== undefined
-  )
+  return fieldAt(object, 'metadata', 'annotations', 'kubernetes.io/config.mirror') !== undefined
 }

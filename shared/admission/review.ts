@@ -1,4 +1,5 @@
-import { copyJson, getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
+import { fieldAt } from '../json/fields.ts'
+import { copyJson, getOwn, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_IDENTIFIER_CHARS } from '../limits/review.ts'
 import { quote } from '../truncate.ts'
 import { describe, isAbsent, Reader } from './reader.ts'
@@ -35,8 +36,7 @@ export function parseReview(value: JsonValue): AdmissionRequest {
 
 /** Reads the uid of a possibly invalid AdmissionReview, so that the response can echo it. */
 export function readUid(value: JsonValue): string | undefined {
-  const request = isJsonObject(value) ? getOwn(value, 'request') : undefined
-  const uid = isJsonObject(request) ? getOwn(request, 'uid') : undefined
+  const uid = fieldAt(value, 'request', 'uid')
   return typeof uid === 'string' && uid !== '' && uid.length <= MAX_IDENTIFIER_CHARS
     ? uid
     : undefined
@@ -213,7 +213,7 @@ function readObject(
   value: JsonValue | undefined,
 ): JsonObject | null | undefined {
   const object = reader.nullableObject(path, value)
-  const metadata = object ? getOwn(object, 'metadata') : undefined
+  const metadata = fieldAt(object, 'metadata')
   if (isAbsent(metadata)) return object
   const fields = reader.object(`${path}.metadata`, metadata)
   if (fields === undefined) return undefined

@@ -3,7 +3,7 @@ import { AdmissionError } from '../errors.ts'
 import { sameCode } from '../http/errors.ts'
 import { createGuardedFetch } from '../http/fetch.ts'
 import { withoutRedirects } from '../http/redirects.ts'
-import { getOwn, isJsonObject } from '../json.ts'
+import { fieldAt } from '../json/fields.ts'
 import {
   MAX_CACHED_NAMESPACE_BYTES,
   MAX_CACHED_NAMESPACES,
@@ -133,11 +133,10 @@ class Session implements ClusterSession {
       if (absent === name) return { found: null, bytes }
       throw unknownResource(path)
     }
-    const metadata = getOwn(body, 'metadata')
     const isRequested =
-      isJsonObject(metadata) &&
-      getOwn(metadata, 'name') === name &&
-      (collection.namespace === '' || getOwn(metadata, 'namespace') === collection.namespace)
+      fieldAt(body, 'metadata', 'name') === name &&
+      (collection.namespace === '' ||
+        fieldAt(body, 'metadata', 'namespace') === collection.namespace)
     if (!isRequested) throw unusable(path, 'it is not the requested object')
     return { found: body, bytes }
   }

@@ -1,5 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import { readResponseBody } from '../http/body.ts'
+import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchInit, FetchResponse } from '../ports.ts'
@@ -171,12 +172,12 @@ export class KubeClient {
     do {
       const query = { limit: `${PAGE_SIZE}`, labelSelector, fieldSelector, continue: next }
       const { body } = await this.send({ path, query, headers })
-      const [items, metadata] = [getOwn(body, 'items'), getOwn(body, 'metadata')]
+      const items = getOwn(body, 'items')
       // Go writes an empty list of metadata as null.
       if (items !== null && !Array.isArray(items))
         throw new AdmissionError('CLUSTER_RESPONSE_INVALID', `GET ${path}: the response is no list`)
       for (const item of items ?? []) if (isJsonObject(item)) kept.push(keep(item))
-      const token = isJsonObject(metadata) ? getOwn(metadata, 'continue') : undefined
+      const token = fieldAt(body, 'metadata', 'continue')
       next = typeof token === 'string' && token !== '' ? token : undefined
     } while (next !== undefined)
     return kept

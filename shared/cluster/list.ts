@@ -1,5 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
+import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import { MAX_CLUSTER_ANSWER_BYTES } from '../limits/cluster.ts'
 import { isTooLarge, unknownResource, unusable } from './errors.ts'
@@ -90,8 +91,8 @@ async function readPage(
 ): Promise<Page> {
   const { body: list, bytes } = await reader.read(path, { query, context, select: withListItems })
   if (list === undefined) throw unknownResource(path)
-  const [items, metadata] = [getOwn(list, 'items'), getOwn(list, 'metadata')]
-  const next = (isJsonObject(metadata) ? getOwn(metadata, 'continue') : undefined) ?? ''
+  const items = getOwn(list, 'items')
+  const next = fieldAt(list, 'metadata', 'continue') ?? ''
   if (!Array.isArray(items) || typeof next !== 'string') throw unusable(path, 'it is not a list')
   return { list, items, next, bytes }
 }

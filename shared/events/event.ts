@@ -1,7 +1,8 @@
 import type { AdmissionRequest, Operation } from '../admission/types.ts'
 import type { AppliedPolicy, AppliedReason, EngineDecision, ReviewPhase } from '../engine/types.ts'
 import { pinnedDigest } from '../image/pin.ts'
-import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
+import { fieldAt } from '../json/fields.ts'
+import type { JsonObject } from '../json.ts'
 import {
   MAX_EVENT_PROPERTIES,
   MAX_EVENT_REASONS,
@@ -283,9 +284,8 @@ function getResource(request: AdmissionRequest): EventResource {
 
 /** Returns a reader of `metadata` strings that ignores implausibly long ones. */
 function getMetadata(object: JsonObject | null): (key: string) => string | undefined {
-  const metadata = object === null ? undefined : getOwn(object, 'metadata')
   return (key) => {
-    const value = isJsonObject(metadata) ? getOwn(metadata, key) : undefined
+    const value = fieldAt(object, 'metadata', key)
     return typeof value === 'string' && value.length <= MAX_RECORDED_CHARS ? value : undefined
   }
 }

@@ -2,7 +2,7 @@ import { type KubeClient, KubeStatusError } from '../cluster/kube-client.ts'
 import { groupPath } from '../cluster/path.ts'
 import type { Collection } from '../cluster/types.ts'
 import { AdmissionError } from '../errors.ts'
-import { getObject, getObjects } from '../json/fields.ts'
+import { objectAt, objectsAt } from '../json/fields.ts'
 import { canonicalJson, getOwn, type JsonObject } from '../json.ts'
 import {
   type PolicyReport,
@@ -33,7 +33,7 @@ const PREFERRED: readonly ReportApi[] = ['openreports', 'policyreport']
 /** The report APIs that a cluster serves, the preferred one first. Discovery needs no RBAC rule. */
 export async function listReportApis(client: KubeClient): Promise<ReportApi[]> {
   const { body } = await client.send({ path: '/apis' })
-  const versions = getObjects(body, 'groups').flatMap((group) => getObjects(group, 'versions'))
+  const versions = objectsAt(body, 'groups').flatMap((group) => objectsAt(group, 'versions'))
   const served: ReportApi[] = []
   for (const api of PREFERRED) {
     const { apiVersion } = REPORT_APIS[api]
@@ -46,7 +46,7 @@ export async function listReportApis(client: KubeClient): Promise<ReportApi[]> {
 /** True if the CRD is installed. Its API version has to be served. */
 export async function isServed(client: KubeClient, { apiVersion, resource }: Collection) {
   const { body } = await client.send({ path: groupPath(apiVersion) })
-  return getObjects(body, 'resources').some((each) => getText(each, 'name') === resource)
+  return objectsAt(body, 'resources').some((each) => getText(each, 'name') === resource)
 }
 
 /** Throws `CLUSTER_REFUSED` if the CRD is not installed. */
@@ -123,19 +123,19 @@ export function isNamespaceGone(thrown: unknown): boolean {
 const STATUSES = ['pass', 'fail', 'warn', 'skip'] as const
 
 export function readStoredReport(object: JsonObject): StoredReport {
-  const metadata = getObject(object, 'metadata')
+  const metadata = objectAt(object, 'metadata')
   return {
     name: getText(metadata, 'name') ?? '',
     namespace: getText(metadata, 'namespace') ?? '',
     resourceVersion: getText(metadata, 'resourceVersion') ?? '',
-    writer: getText(getObject(metadata, 'labels'), REPORT_LABEL),
-    ownerUids: getObjects(metadata, 'ownerReferences').map((each) => getText(each, 'uid')),
-    results: getObjects(object, 'results').map(readResult),
+    writer: getText(objectAt(metadata, 'labels'), REPORT_LABEL),
+    ownerUids: objectsAt(metadata, 'ownerReferences').map((each) => getText(each, 'uid')),
+    results: objectsAt(object, 'results').map(readResult),
   }
 }
 
 function readResult(result: JsonObject): PolicyReportResult {
-  const [timestamp, properties] = [getObject(result, 'timestamp'), getObject(result, 'properties')]
+  const [timestamp, properties] = [objectAt(result, 'timestamp'), objectAt(result, 'properties')]
   const read = (key: string) => Number(getOwn(timestamp, key)) || 0
   return {
     policy: getText(result, 'policy') ?? '',

@@ -1,4 +1,5 @@
 import { unescapePointer } from '../admission/pointer.ts'
+import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
 import type { ExtractedImage } from './types.ts'
 
@@ -46,6 +47,6 @@ export function findOldText(
 
 /** In some custom resources the name is the image itself, so a digest in it does not count. */
 function getName(item: JsonValue | undefined): string | undefined {
-  const name = isJsonObject(item) ? getOwn(item, 'name') : undefined
+  const name = fieldAt(item, 'name')
   return typeof name === 'string' ? name.split('@sha256:')[0] : undefined
 }

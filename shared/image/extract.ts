@@ -1,5 +1,6 @@
 import type { AdmissionRequest, GroupVersionKind } from '../admission/types.ts'
 import { AdmissionError, type Diagnostic } from '../errors.ts'
+import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_ERRORS, MAX_IMAGES, MAX_LISTED_ERRORS } from '../limits/review.ts'
 import type { ExtractedImage } from './types.ts'
@@ -112,9 +113,8 @@ export function getPodTemplate(
 ): JsonObject | undefined {
   const path = hasPodTemplate(request) ? podSpecPath(request) : undefined
   if (path === undefined || path === POD) return undefined
-  let at: JsonValue | undefined = object
-  for (const key of path.slice(0, -1)) at = isJsonObject(at) ? getOwn(at, key) : undefined
-  return isJsonObject(at) ? at : undefined
+  const template = fieldAt(object, ...path.slice(0, -1))
+  return isJsonObject(template) ? template : undefined
 }
 
 /** The kind takes precedence over the resource: a subresource may have a kind of its own. */

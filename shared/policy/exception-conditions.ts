@@ -1,6 +1,7 @@
 import type { Activation } from '../cel/run/frame.ts'
 import type { Budget } from '../cel/types.ts'
 import { getPodTemplate } from '../image/extract.ts'
+import { objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { CEL_MATCH_CONDITIONS_COST } from '../limits/cel.ts'
 import { matchesPodCreation } from './match.ts'
@@ -79,8 +80,8 @@ function withTemplate(
     if (!isJsonObject(workload)) return null
     const template = getPodTemplate(request, workload)
     return overlay(workload, {
-      spec: overlay(getObject(template, 'spec'), getObject(workload, 'spec')),
-      metadata: getMetadata(getObject(workload, 'metadata'), getObject(template, 'metadata')),
+      spec: overlay(objectAt(template, 'spec'), objectAt(workload, 'spec')),
+      metadata: getMetadata(objectAt(workload, 'metadata'), objectAt(template, 'metadata')),
     })
   }
   const objects = {
@@ -97,8 +98,8 @@ function withTemplate(
 /** The name stays the workload's, which is how Kyverno's exceptions select one. */
 function toPodMetadata(own: JsonObject, ofTemplate: JsonObject): JsonObject {
   return overlay(own, {
-    labels: getObject(ofTemplate, 'labels'),
-    annotations: getObject(ofTemplate, 'annotations'),
+    labels: objectAt(ofTemplate, 'labels'),
+    annotations: objectAt(ofTemplate, 'annotations'),
     get generateName() {
       return `${getOwn(own, 'name') ?? ''}-`
     },
@@ -118,9 +119,4 @@ function overlay<T extends object>(base: T, ...layers: readonly T[]): T {
     }
   }
   return merged
-}
-
-function getObject(parent: JsonObject | undefined, key: string): JsonObject {
-  const value = parent && getOwn(parent, key)
-  return isJsonObject(value) ? value : {}
 }

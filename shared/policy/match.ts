@@ -1,6 +1,6 @@
 import { type RuleTarget, ruleMismatch } from '../admission/rule.ts'
 import type { AdmissionRequest } from '../admission/types.ts'
-import { getOwn, isJsonObject } from '../json.ts'
+import { stringAt } from '../json/fields.ts'
 import { isNamespace, matchesNamespace, matchesObject } from './selector.ts'
 import type { MatchConstraints, ResourceRule } from './types.ts'
 
@@ -59,12 +59,6 @@ function matchesName(names: readonly string[] | undefined, request: AdmissionReq
   if (names === undefined || names.length === 0) return true
   const name = request.name ?? ''
   if (name !== '') return names.includes(name)
-  const generateName = generateNameOf(request)
+  const generateName = stringAt(request.object, 'metadata', 'generateName')
   return generateName !== '' && names.some((listed) => generateName.startsWith(listed))
-}
-
-function generateNameOf(request: AdmissionRequest): string {
-  const metadata = request.object === null ? undefined : getOwn(request.object, 'metadata')
-  const generateName = isJsonObject(metadata) ? getOwn(metadata, 'generateName') : undefined
-  return typeof generateName === 'string' ? generateName : ''
 }

@@ -1,4 +1,5 @@
 import type { AdmissionRequest } from '../admission/types.ts'
+import { fieldAt, objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 
 /**
@@ -26,11 +27,11 @@ function joinPath(path: string, key: string): string {
 }
 
 function isPodTemplate(value: JsonObject): boolean {
-  const [metadata = {}, spec] = [getOwn(value, 'metadata'), getOwn(value, 'spec')]
-  const containers = isJsonObject(spec) ? getOwn(spec, 'containers') : undefined
+  const metadata = fieldAt(value, 'metadata') ?? {}
+  const containers = fieldAt(value, 'spec', 'containers')
   return (
     // Kyverno passes over a template with `metadata: null`, which is still a template.
-    (metadata === null || isJsonObject(metadata)) &&
+    isJsonObject(metadata) &&
     Array.isArray(containers) &&
     containers.length > 0 &&
     containers.every(isContainer)
@@ -56,7 +57,7 @@ export function toPodRequest(
   oldTemplate: JsonObject | undefined,
 ): AdmissionRequest {
   const getName = (from: JsonObject | undefined) => {
-    const name = getOwn(getMetadata(from), 'name')
+    const name = fieldAt(from, 'metadata', 'name')
     return typeof name === 'string' && name !== '' ? name : (request.name ?? '')
   }
   const toPod = (from: JsonObject | undefined): JsonObject | null =>
@@ -66,7 +67,7 @@ export function toPodRequest(
           apiVersion: 'v1',
           kind: 'Pod',
           metadata: {
-            ...getMetadata(from),
+            ...objectAt(from, 'metadata'),
             name: getName(from),
             namespace: request.namespace ?? '',
           },
@@ -82,9 +83,4 @@ export function toPodRequest(
     object: toPod(template),
     oldObject: toPod(oldTemplate),
   }
-}
-
-function getMetadata(template: JsonObject | undefined): JsonObject {
-  const metadata = template && getOwn(template, 'metadata')
-  return isJsonObject(metadata) ? metadata : {}
 }

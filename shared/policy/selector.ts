@@ -1,5 +1,6 @@
 import type { AdmissionRequest } from '../admission/types.ts'
 import { unreachable } from '../errors.ts'
+import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
 import type { LabelSelector } from './types.ts'
 
@@ -129,7 +130,7 @@ export function labelsIn(object: JsonObject): Labels {
 
 /** The labels of an object, or undefined without metadata. Labels that are not all strings count as none. */
 function labelsOf(object: JsonObject | null): Labels | undefined {
-  const metadata = object === null ? undefined : getOwn(object, 'metadata')
+  const metadata = fieldAt(object, 'metadata')
   if (!isJsonObject(metadata)) return undefined
   const labels = getOwn(metadata, 'labels')
   return isJsonObject(labels) && isLabels(labels) ? labels : {}

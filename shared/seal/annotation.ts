@@ -1,6 +1,7 @@
 import { escapePointer } from '../admission/pointer.ts'
 import type { JsonPatchOperation } from '../admission/types.ts'
 import { utf8 } from '../bytes.ts'
+import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_ANNOTATIONS_BYTES } from '../limits/seal.ts'
 
@@ -17,8 +18,7 @@ export interface OutcomeAnnotations {
 
 /** The text of an annotation of an object, or undefined. */
 export function getAnnotation(object: JsonObject | null, key: string): string | undefined {
-  const annotations = object === null ? undefined : annotationsOf(object)
-  const value = annotations && getOwn(annotations, key)
+  const value = fieldAt(object, 'metadata', 'annotations', key)
   return typeof value === 'string' ? value : undefined
 }
 
@@ -52,8 +52,7 @@ export function annotationPatch(
 }
 
 function annotationsOf(object: JsonObject): JsonObject | undefined {
-  const metadata = getOwn(object, 'metadata')
-  const annotations = isJsonObject(metadata) ? getOwn(metadata, 'annotations') : undefined
+  const annotations = fieldAt(object, 'metadata', 'annotations')
   return isJsonObject(annotations) ? annotations : undefined
 }
 

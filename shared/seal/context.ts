@@ -1,5 +1,5 @@
 import type { AdmissionRequest } from '../admission/types.ts'
-import { getOwn, isJsonObject } from '../json.ts'
+import { stringAt } from '../json/fields.ts'
 import type { SealContext } from './types.ts'
 
 /**
@@ -25,10 +25,7 @@ export function sealContext(request: AdmissionRequest, cluster: string): SealCon
 
 /** A generated name appears only between the phases, so the seal is bound to `generateName`. */
 function sealedName({ operation, object, name }: AdmissionRequest): SealContext['name'] {
-  const metadata = object === null ? undefined : getOwn(object, 'metadata')
-  const generateName = isJsonObject(metadata) ? getOwn(metadata, 'generateName') : undefined
-  if (operation === 'CREATE' && typeof generateName === 'string' && generateName !== '') {
-    return ['g', generateName]
-  }
+  const generateName = stringAt(object, 'metadata', 'generateName')
+  if (operation === 'CREATE' && generateName !== '') return ['g', generateName]
   return ['n', name ?? '']
 }

@@ -1,8 +1,9 @@
 import { type Bytes, concat, fromBase64, utf8 } from '../bytes.ts'
+import { fieldAt } from '../json/fields.ts'
 import type { JsonValue } from '../json.ts'
 import { MAX_ATTESTATION_BYTES } from '../limits/registry.ts'
 import { plainString, readJsonWithout, valueAt } from './json-span.ts'
-import { dig, malformed, quote, readSignature } from './untrusted.ts'
+import { malformed, quote, readSignature } from './untrusted.ts'
 
 /** Payload type of an in-toto statement. */
 export const IN_TOTO = 'application/vnd.in-toto+json'
@@ -36,7 +37,7 @@ export function readEnveloping(bytes: Bytes, kind: 'envelope' | 'bundle'): Envel
   const value = valueAt(bytes, kind === 'bundle' ? ['dsseEnvelope', 'payload'] : ['payload'])
   const encoded = plainString(value)
   const json = readJsonWithout(bytes, encoded && value)
-  if (dig(json, 'payload') !== undefined && dig(json, 'dsseEnvelope') !== undefined) {
+  if (fieldAt(json, 'payload') !== undefined && fieldAt(json, 'dsseEnvelope') !== undefined) {
     throw malformed('it has both a payload and a dsseEnvelope, expected one')
   }
   return { json, ...(encoded && { encoded }) }
@@ -54,16 +55,16 @@ export function openEnvelope(
   expected = IN_TOTO,
   encoded = encodedIn(envelope),
 ): Envelope {
-  const payloadType = dig(envelope, 'payloadType')
+  const payloadType = fieldAt(envelope, 'payloadType')
   if (payloadType !== expected) {
     throw malformed(`DSSE payload type is ${quote(payloadType)}, expected ${expected}`)
   }
-  const signatures = dig(envelope, 'signatures')
+  const signatures = fieldAt(envelope, 'signatures')
   const count = Array.isArray(signatures) ? signatures.length : 0
   if (!Array.isArray(signatures) || count !== 1) {
     throw malformed(`DSSE envelope has ${count} signatures, expected one`)
   }
-  const signature = readSignature(dig(signatures[0], 'sig'), 'DSSE signature')
+  const signature = readSignature(fieldAt(signatures[0], 'sig'), 'DSSE signature')
   if (encoded === undefined) throw malformed('DSSE payload is missing')
   if (encoded.length > 4 * Math.ceil(maxBytes / 3)) {
     throw malformed(`DSSE payload is larger than ${maxBytes} bytes`)
@@ -81,7 +82,7 @@ function headOf(payloadType: string, length: number): Bytes {
 }
 
 function encodedIn(envelope: JsonValue): Bytes | undefined {
-  const payload = dig(envelope, 'payload')
+  const payload = fieldAt(envelope, 'payload')
   return typeof payload === 'string' ? utf8(payload) : undefined
 }
 

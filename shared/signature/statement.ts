@@ -1,8 +1,9 @@
 import type { Bytes } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
+import { fieldAt } from '../json/fields.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
 import { readJsonWithout, valueAt } from './json-span.ts'
-import { dig, digestHex, malformed, quote } from './untrusted.ts'
+import { digestHex, malformed, quote } from './untrusted.ts'
 
 /** Predicate type of the statement that signs an image; every other type is an attestation, not a signature. */
 export const SIGN_PREDICATE = 'https://sigstore.dev/cosign/sign/v1'
@@ -32,23 +33,23 @@ export function readStatement(
   required: readonly string[],
 ): Statement {
   const statement = readWithoutPredicate(payload)
-  const type = dig(statement, '_type')
+  const type = fieldAt(statement, '_type')
   if (typeof type !== 'string' || !STATEMENT_TYPES.has(type)) {
     throw malformed(`statement type is ${quote(type)}, expected an in-toto Statement v0.1 or v1`)
   }
-  const predicateType = dig(statement, 'predicateType')
+  const predicateType = fieldAt(statement, 'predicateType')
   if (typeof predicateType !== 'string' || !required.includes(predicateType)) {
     throw unwantedPredicate(predicateType, required)
   }
-  const subjects = dig(statement, 'subject')
+  const subjects = fieldAt(statement, 'subject')
   const hex = digestHex(digest)
   const named = Array.isArray(subjects) ? subjects : []
-  const subject = named.find((each) => dig(each, 'digest', 'sha256') === hex)
+  const subject = named.find((each) => fieldAt(each, 'digest', 'sha256') === hex)
   if (subject === undefined) {
-    const first = dig(named[0], 'digest', 'sha256')
+    const first = fieldAt(named[0], 'digest', 'sha256')
     throw malformed(`statement is for sha256 ${quote(first)}, expected ${hex}`)
   }
-  return { predicateType, annotations: stringMembers(dig(subject, 'annotations')) }
+  return { predicateType, annotations: stringMembers(fieldAt(subject, 'annotations')) }
 }
 
 /**

@@ -1,6 +1,7 @@
 import { type Bytes, digestBytes, equal, fromBase64, toHex } from '../bytes.ts'
 import { AdmissionError, type ErrorCode } from '../errors.ts'
-import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import { fieldAt } from '../json/fields.ts'
+import { decodeJson, type JsonValue } from '../json.ts'
 import { MAX_SIGNATURE_BYTES } from '../limits/signature.ts'
 import { getMaxValues } from '../registry/json-object.ts'
 import type { Descriptor } from '../registry/types.ts'
@@ -32,16 +33,6 @@ export function readJson(bytes: Uint8Array): JsonValue {
   return decodeJson(bytes, { maxValues: getMaxValues(bytes) })
 }
 
-/** The value under nested own keys, or undefined where the path ends early. */
-export function dig(
-  value: JsonValue | undefined,
-  ...keys: readonly string[]
-): JsonValue | undefined {
-  let at = value
-  for (const key of keys) at = isJsonObject(at) ? getOwn(at, key) : undefined
-  return at
-}
-
 /** A value from a registry for a message: JSON, cut to a readable length. */
 export function quote(value: JsonValue | undefined): string {
   if (typeof value === 'string') return quoteText(value)
@@ -52,9 +43,9 @@ export function quote(value: JsonValue | undefined): string {
 
 /** A descriptor of a manifest. Throws `SIGNATURE_MALFORMED` unless its fields have the right form. */
 export function readDescriptor(value: JsonValue | undefined): Descriptor {
-  const mediaType = dig(value, 'mediaType')
-  const digest = dig(value, 'digest')
-  const size = dig(value, 'size')
+  const mediaType = fieldAt(value, 'mediaType')
+  const digest = fieldAt(value, 'digest')
+  const size = fieldAt(value, 'size')
   if (typeof mediaType !== 'string') throw malformed(`layer media type is ${quote(mediaType)}`)
   if (typeof digest !== 'string' || digestBytes(digest) === undefined) {
     throw malformed(`layer digest is ${quote(digest)}, expected sha256:<64 hex>`)

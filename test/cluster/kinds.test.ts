@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
 import { formatApiVersion } from '#shared/tools/apiserver/api-version.ts'
 import {
@@ -7,7 +8,6 @@ import {
   type TypeSchema,
 } from '#shared/tools/apiserver/catalog.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
-import { objectAt, withMetadata } from '#shared/tools/apiserver/fields.ts'
 import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
 import { loadCatalog, TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { gadgets, withSpec } from '#test/shared/tools/apiserver/kinds/definition.ts'

@@ -1,5 +1,5 @@
+import { withMetadata } from '#shared/json/fields.ts'
 import { isJsonEqual, parseJson, stringifyJson } from '#shared/json.ts'
-import { withMetadata } from '#shared/tools/apiserver/fields.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'
 import { filledIn, type Recorded } from './chain-play.ts'
 

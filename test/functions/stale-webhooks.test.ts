@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { WorkerMetrics } from '#cli/commands/serve/metrics.ts'
 import { formatSamples } from '#cli/common/metrics/samples.ts'
-import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'

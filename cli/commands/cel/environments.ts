@@ -28,7 +28,8 @@ import type {
 import { CelError, type CelResult } from '#shared/cel/values.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { extractImages } from '#shared/image/extract.ts'
-import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { stringAt } from '#shared/json/fields.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { CEL_MAX_UNPACKED_BYTES } from '#shared/limits/cel.ts'
 import { PURE_FUNCTIONS } from '#shared/policy/compile/environment.ts'
 import { IMAGE_LIBRARY } from '#shared/policy/image-library.ts'
@@ -156,10 +157,10 @@ function toObject(value: JsonValue | undefined): JsonObject | null {
 /** A minimal AdmissionRequest for image extraction, with the kind taken from the object. */
 function requestAbout(object: JsonObject | null, oldObject: JsonObject | null): AdmissionRequest {
   const either = object ?? oldObject ?? {}
-  const [version = '', group = ''] = toText(either, 'apiVersion').split('/').reverse()
+  const [version = '', group = ''] = stringAt(either, 'apiVersion').split('/').reverse()
   return {
     uid: '',
-    kind: { group, version, kind: toText(either, 'kind') },
+    kind: { group, version, kind: stringAt(either, 'kind') },
     resource: { group, version, resource: '' },
     operation: object === null ? 'DELETE' : 'CREATE',
     userInfo: {},
@@ -167,9 +168,4 @@ function requestAbout(object: JsonObject | null, oldObject: JsonObject | null): 
     oldObject,
     options: null,
   }
-}
-
-function toText(object: JsonObject, key: string): string {
-  const value = getOwn(object, key)
-  return typeof value === 'string' ? value : ''
 }

@@ -1,5 +1,5 @@
+import { objectAt, objectsAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { objectAt, objectsAt } from '#shared/tools/apiserver/fields.ts'
 
 /** Creates a Pod in the namespace `shop`. A name that ends in `-` is used as `generateName`. */
 export function createPod(name: string, image: string, initImage?: string): JsonObject {

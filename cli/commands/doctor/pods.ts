@@ -1,7 +1,7 @@
+import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { readOutcomes } from '#shared/seal/record.ts'
-import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 
 export function createTestPod(
   image?: string,

@@ -3,10 +3,11 @@ import { readInput, refuseStdinTwice } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { TextFile } from '#cli/files/read.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { listObjects, readDocuments, type SourceObject } from '#shared/policy/document/read.ts'
 import { Diagnostics } from '#shared/policy/document/shape.ts'
-import { type MigrationNote, Origin, stringAt, toText, valueAt } from './notes.ts'
+import { type MigrationNote, Origin, toText } from './notes.ts'
 
 /** Reads files, folders and standard input. Parse errors are reported: they may hide a policy. */
 export async function readSources(io: Io, paths: readonly string[]) {
@@ -54,10 +55,9 @@ function getItems(object: SourceObject): SourceObject[] {
 export function findSecret(origins: readonly Origin[], name: string, namespace?: string) {
   const [secret, ...more] = origins
     .map(({ object }) => object.value)
-    .filter((value) => value.kind === 'Secret' && stringAt(value, 'metadata', 'name') === name)
+    .filter((value) => value.kind === 'Secret' && textAt(value, 'metadata', 'name') === name)
     .filter(
-      (value) =>
-        !namespace || (stringAt(value, 'metadata', 'namespace') ?? namespace) === namespace,
+      (value) => !namespace || (textAt(value, 'metadata', 'namespace') ?? namespace) === namespace,
     )
   if (secret === undefined || more.length > 0) return undefined
   const entriesOf = (field: string, encoding: BufferEncoding) =>

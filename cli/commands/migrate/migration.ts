@@ -1,4 +1,5 @@
 import { loadTrust } from '#cli/config/trust/store.ts'
+import { textAt } from '#shared/json/fields.ts'
 import { connaisseurPath, migratableKind } from '#shared/policy/document/foreign.ts'
 import { isPolicyKind } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
@@ -6,7 +7,7 @@ import { compareTexts } from '#shared/policy/types.ts'
 import { planConnaisseur } from './connaisseur/values.ts'
 import { findSecret } from './inputs.ts'
 import { planKyverno } from './kyverno/policy.ts'
-import { type MigrationNote, type Origin, stringAt } from './notes.ts'
+import type { MigrationNote, Origin } from './notes.ts'
 import {
   failClosed,
   type MigrationOptions,
@@ -103,8 +104,8 @@ function objectPlans(origin: Origin, settings: MigrationSettings): PolicyPlan[] 
   if (system !== undefined) return system === 'kyverno' ? planKyverno(origin, settings) : []
   const path = connaisseurPath(value)
   if (path !== undefined) return planConnaisseur(origin, path, settings)
-  const kind = stringAt(value, 'kind') ?? ''
-  const apiVersion = stringAt(value, 'apiVersion') ?? ''
+  const kind = textAt(value, 'kind') ?? ''
+  const apiVersion = textAt(value, 'apiVersion') ?? ''
   const at = origin.at('kind')
   if (kind === 'PolicyException' && apiVersion.startsWith('kyverno.io/')) {
     at.report(

@@ -64,22 +64,6 @@ export class Origin {
   }
 }
 
-/** The value at a path of parsed YAML, if there is one. */
-export function valueAt(value: unknown, ...path: readonly string[]): unknown {
-  let found = value
-  for (const step of path) {
-    if (typeof found !== 'object' || found === null || !Object.hasOwn(found, step)) return undefined
-    found = Reflect.get(found, step)
-  }
-  return found ?? undefined
-}
-
-/** Like `valueAt`, for a string that is not empty. */
-export function stringAt(value: unknown, ...path: readonly string[]): string | undefined {
-  const found = valueAt(value, ...path)
-  return typeof found === 'string' && found !== '' ? found : undefined
-}
-
 /** Formats a scalar. Lists and maps give '': `String` throws on maps without a prototype. */
 export function toText(value: unknown): string {
   return typeof value === 'object' ? '' : String(value)

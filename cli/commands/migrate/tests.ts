@@ -1,6 +1,6 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
-import { stringAt } from './notes.ts'
+import { textAt } from '#shared/json/fields.ts'
 import type { MigratedAttestor, PolicyPlan } from './plan.ts'
 import { layoutFiles } from './sample-images.ts'
 import { ALWAYS, allOf, type RequestTerm, type SampleRequest, selectorTerm } from './terms.ts'
@@ -29,7 +29,7 @@ export class TestWriter {
     const cases = createCases(plan)
     if (cases.length === 0) return 0
     const sources = attestors.flatMap(
-      ({ fields }) => stringAt(fields, 'cosign', 'source', 'repository') ?? [],
+      ({ fields }) => textAt(fields, 'cosign', 'source', 'repository') ?? [],
     )
     for (const image of [...cases.map((each) => each.image), ...sources]) this.#hold(image)
     const labels = new Map(cases.map(({ request }) => [request.namespace, request.namespaceLabels]))

@@ -1,9 +1,9 @@
 import { createPrivateKey, type KeyObject, scryptSync } from 'node:crypto'
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js'
 import { AdmissionError } from '#shared/errors.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_SCRYPT_BYTES } from '#shared/limits/signing.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 
 /** The most scrypt passes (parameter `p`) that a key file may ask for. cosign uses one. */
 const MAX_SCRYPT_PASSES = 16
@@ -65,11 +65,11 @@ function withOwnLines(text: string): string {
 function readBox(base64: string, name: string) {
   const damaged = `${name} is not a cosign key file, or is damaged`
   const box = orInvalid(damaged, () => parseJson(Buffer.from(base64, 'base64').toString()))
-  const [N, r, p] = ['N', 'r', 'p'].map((each) => dig(box, 'kdf', 'params', each))
-  const salt = getBytes(dig(box, 'kdf', 'salt'))
-  const nonce = getBytes(dig(box, 'cipher', 'nonce'))
+  const [N, r, p] = ['N', 'r', 'p'].map((each) => fieldAt(box, 'kdf', 'params', each))
+  const salt = getBytes(fieldAt(box, 'kdf', 'salt'))
+  const nonce = getBytes(fieldAt(box, 'cipher', 'nonce'))
   const isKnown =
-    dig(box, 'kdf', 'name') === 'scrypt' && dig(box, 'cipher', 'name') === 'nacl/secretbox'
+    fieldAt(box, 'kdf', 'name') === 'scrypt' && fieldAt(box, 'cipher', 'name') === 'nacl/secretbox'
   if (!isKnown || nonce.length !== 24 || !isCount(N) || !isCount(r) || !isCount(p)) {
     throw invalid(damaged)
   }
@@ -77,7 +77,7 @@ function readBox(base64: string, name: string) {
     const bound = `${MAX_SCRYPT_BYTES} bytes or ${MAX_SCRYPT_PASSES} passes`
     throw invalid(`${name} takes more than ${bound} of scrypt to open`)
   }
-  return { salt, nonce, ciphertext: getBytes(dig(box, 'ciphertext')), cost: { N, r, p } }
+  return { salt, nonce, ciphertext: getBytes(fieldAt(box, 'ciphertext')), cost: { N, r, p } }
 }
 
 function getBytes(value: JsonValue | undefined): Buffer {

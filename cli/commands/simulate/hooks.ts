@@ -1,4 +1,4 @@
-import { objectAt, objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 
 /** The parts of the path of one of Countersign's webhooks. */

@@ -1,3 +1,4 @@
+import { objectsAt, stringAt, withFields } from '#shared/json/fields.ts'
 import {
   goJsonString,
   isJsonObject,
@@ -7,7 +8,6 @@ import {
 } from '#shared/json.ts'
 import type { ScriptedAnswer } from '#shared/tools/apiserver/answers/scripted.ts'
 import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
-import { objectsAt, stringAt, withFields } from '#shared/tools/apiserver/fields.ts'
 import { LAST_APPLIED } from '#shared/tools/apiserver/merge/last-applied.ts'
 import { parseLeniently } from '#shared/tools/apiserver/webhooks/go-json.ts'
 

@@ -1,5 +1,5 @@
+import { fieldAt, objectAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { fieldAt, objectAt, withMetadata } from '#shared/tools/apiserver/fields.ts'
 import { admittedAs } from '#shared/tools/apiserver/input/request.ts'
 import type {
   ExpressionTrace,

@@ -1,5 +1,5 @@
+import { getName, objectsAt, stringAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import { getName, objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { lastApplied } from '#shared/tools/apiserver/merge/last-applied.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import type { TraceStep } from '#shared/tools/apiserver/trace.ts'

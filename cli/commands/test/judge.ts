@@ -1,8 +1,9 @@
 import path from 'node:path'
 import type { ExpectedResult, ExpectedStatus } from '#cli/common/test-file.ts'
 import type { AppliedPolicy } from '#shared/engine/types.ts'
+import { objectAt, textAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { getMetadata, pluralize, textAt } from './requests.ts'
+import { pluralize } from './requests.ts'
 
 /** The result of each policy that applies to an object. */
 export type Verdicts = readonly Pick<AppliedPolicy, 'policy' | 'status' | 'message'>[]
@@ -125,7 +126,7 @@ function getSelectors(result: ExpectedResult): Selector[] {
 }
 
 function isNamed({ object, name: file }: JudgedResource, text: string): boolean {
-  const metadata = getMetadata(object)
+  const metadata = objectAt(object, 'metadata')
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName')
   const namespace = textAt(metadata, 'namespace') ?? 'default'
   if (file !== undefined && path.basename(file) === text) return true
@@ -137,7 +138,7 @@ function fits(
   spec: NonNullable<ExpectedResult['resourceSpecs']>[number],
 ): boolean {
   const [version = '', group = ''] = (textAt(object, 'apiVersion') ?? '').split('/').reverse()
-  const metadata = getMetadata(object)
+  const metadata = objectAt(object, 'metadata')
   return (
     textAt(metadata, 'name') === spec.name &&
     (spec.namespace === undefined ||
@@ -150,7 +151,7 @@ function fits(
 
 function getName({ object, name: file }: JudgedResource): string {
   if (file !== undefined) return path.basename(file)
-  const metadata = getMetadata(object)
+  const metadata = objectAt(object, 'metadata')
   const name = textAt(metadata, 'name') ?? textAt(metadata, 'generateName') ?? '-'
   const namespace = textAt(metadata, 'namespace')
   return [

@@ -9,7 +9,8 @@ import type {
   JsonRecord,
 } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
+import { objectAt, textAt } from '#shared/json/fields.ts'
+import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 
 /** Cluster-scoped kinds; any other object without a namespace is created in `default`. */
 const CLUSTER_KINDS: ReadonlySet<string> = new Set([
@@ -53,7 +54,10 @@ export function toTestRequest(
 
 /** The AdmissionRequest that the API server would send for creating this object. */
 export function toCreateRequest(object: JsonObject, userInfo: UserInfo = ADMIN): AdmissionRequest {
-  const inNamespace = { ...object, metadata: { ...getMetadata(object), ...getNamespace(object) } }
+  const inNamespace = {
+    ...object,
+    metadata: { ...objectAt(object, 'metadata'), ...getNamespace(object) },
+  }
   const request = toAdmissionRequest({ operation: 'CREATE', object: inNamespace, userInfo })
   const resource = { ...request.resource, resource: pluralize(request.kind.kind) }
   return { ...request, resource, requestResource: resource }
@@ -64,20 +68,9 @@ export function toPayloadRequest(payload: JsonObject): AdmissionRequest {
   return toAdmissionRequest({ operation: 'CREATE', object: payload })
 }
 
-export function getMetadata(object: JsonObject): JsonObject {
-  const metadata = getOwn(object, 'metadata')
-  return isJsonObject(metadata) ? metadata : {}
-}
-
-/** The member's value if it is a non-empty string. */
-export function textAt(object: JsonObject, key: string): string | undefined {
-  const value = getOwn(object, key)
-  return typeof value === 'string' && value !== '' ? value : undefined
-}
-
 function getNamespace(object: JsonObject): { namespace?: string } {
   if (CLUSTER_KINDS.has(textAt(object, 'kind') ?? '')) return {}
-  return { namespace: textAt(getMetadata(object), 'namespace') ?? 'default' }
+  return { namespace: textAt(object, 'metadata', 'namespace') ?? 'default' }
 }
 
 /** The resource of a kind by the rules that Kubernetes' own names follow: `networkpolicies`, `ingresses`, `pods`. */
@@ -127,7 +120,7 @@ function found(
   name: string,
 ): JsonRecord | undefined {
   return existing.find(
-    (object) => isAt(object, place) && textAt(getMetadata(object), 'name') === name,
+    (object) => isAt(object, place) && textAt(object, 'metadata', 'name') === name,
   )
 }
 
@@ -135,12 +128,12 @@ function isAt(object: JsonObject, { apiVersion, resource, namespace }: Collectio
   return (
     textAt(object, 'apiVersion') === apiVersion &&
     pluralize(textAt(object, 'kind') ?? '') === resource &&
-    (namespace === '' || (textAt(getMetadata(object), 'namespace') ?? 'default') === namespace)
+    (namespace === '' || (textAt(object, 'metadata', 'namespace') ?? 'default') === namespace)
   )
 }
 
 function hasLabels(object: JsonObject, selector: JsonValue): boolean {
-  const { labels } = getMetadata(object)
+  const { labels } = objectAt(object, 'metadata')
   if (!isJsonObject(selector)) return true
   return Object.entries(selector).every(
     ([name, value]) => isJsonObject(labels) && labels[name] === value,

@@ -1,8 +1,8 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { type Bytes, fromBase64 } from '#shared/bytes.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { parseTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 
 /** Warn this long before the last key of a kind expires, days: time for a refresh and a rollout. */
 const TRUST_ENDS_SOON_DAYS = 30
@@ -42,7 +42,9 @@ const MEMBERS: readonly [string, AuthorityKind][] = [
 /** Lists the authorities of each root that `loadTrustedRoots` has accepted. Throws `CONFIG_INVALID`. */
 export function listAuthoritiesByRoot(trustedRoot: Uint8Array): TrustedAuthority[][] {
   return parseTrustedRoots(trustedRoot).map((json) =>
-    MEMBERS.flatMap(([member, kind]) => listOf(dig(json, member)).map((each) => read(kind, each))),
+    MEMBERS.flatMap(([member, kind]) =>
+      listOf(fieldAt(json, member)).map((each) => read(kind, each)),
+    ),
   )
 }
 
@@ -52,23 +54,23 @@ export function listAuthorities(trustedRoot: Uint8Array): TrustedAuthority[] {
 }
 
 function read(kind: AuthorityKind, value: JsonValue): TrustedAuthority {
-  const key = dig(value, 'publicKey')
-  const validity = dig(key ?? value, 'validFor')
-  const certificates = listOf(dig(value, 'certChain', 'certificates'))
+  const key = fieldAt(value, 'publicKey')
+  const validity = fieldAt(key ?? value, 'validFor')
+  const certificates = listOf(fieldAt(value, 'certChain', 'certificates'))
   const raw = (key === undefined ? certificates : [key]).map((each) =>
-    bytesOf(dig(each, 'rawBytes')),
+    bytesOf(fieldAt(each, 'rawBytes')),
   )
   const hash = createHash('sha256')
   for (const bytes of raw) hash.update(bytes)
   const until = earliest([
-    textOf(dig(validity, 'end')),
+    textOf(fieldAt(validity, 'end')),
     ...(key === undefined ? raw.map(certificateEnd) : []),
   ])
   return {
     kind,
     name: getName(value) || subjectOf(raw[0]) || 'unnamed',
     id: hash.digest('hex').slice(0, 16),
-    from: textOf(dig(validity, 'start')),
+    from: textOf(fieldAt(validity, 'start')),
     ...(until === undefined ? {} : { until }),
   }
 }
@@ -95,8 +97,10 @@ function readCertificate(der: Bytes): X509Certificate | undefined {
 }
 
 function getName(value: JsonValue): string {
-  const address = textOf(dig(value, 'baseUrl')) || textOf(dig(value, 'uri'))
-  const subject = ['commonName', 'organization'].map((part) => textOf(dig(value, 'subject', part)))
+  const address = textOf(fieldAt(value, 'baseUrl')) || textOf(fieldAt(value, 'uri'))
+  const subject = ['commonName', 'organization'].map((part) =>
+    textOf(fieldAt(value, 'subject', part)),
+  )
   return address || subject.filter(Boolean).join(', ')
 }
 

@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { readBytesIfThere } from '#cli/files/read.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { decodeJson } from '#shared/json.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 import { dayOf } from './authorities.ts'
 
 /**
@@ -44,9 +44,9 @@ export async function readState(folder: string): Promise<RepositoryState> {
 /** The version and expiry of a role's metadata, unverified. Undefined if it is malformed. */
 export function parseRoleState(metadata: Uint8Array, role: Role): RoleState | undefined {
   try {
-    const signed = dig(decodeJson(metadata), 'signed')
-    const [version, expires] = [dig(signed, 'version'), dig(signed, 'expires')]
-    if (dig(signed, '_type') !== role) return undefined
+    const signed = fieldAt(decodeJson(metadata), 'signed')
+    const [version, expires] = [fieldAt(signed, 'version'), fieldAt(signed, 'expires')]
+    if (fieldAt(signed, '_type') !== role) return undefined
     if (typeof version !== 'number' || typeof expires !== 'string') return undefined
     return Number.isNaN(Date.parse(expires)) ? undefined : { version, expires }
   } catch {

@@ -5,8 +5,8 @@ import type { Updater } from 'tuf-js'
 import { readBytesIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { decodeJson, isRecord } from '#shared/json.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 import { createFetcher, type FetcherOptions, type MirrorFetcher } from './fetcher.ts'
 import { metadataFolder, type RepositoryState, ROLES, readState } from './metadata.ts'
 import { TRUSTED_ROOT } from './seed.ts'
@@ -77,7 +77,7 @@ export function readTargets(
     let chosen: { name: string; metadata: unknown }[] = []
     const targets = await download(scratch, request, async () => {
       const verified = decodeJson(await readFile(path.join(scratch, 'targets.json')))
-      const listed = dig(verified, 'signed', 'targets')
+      const listed = fieldAt(verified, 'signed', 'targets')
       if (isRecord(listed))
         chosen = choose(listed).map((name) => ({ name, metadata: listed[name] }))
       return chosen.map(({ name }) => name)

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { type Bytes, fromBase64 } from '#shared/bytes.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 import { PUBLIC_GOOD } from './mirror.ts'
 
 /** The target of a Sigstore TUF repository that holds its trusted root. */
@@ -21,9 +21,9 @@ export interface Seed {
  */
 export function loadPublicGoodSeed(): Seed {
   const file = createRequire(import.meta.url).resolve('@sigstore/tuf/seeds.json')
-  const seeds = dig(parseJson(readFileSync(file, 'utf8')), PUBLIC_GOOD)
-  const root = bytesOf(dig(seeds, 'root.json'))
-  const trustedRoot = bytesOf(dig(seeds, 'targets', TRUSTED_ROOT))
+  const seeds = fieldAt(parseJson(readFileSync(file, 'utf8')), PUBLIC_GOOD)
+  const root = bytesOf(fieldAt(seeds, 'root.json'))
+  const trustedRoot = bytesOf(fieldAt(seeds, 'targets', TRUSTED_ROOT))
   if (root === undefined || trustedRoot === undefined) {
     throw new TypeError('@sigstore/tuf has no copy of the public-good instance')
   }

@@ -1,5 +1,6 @@
 import type { HttpsWebhookClient } from '#cli/http/webhook-client.ts'
 import { toAdmissionError } from '#shared/errors.ts'
+import { listAt, objectAt, stringAt } from '#shared/json/fields.ts'
 import {
   getOwn,
   isJsonObject,
@@ -14,7 +15,6 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '#shared/tools/apiserver/context.ts'
-import { listAt, objectAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { resourceText, StatusError } from '#shared/tools/apiserver/status.ts'
 import type { HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 import { httpErrorText } from '#shared/tools/apiserver/webhooks/http.ts'

@@ -2,7 +2,8 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { getController, type Owner } from '#shared/cluster/owners.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { REPORT_APIS } from '#shared/events/policy-report.ts'
-import { getOwn, isJsonObject, type JsonObject } from '#shared/json.ts'
+import { textAt } from '#shared/json/fields.ts'
+import { getOwn, type JsonObject } from '#shared/json.ts'
 
 /** What a review is about, in the terms of object references. */
 export interface Subject {
@@ -77,9 +78,7 @@ function getParentName(name: string, subresource: string): string {
 
 /** The `metadata.uid` of an object. */
 export function getUid(object: JsonObject | null | undefined): string | undefined {
-  const metadata = object ? getOwn(object, 'metadata') : undefined
-  const uid = isJsonObject(metadata) ? getOwn(metadata, 'uid') : undefined
-  return typeof uid === 'string' ? uid : undefined
+  return textAt(object, 'metadata', 'uid')
 }
 
 /** True for the cause of a denial, and for a violation that was admitted. */

@@ -1,6 +1,7 @@
 import type { AdmissionRequest, UserInfo } from '../../admission/types.ts'
 import { getPodTemplate } from '../../image/extract.ts'
-import { getOwn, isJsonObject, type JsonObject } from '../../json.ts'
+import { getName } from '../../json/fields.ts'
+import { getOwn, isJsonObject } from '../../json.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
 import { getImages } from '../../policy/images.ts'
@@ -163,7 +164,7 @@ function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest 
   const template = getPodTemplate(request)
   if (object === null || template === undefined) return undefined
   const metadata = getOwn(template, 'metadata')
-  const name = nameOf(object)
+  const name = getName(object)
   const owner = {
     apiVersion: getOwn(object, 'apiVersion') ?? '',
     kind: OWNERS.get(kind.kind) ?? kind.kind,
@@ -193,10 +194,4 @@ function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest 
     oldObject: null,
     options: null,
   }
-}
-
-function nameOf(object: JsonObject): string {
-  const metadata = getOwn(object, 'metadata')
-  const name = isJsonObject(metadata) ? getOwn(metadata, 'name') : undefined
-  return typeof name === 'string' ? name : ''
 }

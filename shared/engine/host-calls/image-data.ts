@@ -1,6 +1,7 @@
 import { isDigest } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
-import { decodeJson, getOwn, isJsonObject, type JsonValue } from '../../json.ts'
+import { fieldAt } from '../../json/fields.ts'
+import { decodeJson, getOwn, type JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { getMaxValues } from '../../registry/json-object.ts'
 import type { Descriptor, Manifest, RegistrySession, ResolvedImage } from '../../registry/types.ts'
@@ -59,7 +60,7 @@ function platformDigest(manifest: Manifest): string | undefined {
           (entry) =>
             platformOf(entry, 'os') === 'linux' && platformOf(entry, 'architecture') === 'amd64',
         )
-  const digest = isJsonObject(chosen) ? getOwn(chosen, 'digest') : undefined
+  const digest = fieldAt(chosen, 'digest')
   // Anything else would be fetched as a tag, whose content the index's digest does not fix.
   if (typeof digest === 'string' && isDigest(digest)) return digest
   const { digest: index } = manifest.descriptor
@@ -67,14 +68,13 @@ function platformDigest(manifest: Manifest): string | undefined {
 }
 
 function platformOf(entry: JsonValue, name: string): JsonValue | undefined {
-  const platform = isJsonObject(entry) ? getOwn(entry, 'platform') : undefined
-  return isJsonObject(platform) ? getOwn(platform, name) : undefined
+  return fieldAt(entry, 'platform', name)
 }
 
 function configDescriptor(manifest: Manifest): Descriptor {
   const config = getOwn(manifest.json, 'config')
   const [digest, mediaType, size] = ['digest', 'mediaType', 'size'].map((name) =>
-    isJsonObject(config) ? getOwn(config, name) : undefined,
+    fieldAt(config, name),
   )
   if (typeof digest === 'string' && typeof mediaType === 'string' && typeof size === 'number') {
     return { digest, mediaType, size }

@@ -3,6 +3,7 @@ import type { Node } from '../../cel/ast.ts'
 import { equals } from '../../cel/run/equality.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
+import { fieldAt, objectAt } from '../../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../../json.ts'
 import { matchesConstraints } from '../match.ts'
 import type { PreparedPolicy } from '../prepare.ts'
@@ -96,25 +97,22 @@ export function onlyScalesDown({
 }
 
 function splitReplicas(object: JsonObject) {
-  const [metadata, spec] = [getOwn(object, 'metadata'), getOwn(object, 'spec')]
-  const replicas = isJsonObject(spec) ? getOwn(spec, 'replicas') : undefined
-  const annotations = isJsonObject(metadata) ? getOwn(metadata, 'annotations') : undefined
+  const [metadata, spec] = [objectAt(object, 'metadata'), objectAt(object, 'spec')]
   return {
-    replicas: Number(replicas ?? 1),
+    replicas: Number(fieldAt(spec, 'replicas') ?? 1),
     rest: {
       ...object,
       metadata: {
         ...omit(metadata, BOOKKEEPING),
-        annotations: omit(annotations, ROLLOUT_ANNOTATIONS),
+        annotations: omit(objectAt(metadata, 'annotations'), ROLLOUT_ANNOTATIONS),
       },
       spec: omit(spec, ['replicas']),
     },
   }
 }
 
-function omit(fields: JsonValue | undefined, keys: readonly string[]): JsonObject {
-  const entries = isJsonObject(fields) ? Object.entries(fields) : []
-  return Object.fromEntries(entries.filter(([key]) => !keys.includes(key)))
+function omit(fields: JsonObject, keys: readonly string[]): JsonObject {
+  return Object.fromEntries(Object.entries(fields).filter(([key]) => !keys.includes(key)))
 }
 
 /** The API server changes these with every write. */

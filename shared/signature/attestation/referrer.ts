@@ -1,4 +1,5 @@
 import { AdmissionError } from '../../errors.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import { examineLayout, type LayoutResult, type SignatureVerdict } from '../layouts/examine.ts'
@@ -14,7 +15,7 @@ import { notaryLayout } from '../notary/image.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { AttestationVerification, NotaryAttestor } from '../types.ts'
-import { dig, malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
+import { malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
 import { describeOmitted } from '../verdict.ts'
 import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
@@ -107,11 +108,11 @@ function readReferrer(
   if (stated !== artifactType)
     throw new UnwantedPredicate(quote(stated), 'of another artifact type')
   assertSubject(json, subject.digest)
-  const layers = dig(json, 'layers')
+  const layers = fieldAt(json, 'layers')
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('invalid referrer descriptor, must have only one layer')
   }
-  const createdAt = parseInstant(dig(json, 'annotations', CREATED_ANNOTATION))
+  const createdAt = parseInstant(fieldAt(json, 'annotations', CREATED_ANNOTATION))
   return { artifact: descriptor, layer: readDescriptor(layers[0]), createdAt }
 }
 

@@ -1,4 +1,5 @@
 import type { Bytes } from '../../bytes.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { SignatureCheck } from '../check.ts'
 import type { FoundSignatures, SignedContent, Subject } from '../content.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
@@ -6,7 +7,7 @@ import { plainString, valueAt } from '../json-span.ts'
 import { attestationTag } from '../layouts/cosign.ts'
 import type { Finder } from '../layouts/discover.ts'
 import type { Attestation, AttestationVerification, AttestedBlob, Candidate } from '../types.ts'
-import { dig, parseInstant } from '../untrusted.ts'
+import { parseInstant } from '../untrusted.ts'
 import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
 
@@ -105,7 +106,7 @@ export function extractPayload(blob: Bytes, attestation: Attestation): Bytes {
   if ('referrer' in attestation) return blob
   const isBundle = valueAt(blob, ['dsseEnvelope']) !== undefined
   const { json, encoded } = readEnveloping(blob, isBundle ? 'bundle' : 'envelope')
-  return openEnvelope(dig(json, 'dsseEnvelope') ?? json, blob.length, IN_TOTO, encoded).payload
+  return openEnvelope(fieldAt(json, 'dsseEnvelope') ?? json, blob.length, IN_TOTO, encoded).payload
 }
 
 /** The time that a statement of a well-known type gives itself, epoch milliseconds, and its field. */

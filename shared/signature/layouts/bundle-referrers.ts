@@ -1,5 +1,6 @@
 import { type Bytes, fromBase64 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_BLOB_BYTES } from '../../limits/registry.ts'
 import { BUNDLE_START_BYTES } from '../../limits/signature.ts'
@@ -13,7 +14,7 @@ import {
 } from '../content.ts'
 import { plainString, valueAt } from '../json-span.ts'
 import { SIGN_PREDICATE, unwantedPredicate } from '../statement.ts'
-import { dig, equalsDigest, malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
+import { equalsDigest, malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
 import { BUNDLE_PREFIX, isSignatureOnly, readBundleContent } from './bundle.ts'
 import { OCI11_SIGNATURE, payloadsIn } from './cosign.ts'
 import {
@@ -60,7 +61,7 @@ export async function findBundles(
       // The fallback index that cosign writes has no annotations.
       created: async () =>
         (predicateType && parseInstant(annotations[CREATED_ANNOTATION])) ||
-        parseInstant(dig(await manifest(), 'annotations', CREATED_ANNOTATION)),
+        parseInstant(fieldAt(await manifest(), 'annotations', CREATED_ANNOTATION)),
       async screen() {
         const found = await layer()
         // A small one is fetched whole in place of its start.
@@ -94,7 +95,7 @@ async function readPayloads(
 /** The manifest of a referrer; undefined if it holds no bundle. Throws for an unwanted type. */
 function bundleManifest(manifest: Manifest, expected: readonly string[]): JsonValue | undefined {
   if (!isBundleManifest(manifest.json)) return undefined
-  const stated = dig(manifest.json, 'annotations', PREDICATE_ANNOTATION)
+  const stated = fieldAt(manifest.json, 'annotations', PREDICATE_ANNOTATION)
   if (isUnwanted(stated, expected)) throw unwantedPredicate(stated, expected)
   return manifest.json
 }
@@ -116,7 +117,7 @@ async function screenedLayer(
 ): Promise<Descriptor | undefined> {
   if (manifest === undefined) return undefined
   const layer = readBundleLayer(manifest, subject.digest)
-  const stated = dig(manifest, 'annotations', PREDICATE_ANNOTATION) ?? SIGN_PREDICATE
+  const stated = fieldAt(manifest, 'annotations', PREDICATE_ANNOTATION) ?? SIGN_PREDICATE
   if (stated !== SIGN_PREDICATE || layer.size <= BUNDLE_START_BYTES) return layer
   const start = await registry.blobStart(getStore(subject), layer.digest, BUNDLE_START_BYTES)
   const type = start && predicateTypeIn(start)
@@ -154,17 +155,17 @@ async function readReferrer(
 
 /** By its artifact type where it has one, else by the media type of a layer. */
 function isBundleManifest(manifest: JsonValue): boolean {
-  const artifactType = dig(manifest, 'artifactType')
+  const artifactType = fieldAt(manifest, 'artifactType')
   if (typeof artifactType === 'string' && artifactType !== '' && artifactType !== EMPTY_TYPE) {
     return artifactType.startsWith(BUNDLE_PREFIX)
   }
-  const layers = dig(manifest, 'layers')
-  return Array.isArray(layers) && layers.some((layer) => isBundleType(dig(layer, 'mediaType')))
+  const layers = fieldAt(manifest, 'layers')
+  return Array.isArray(layers) && layers.some((layer) => isBundleType(fieldAt(layer, 'mediaType')))
 }
 
 function readBundleLayer(manifest: JsonValue, digest: string): Descriptor {
   assertSubject(manifest, digest)
-  const layers = dig(manifest, 'layers')
+  const layers = fieldAt(manifest, 'layers')
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('bundle manifest does not have exactly one layer')
   }

@@ -1,11 +1,12 @@
 import { type Bytes, equal, fromBase64, fromHex } from '../../bytes.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_ATTESTATION_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import type { SignedContent } from '../content.ts'
 import { type Envelope, IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { computeDigest, SIGSTORE_HASHES } from '../keys/key.ts'
 import { readStatement, SIGN_PREDICATE } from '../statement.ts'
-import { dig, digestHex, malformed, quote, readSignature } from '../untrusted.ts'
+import { digestHex, malformed, quote, readSignature } from '../untrusted.ts'
 
 /** Media type of a Sigstore bundle as cosign 3 writes it. */
 export const BUNDLE_V03 = 'application/vnd.dev.sigstore.bundle.v0.3+json'
@@ -33,12 +34,12 @@ export async function readBundleContent(
   expected: readonly string[] = [SIGN_PREDICATE],
 ): Promise<SignedContent> {
   const { json: bundle, encoded } = readEnveloping(bytes, 'bundle')
-  const mediaType = dig(bundle, 'mediaType')
+  const mediaType = fieldAt(bundle, 'mediaType')
   if (typeof mediaType !== 'string' || !BUNDLE_TYPES.has(mediaType)) {
     throw malformed(`bundle media type is ${quote(mediaType)}, expected versions 0.1 to 0.3`)
   }
-  const envelope = dig(bundle, 'dsseEnvelope') ?? undefined
-  const messageSignature = dig(bundle, 'messageSignature') ?? undefined
+  const envelope = fieldAt(bundle, 'dsseEnvelope') ?? undefined
+  const messageSignature = fieldAt(bundle, 'messageSignature') ?? undefined
   if (envelope !== undefined && messageSignature === undefined) {
     const value = fromHex(digestHex(digest)) ?? new Uint8Array()
     const artifact = { digest: { algorithm: 'sha256' as const, value } }
@@ -76,17 +77,17 @@ function readDsse(
 
 /** The message of a message-signature bundle is the manifest itself; the bundle only repeats its digest. */
 async function readMessageSignature(value: JsonValue, manifest: Bytes): Promise<SignedContent> {
-  const algorithm = dig(value, 'messageDigest', 'algorithm')
+  const algorithm = fieldAt(value, 'messageDigest', 'algorithm')
   const known = typeof algorithm === 'string' && Object.hasOwn(SIGSTORE_HASHES, algorithm)
   const hash = known ? SIGSTORE_HASHES[algorithm] : undefined
   if (hash === undefined) throw malformed(`message digest algorithm is ${quote(algorithm)}`)
-  const claimed = dig(value, 'messageDigest', 'digest')
+  const claimed = fieldAt(value, 'messageDigest', 'digest')
   const short = typeof claimed === 'string' && claimed.length <= MAX_DIGEST_CHARS
   const claimedBytes = short ? fromBase64(claimed) : undefined
   const actual = await computeDigest(hash, manifest)
   if (claimedBytes === undefined || !equal(claimedBytes, actual)) {
     throw malformed('message digest is not the digest of the image manifest')
   }
-  const signature = readSignature(dig(value, 'signature'), 'message signature')
+  const signature = readSignature(fieldAt(value, 'signature'), 'message signature')
   return { message: manifest, signature }
 }

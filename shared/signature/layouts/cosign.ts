@@ -1,4 +1,5 @@
 import type { Bytes } from '../../bytes.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_LAYER_ANNOTATION_BYTES, MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import { UnconfirmedManifest } from '../../registry/intact.ts'
@@ -15,7 +16,6 @@ import { IN_TOTO, openEnvelope, readEnveloping } from '../dsse.ts'
 import { readStatement, stringMembers } from '../statement.ts'
 import type { Candidate } from '../types.ts'
 import {
-  dig,
   equalsDigest,
   malformed,
   quote,
@@ -88,7 +88,7 @@ export async function findTagAttestations(
   if (manifest === undefined) return NONE
   const others: string[] = []
   const all = layersOf(manifest).flatMap(({ layer, location }) => {
-    const stated = dig(layer, 'annotations', 'predicateType')
+    const stated = fieldAt(layer, 'annotations', 'predicateType')
     if (typeof stated !== 'string' || expected.includes(stated)) {
       const screen = async () => readDescriptor(layer).size
       return [
@@ -115,7 +115,7 @@ async function readTag(
   try {
     return { manifest: await registry.manifest(getStore(subject), tag) }
   } catch (error) {
-    const isUsable = error instanceof UnconfirmedManifest && dig(error.manifest.json, 'layers')
+    const isUsable = error instanceof UnconfirmedManifest && fieldAt(error.manifest.json, 'layers')
     if (!isUsable) throw error
     return { manifest: error.manifest, error }
   }
@@ -141,7 +141,7 @@ export function payloadsIn(
 }
 
 function layersOf({ descriptor, json }: Manifest): { layer: JsonValue; location: string }[] {
-  const layers = dig(json, 'layers')
+  const layers = fieldAt(json, 'layers')
   if (!Array.isArray(layers)) throw malformed('the signature tag holds no image manifest')
   return layers.map((layer, index) => ({ layer, location: `${descriptor.digest} layer ${index}` }))
 }
@@ -161,8 +161,8 @@ async function readPayloadLayer(
     throw malformed(`payload of ${descriptor.size} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}`)
   }
   const message = await registry.blob(getStore(subject), descriptor, MAX_PAYLOAD_BYTES)
-  const annotations = dig(layer, 'annotations')
-  const signature = readSignatureAnnotation(dig(annotations, SIGNATURE_ANNOTATION))
+  const annotations = fieldAt(layer, 'annotations')
+  const signature = readSignatureAnnotation(fieldAt(annotations, SIGNATURE_ANNOTATION))
   const optional = readPayload(message, subject.digest)
   return {
     message,
@@ -190,7 +190,7 @@ async function readEnvelopeLayer(
     statement: payload,
     blob,
     annotations: statement.annotations,
-    layer: readEvidence(dig(layer, 'annotations'), bytes),
+    layer: readEvidence(fieldAt(layer, 'annotations'), bytes),
   }
 }
 
@@ -209,7 +209,7 @@ function descriptorOf(layer: JsonValue, mediaType: string): Descriptor {
 function readEvidence(annotations: JsonValue | undefined, stamped: Bytes): LayerEvidence {
   const evidence: LayerEvidence = { stamped }
   for (const [member, name] of EVIDENCE) {
-    const text = dig(annotations, `dev.sigstore.cosign/${name}`)
+    const text = fieldAt(annotations, `dev.sigstore.cosign/${name}`)
     if (typeof text !== 'string' || text === '' || text.length > MAX_LAYER_ANNOTATION_BYTES)
       continue
     evidence[member] = text
@@ -231,14 +231,14 @@ function readSignatureAnnotation(value: JsonValue | undefined): Bytes {
  */
 function readPayload(payload: Bytes, digest: string): JsonValue | undefined {
   const json = readJson(payload)
-  const critical = dig(json, 'critical')
-  const type = dig(critical, 'type')
+  const critical = fieldAt(json, 'critical')
+  const type = fieldAt(critical, 'type')
   if (type !== PAYLOAD_TYPE) {
     throw malformed(`payload type is ${quote(type)}, expected ${JSON.stringify(PAYLOAD_TYPE)}`)
   }
-  const claimed = dig(critical, 'image', 'docker-manifest-digest')
+  const claimed = fieldAt(critical, 'image', 'docker-manifest-digest')
   if (!equalsDigest(claimed, digest)) {
     throw malformed(`payload is for ${quote(claimed)}, expected ${digest}`)
   }
-  return dig(json, 'optional')
+  return fieldAt(json, 'optional')
 }

@@ -1,3 +1,4 @@
+import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_MANIFEST_BYTES } from '../../limits/registry.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../../limits/signature.ts'
@@ -11,7 +12,7 @@ import type {
   Repository,
 } from '../../registry/types.ts'
 import type { FoundSignatures } from '../content.ts'
-import { dig, equalsDigest, malformed, quote } from '../untrusted.ts'
+import { equalsDigest, malformed, quote } from '../untrusted.ts'
 
 /** The config type of OCI 1.1 artifacts, which some writers also give as their `artifactType`. */
 export const EMPTY_TYPE = 'application/vnd.oci.empty.v1+json'
@@ -40,7 +41,10 @@ export function listedType({ artifactType = '' }: Descriptor): string | undefine
 
 /** A manifest's `artifactType` or, from older clients, the media type of its config. */
 export function statedType(manifest: JsonValue): string | undefined {
-  for (const type of [dig(manifest, 'artifactType'), dig(manifest, 'config', 'mediaType')]) {
+  for (const type of [
+    fieldAt(manifest, 'artifactType'),
+    fieldAt(manifest, 'config', 'mediaType'),
+  ]) {
     if (typeof type === 'string' && type !== '' && type !== EMPTY_TYPE) return type
   }
   return undefined
@@ -50,7 +54,7 @@ export function statedType(manifest: JsonValue): string | undefined {
  * Checks the manifest's own `subject`, which its digest covers; a referrers list proves nothing.
  */
 export function assertSubject(manifest: JsonValue, digest: string): void {
-  const subject = dig(manifest, 'subject', 'digest')
+  const subject = fieldAt(manifest, 'subject', 'digest')
   if (!equalsDigest(subject, digest)) {
     throw malformed(`referrer has subject ${quote(subject)}, expected ${digest}`)
   }

@@ -1,4 +1,5 @@
 import { AdmissionError, unreachable } from '../../errors.ts'
+import { fieldAt } from '../../json/fields.ts'
 import { MAX_NOTARY_ENVELOPE_BYTES } from '../../limits/signature.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
@@ -12,7 +13,7 @@ import {
 } from '../layouts/referrer.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import type { NotaryAttestor, Verification } from '../types.ts'
-import { dig, malformed, readDescriptor } from '../untrusted.ts'
+import { malformed, readDescriptor } from '../untrusted.ts'
 import { conclude } from '../verdict.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { hasSigningProfiles } from './attestor.ts'
@@ -189,7 +190,7 @@ async function readReferrer(
   const stated = statedType(json)
   if (stated !== NOTARY_TYPE) return undefined
   assertSubject(json, subject.digest)
-  const layers = dig(json, 'layers')
+  const layers = fieldAt(json, 'layers')
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('signature manifest does not have exactly one layer')
   }

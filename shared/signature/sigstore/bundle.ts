@@ -1,4 +1,5 @@
 import { type Bytes, fromBase64, toBase64, toHex } from '../../bytes.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_PAYLOAD_BYTES } from '../../limits/registry.ts'
 import {
@@ -10,7 +11,7 @@ import {
 import { type Envelope, openEnvelope } from '../dsse.ts'
 import { SIGSTORE_HASHES } from '../keys/key.ts'
 import type { HashAlgorithm } from '../types.ts'
-import { dig, malformed, quote, readJson, readSignature } from '../untrusted.ts'
+import { malformed, quote, readJson, readSignature } from '../untrusted.ts'
 import { type Certificate, parseCertificate } from '../x509/certificate.ts'
 import { isSelfIssued } from '../x509/chain.ts'
 import type { OpenedBundle } from './types.ts'
@@ -81,21 +82,21 @@ export function parseSigstoreBundle(
 ): SigstoreBundle {
   const opened: OpenedBundle = bundle instanceof Uint8Array ? { json: readJson(bundle) } : bundle
   const { json } = opened
-  const mediaType = dig(json, 'mediaType')
+  const mediaType = fieldAt(json, 'mediaType')
   const [, named, plain] = MEDIA_TYPE.exec(typeof mediaType === 'string' ? mediaType : '') ?? []
   const version = named ?? plain
   if (version === undefined) throw malformed(`bundle has the media type ${quote(mediaType)}`)
-  const verificationMaterial = dig(json, 'verificationMaterial')
-  const logged = readsEntries ? dig(verificationMaterial, 'tlogEntries') : undefined
+  const verificationMaterial = fieldAt(json, 'verificationMaterial')
+  const logged = readsEntries ? fieldAt(verificationMaterial, 'tlogEntries') : undefined
   const entries = list(logged, 'log entries').map((entry) => readEntry(entry, version))
   refuseDuplicates(
     entries.map(({ logId, logIndex }) => `${toHex(logId)} ${logIndex}`),
     'log entry',
   )
   const timestamps = list(
-    dig(verificationMaterial, 'timestampVerificationData', 'rfc3161Timestamps'),
+    fieldAt(verificationMaterial, 'timestampVerificationData', 'rfc3161Timestamps'),
     'timestamps',
-  ).map((each) => base64(dig(each, 'signedTimestamp'), 'timestamp', MAX_TIMESTAMP_BYTES))
+  ).map((each) => base64(fieldAt(each, 'signedTimestamp'), 'timestamp', MAX_TIMESTAMP_BYTES))
   refuseDuplicates(timestamps.map(toBase64), 'timestamp')
   const [certificate, ...intermediates] = readSigner(verificationMaterial, version)
   return { certificate, intermediates, content: readContent(opened), entries, timestamps }
@@ -103,16 +104,16 @@ export function parseSigstoreBundle(
 
 /** In protobuf JSON, null means absent. */
 function readContent({ json, envelope: opened }: OpenedBundle): SigstoreBundle['content'] {
-  const message = dig(json, 'messageSignature') ?? undefined
-  const envelope = dig(json, 'dsseEnvelope') ?? undefined
+  const message = fieldAt(json, 'messageSignature') ?? undefined
+  const envelope = fieldAt(json, 'dsseEnvelope') ?? undefined
   if ((message === undefined) === (envelope === undefined)) {
     throw malformed('bundle holds neither or both of a message signature and a DSSE envelope')
   }
   if (envelope !== undefined) return { envelope: opened ?? openEnvelope(envelope) }
   return {
     message: {
-      signature: readSignature(dig(message, 'signature'), 'message signature'),
-      digest: readDigest(dig(message, 'messageDigest'), 'message digest'),
+      signature: readSignature(fieldAt(message, 'signature'), 'message signature'),
+      digest: readDigest(fieldAt(message, 'messageDigest'), 'message digest'),
     },
   }
 }
@@ -122,13 +123,13 @@ export function readDigest(
   value: JsonValue | undefined,
   what: string,
 ): { algorithm: HashAlgorithm; value: Bytes } {
-  const name = dig(value, 'algorithm')
+  const name = fieldAt(value, 'algorithm')
   if (typeof name !== 'string' || !Object.hasOwn(SIGSTORE_HASHES, name)) {
     throw malformed(`${what} has the algorithm ${quote(name)}, expected SHA2_256, _384 or _512`)
   }
   return {
     algorithm: SIGSTORE_HASHES[name] ?? 'sha256',
-    value: base64(dig(value, 'digest'), what, 64),
+    value: base64(fieldAt(value, 'digest'), what, 64),
   }
 }
 
@@ -136,16 +137,16 @@ function readSigner(
   verificationMaterial: JsonValue | undefined,
   version: string,
 ): readonly Certificate[] {
-  const certificate = dig(verificationMaterial, 'certificate') ?? undefined
-  const chain = dig(verificationMaterial, 'x509CertificateChain') ?? undefined
-  const key = dig(verificationMaterial, 'publicKey') ?? undefined
+  const certificate = fieldAt(verificationMaterial, 'certificate') ?? undefined
+  const chain = fieldAt(verificationMaterial, 'x509CertificateChain') ?? undefined
+  const key = fieldAt(verificationMaterial, 'publicKey') ?? undefined
   if ([certificate, chain, key].filter((each) => each !== undefined).length !== 1) {
     throw malformed('bundle names no signer, or several')
   }
   if (key !== undefined) return []
   if (certificate !== undefined) return [readCertificate(certificate)]
   if (version === '0.3') throw malformed('bundle of version 0.3 with a certificate chain')
-  const certificates = dig(chain, 'certificates')
+  const certificates = fieldAt(chain, 'certificates')
   const all = Array.isArray(certificates) ? certificates : []
   if (all.length === 0 || all.length > MAX_CHAIN_CERTIFICATES) {
     throw malformed(
@@ -159,29 +160,29 @@ function readSigner(
 }
 
 const readCertificate = (value: JsonValue | undefined) =>
-  parseCertificate(base64(dig(value, 'rawBytes'), 'certificate', MAX_CERTIFICATE_BYTES))
+  parseCertificate(base64(fieldAt(value, 'rawBytes'), 'certificate', MAX_CERTIFICATE_BYTES))
 
 function readEntry(entry: JsonValue, version: string): LogEntry {
-  const promise = dig(entry, 'inclusionPromise', 'signedEntryTimestamp') ?? undefined
-  const proof = dig(entry, 'inclusionProof') ?? undefined
+  const promise = fieldAt(entry, 'inclusionPromise', 'signedEntryTimestamp') ?? undefined
+  const proof = fieldAt(entry, 'inclusionProof') ?? undefined
   if (version === '0.1' && promise === undefined) {
     throw malformed('log entry without an inclusion promise')
   }
   if (version !== '0.1' && proof === undefined) {
     throw malformed('log entry without an inclusion proof')
   }
-  const kind = dig(entry, 'kindVersion', 'kind')
-  const kindVersion = dig(entry, 'kindVersion', 'version')
+  const kind = fieldAt(entry, 'kindVersion', 'kind')
+  const kindVersion = fieldAt(entry, 'kindVersion', 'version')
   if (typeof kind !== 'string' || typeof kindVersion !== 'string') {
     throw malformed('log entry without a kind')
   }
   return {
     kind,
     version: kindVersion,
-    logId: base64(dig(entry, 'logId', 'keyId'), 'log id', 64),
-    logIndex: natural(dig(entry, 'logIndex') ?? 0, 'log index'),
-    integratedTime: natural(dig(entry, 'integratedTime') ?? 0, 'integrated time'),
-    ...decodeEntryBody(dig(entry, 'canonicalizedBody')),
+    logId: base64(fieldAt(entry, 'logId', 'keyId'), 'log id', 64),
+    logIndex: natural(fieldAt(entry, 'logIndex') ?? 0, 'log index'),
+    integratedTime: natural(fieldAt(entry, 'integratedTime') ?? 0, 'integrated time'),
+    ...decodeEntryBody(fieldAt(entry, 'canonicalizedBody')),
     promise: promise === undefined ? undefined : readSignature(promise, 'inclusion promise'),
     proof: proof === undefined ? undefined : readProof(proof),
   }
@@ -197,16 +198,16 @@ export function decodeEntryBody(value: JsonValue | undefined): Pick<LogEntry, 'b
 }
 
 function readProof(proof: JsonValue): InclusionProof {
-  const hashes = dig(proof, 'hashes') ?? []
+  const hashes = fieldAt(proof, 'hashes') ?? []
   if (!Array.isArray(hashes) || hashes.length > MAX_PROOF_HASHES) {
     throw malformed(`inclusion proof is not a list of at most ${MAX_PROOF_HASHES} hashes`)
   }
-  const checkpoint = dig(proof, 'checkpoint', 'envelope')
+  const checkpoint = fieldAt(proof, 'checkpoint', 'envelope')
   if (typeof checkpoint !== 'string' || checkpoint.length > MAX_CHECKPOINT_CHARS) {
     throw malformed('inclusion proof without a checkpoint')
   }
   return {
-    logIndex: natural(dig(proof, 'logIndex') ?? 0, 'log index'),
+    logIndex: natural(fieldAt(proof, 'logIndex') ?? 0, 'log index'),
     hashes: hashes.map((hash) => base64(hash, 'inclusion proof', 32)),
     checkpoint,
   }

@@ -1,11 +1,12 @@
 import { type Bytes, equal, fromHex } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { LayerEvidence, SignedContent } from '../content.ts'
 import { computeDigest } from '../keys/key.ts'
 import { whyNotVerified } from '../keys/mismatch.ts'
 import { readWithoutPredicate, STATEMENT_TYPES } from '../statement.ts'
 import type { HashAlgorithm } from '../types.ts'
-import { dig, quote } from '../untrusted.ts'
+import { quote } from '../untrusted.ts'
 import { type Evidence, parseSigstoreBundle, type SigstoreBundle } from './bundle.ts'
 import { readLayerEvidence } from './layer.ts'
 import type { ExpectedEntry } from './log-body.ts'
@@ -157,11 +158,11 @@ async function subjectError(
   computeDigest: (algorithm: HashAlgorithm) => Promise<Bytes | undefined>,
 ): Promise<string | undefined> {
   const json = readWithoutPredicate(payload)
-  const type = dig(json, '_type')
+  const type = fieldAt(json, '_type')
   if (typeof type !== 'string' || !STATEMENT_TYPES.has(type)) {
     return `payload is of the type ${quote(type)}, expected an in-toto statement`
   }
-  const subjects = dig(json, 'subject')
+  const subjects = fieldAt(json, 'subject')
   if (!Array.isArray(subjects)) return 'statement has no subjects'
   const known: [HashAlgorithm, Bytes][] = []
   for (const algorithm of ALGORITHMS) {
@@ -170,7 +171,7 @@ async function subjectError(
   }
   for (const subject of subjects) {
     const verdicts = known.flatMap(([algorithm, digest]) => {
-      const hex = dig(subject, 'digest', algorithm)
+      const hex = fieldAt(subject, 'digest', algorithm)
       if (hex === undefined) return []
       const claimed = typeof hex === 'string' ? fromHex(hex) : undefined
       return [claimed !== undefined && equal(claimed, digest)]

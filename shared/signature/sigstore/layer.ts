@@ -1,9 +1,10 @@
 import { fromHex, toHex, utf8 } from '../../bytes.ts'
 import { AdmissionError } from '../../errors.ts'
+import { fieldAt } from '../../json/fields.ts'
 import type { JsonValue } from '../../json.ts'
 import { MAX_CHAIN_CERTIFICATES, MAX_TIMESTAMP_BYTES } from '../../limits/signature.ts'
 import type { LayerEvidence } from '../content.ts'
-import { dig, malformed, readJson, readSignature } from '../untrusted.ts'
+import { malformed, readJson, readSignature } from '../untrusted.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { isSelfIssued } from '../x509/chain.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
@@ -32,7 +33,7 @@ export function readLayerEvidence(
     timestamps: timestamp
       ? [
           base64(
-            dig(readJson(utf8(timestamp)), 'SignedRFC3161Timestamp'),
+            fieldAt(readJson(utf8(timestamp)), 'SignedRFC3161Timestamp'),
             'timestamp',
             MAX_TIMESTAMP_BYTES,
           ),
@@ -55,13 +56,13 @@ function readPem(text: string): readonly Certificate[] {
 
 /** A Rekor entry as cosign annotates it: a SET, no inclusion proof, the kind only in the body. */
 function readEntry(json: JsonValue): LogEntry {
-  const payload = dig(json, 'Payload')
-  const logId = dig(payload, 'logID')
+  const payload = fieldAt(json, 'Payload')
+  const logId = fieldAt(payload, 'logID')
   const id = typeof logId === 'string' ? fromHex(logId) : undefined
   if (id?.length !== 32 || toHex(id) !== logId) throw malformed('log id is not 64 hex digits')
-  const body = decodeEntryBody(dig(payload, 'body'))
+  const body = decodeEntryBody(fieldAt(payload, 'body'))
   const content = readJson(body.body)
-  const [kind, version] = [dig(content, 'kind'), dig(content, 'apiVersion')]
+  const [kind, version] = [fieldAt(content, 'kind'), fieldAt(content, 'apiVersion')]
   if (typeof kind !== 'string' || typeof version !== 'string') {
     throw malformed('log entry without a kind')
   }
@@ -69,10 +70,10 @@ function readEntry(json: JsonValue): LogEntry {
     kind,
     version,
     logId: id,
-    logIndex: natural(dig(payload, 'logIndex') ?? 0, 'log index'),
-    integratedTime: natural(dig(payload, 'integratedTime') ?? 0, 'integrated time'),
+    logIndex: natural(fieldAt(payload, 'logIndex') ?? 0, 'log index'),
+    integratedTime: natural(fieldAt(payload, 'integratedTime') ?? 0, 'integrated time'),
     ...body,
-    promise: readSignature(dig(json, 'SignedEntryTimestamp'), 'inclusion promise'),
+    promise: readSignature(fieldAt(json, 'SignedEntryTimestamp'), 'inclusion promise'),
     proof: undefined,
   }
 }

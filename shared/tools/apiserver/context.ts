@@ -1,7 +1,7 @@
 import type { Operation, UserInfo } from '../../admission/types.ts'
+import { getName, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import type { Catalog, ServedResource } from './catalog.ts'
-import { getName, stringAt } from './fields.ts'
 import { forbidden, type GroupResource, type StatusError } from './status.ts'
 import type { StepReport } from './trace.ts'
 

@@ -1,4 +1,5 @@
 import { type AdmissionRule, ruleMismatch } from '../../admission/rule.ts'
+import { objectAt, objectsAt, stringAt, stringsAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import {
   asksLabels,
@@ -12,7 +13,6 @@ import {
 import type { LabelSelector } from '../../policy/types.ts'
 import type { ServedResource } from './catalog.ts'
 import type { ChainContext, RequestAttributes } from './context.ts'
-import { objectAt, objectsAt, stringAt, stringsAt } from './fields.ts'
 import { notFound, resourceText } from './status.ts'
 
 type NamedRule = AdmissionRule & { resourceNames: readonly string[] }

@@ -1,10 +1,10 @@
 import { applyPatch } from '../../admission/patch.ts'
+import { stringAt } from '../../json/fields.ts'
 import { type JsonObject, parseJson, stringifyJson } from '../../json.ts'
 import { MAX_PATCHED_CHARS } from '../../limits/api-server.ts'
 import { getTypeMeta } from './api-version.ts'
 import { type Catalog, DecodeError, type ServedKind } from './catalog.ts'
 import { toEncoded } from './encode.ts'
-import { stringAt } from './fields.ts'
 import { internalError, plainError, tooLargeToStore } from './status.ts'
 
 /**

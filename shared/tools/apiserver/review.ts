@@ -1,7 +1,7 @@
+import { getName, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ServedResource } from './catalog.ts'
 import type { ChainContext, RequestAttributes } from './context.ts'
-import { getName, stringAt } from './fields.ts'
 
 /** The request with its objects in the version that a rule matched. */
 export function convertRequest(

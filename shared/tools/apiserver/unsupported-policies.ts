@@ -1,7 +1,7 @@
+import { getName, stringAt } from '../../json/fields.ts'
 import { migrateAdvice } from '../../policy/document/foreign.ts'
 import { isPolicyKind, POLICY_GROUP } from '../../policy/document/kinds.ts'
 import { parseGroupVersion } from './api-version.ts'
-import { getName, stringAt } from './fields.ts'
 import type { InputObject } from './source.ts'
 
 /** By API group: the project, and which kinds of the group are policies. */

@@ -1,4 +1,4 @@
-import { getName, objectAt, stringAt } from '../apiserver/fields.ts'
+import { getName, objectAt, stringAt } from '../../json/fields.ts'
 import type { InputObject } from '../apiserver/source.ts'
 import type { ScanPolicy } from './report.ts'
 

@@ -1,7 +1,7 @@
+import { objectAt, objectsAt, stringAt, stringsAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import type { LabelSelector, ResourceRule } from '../../policy/types.ts'
-import { objectAt, objectsAt, stringAt, stringsAt } from '../apiserver/fields.ts'
 import { readCriteria } from '../apiserver/match.ts'
 import type { Webhook, WebhookCondition } from './types.ts'
 

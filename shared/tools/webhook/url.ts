@@ -1,6 +1,6 @@
+import { stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { POLICY_SCOPES, type PolicyScope } from '../../policy/types.ts'
-import { stringAt } from '../apiserver/fields.ts'
 import type { WebhookPhase } from './types.ts'
 
 /** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { evaluateState } from '#cli/pages/playground/engine/evaluate.ts'
 import { EXAMPLES } from '#cli/pages/playground/examples/all.ts'
 import type { PlaygroundField, PlaygroundState } from '#cli/pages/playground/state.ts'
-import { objectAt, objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 
 async function played(state: PlaygroundState) {
   const { simulations, errors } = await evaluateState(state, 0)

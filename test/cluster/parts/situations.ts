@@ -1,12 +1,6 @@
 import { expect } from 'vitest'
+import { getName, listAt, objectAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import {
-  getName,
-  listAt,
-  objectAt,
-  stringAt,
-  withMetadata,
-} from '#shared/tools/apiserver/fields.ts'
 import type { ServerStatus } from '#shared/tools/apiserver/status.ts'
 import {
   manifest,

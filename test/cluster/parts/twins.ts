@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { getName, withMetadata } from '#shared/json/fields.ts'
 import { isJsonEqual, type JsonObject } from '#shared/json.ts'
 import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
-import { getName, withMetadata } from '#shared/tools/apiserver/fields.ts'
 import { loadChain } from '#shared/tools/apiserver/server/load.ts'
 import { ADMIN, type Edits, edited } from '#test/shared/tools/apiserver/kinds/objects/samples.ts'
 import type { Send } from './api.ts'

@@ -1,5 +1,5 @@
+import { objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { objectAt, objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 
 const labels = { app: 'web' }
 const IN_TEMPLATE = ['spec', 'template', 'spec']

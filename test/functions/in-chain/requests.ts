@@ -1,6 +1,6 @@
 import type { Submission } from '#cli/http/submission.ts'
+import { getName, objectAt, objectsAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { getName, objectAt, objectsAt, withMetadata } from '#shared/tools/apiserver/fields.ts'
 import type { Random } from '#test/generator/random.ts'
 import { imagesIn, manifestOf, podSpecOf, withContainer, withFieldsAt } from './objects.ts'
 

@@ -1,5 +1,5 @@
 import { SUBJECT } from '#cli/emulators/sigstore/authority.ts'
-import { objectAt } from '#shared/tools/apiserver/fields.ts'
+import { objectAt } from '#shared/json/fields.ts'
 import { OTHER_WORKFLOW } from '../images.ts'
 import { createPod, withMetadata } from '../pod.ts'
 import {

@@ -1,4 +1,5 @@
-import { type Origin, stringAt, valueAt } from '../notes.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
+import type { Origin } from '../notes.ts'
 import type { PolicyPlan } from '../plan.ts'
 import type { SourceSelector } from '../terms.ts'
 import type { SourceVersion } from '../versions.ts'
@@ -54,7 +55,7 @@ function readCommonValues(
     release === 2
       ? valueAt(namespaced, 'enabled') === true
       : Object.keys(namespaced ?? {}).length > 0
-  const isOptIn = stringAt(namespaced, 'mode') === 'validate'
+  const isOptIn = textAt(namespaced, 'mode') === 'validate'
   const key = 'securesystemsengineering.connaisseur/webhook'
   const namespaceSelector: SourceSelector = {
     matchExpressions: [
@@ -65,12 +66,12 @@ function readCommonValues(
   }
   const failurePolicy =
     release === 3
-      ? stringAt(chart, 'kubernetes', 'webhook', 'failurePolicy')
-      : stringAt(chart, 'deployment', 'failurePolicy')
+      ? textAt(chart, 'kubernetes', 'webhook', 'failurePolicy')
+      : textAt(chart, 'deployment', 'failurePolicy')
   return {
     actions: valueAt(features, 'detectionMode') === true ? ['Warn'] : ['Deny'],
     kinds:
-      release === 3 && stringAt(features, 'resourceValidationMode') === 'podsOnly'
+      release === 3 && textAt(features, 'resourceValidationMode') === 'podsOnly'
         ? ['Pod']
         : WORKLOAD_KINDS,
     conditions: {},

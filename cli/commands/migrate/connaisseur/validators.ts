@@ -1,3 +1,4 @@
+import { textAt } from '#shared/json/fields.ts'
 import {
   anything,
   flag,
@@ -10,7 +11,7 @@ import {
   required,
   text,
 } from '#shared/policy/document/shape.ts'
-import { type Origin, stringAt } from '../notes.ts'
+import type { Origin } from '../notes.ts'
 import { type Demand, failClosed, type MigratedAttestor, requireAll, requireSome } from '../plan.ts'
 import { given, isPublicSigstore, privateSigstore, toCosignKey } from '../signers.ts'
 
@@ -127,15 +128,15 @@ function translateCosign(
   release: ConnaisseurRelease,
   at: Origin,
 ): MigratedAttestor['fields'] | false {
-  const rekor = typeof host === 'string' ? host : stringAt(host, 'rekor')
-  const rekorPubKey = stringAt(host, 'rekorPubkey')
+  const rekor = typeof host === 'string' ? host : textAt(host, 'rekor')
+  const rekorPubKey = textAt(host, 'rekorPubkey')
   // Release 2 checks a log only if the validator names one.
   const isLogged = release === 3 ? options.verifyInTransparencyLog !== false : rekor !== undefined
   if (isLogged && !rekorPubKey && !isPublicSigstore(rekor))
     return failClosed(at, privateSigstore(rekor))
   const ctlog = given({
     rekorPubKey,
-    ctLogPubKey: keyless && stringAt(host, 'ctLogPubkey'),
+    ctLogPubKey: keyless && textAt(host, 'ctLogPubkey'),
     insecureIgnoreTlog: !isLogged || undefined,
     insecureIgnoreSCT: (keyless && options.verifySCT === false) || undefined,
   })
@@ -144,7 +145,7 @@ function translateCosign(
   }
   const { issuer, issuerRegex: issuerRegExp, subject, subjectRegex: subjectRegExp } = keyless
   const identities = [given({ issuer, issuerRegExp, subject, subjectRegExp }) ?? {}]
-  const roots = stringAt(host, 'fulcioCert')
+  const roots = textAt(host, 'fulcioCert')
   return { cosign: { keyless: given({ identities, roots }), ...given({ ctlog }) } }
 }
 

@@ -1,6 +1,7 @@
+import { valueAt } from '#shared/json/fields.ts'
 import { listOf, object, required } from '#shared/policy/document/shape.ts'
 import { and, indented, not } from '../expression.ts'
-import { type Origin, valueAt } from '../notes.ts'
+import type { Origin } from '../notes.ts'
 import { failClosed, type MigrationSettings, type PolicyPlan } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
 import { STRICT_REVOCATION } from '../signers.ts'

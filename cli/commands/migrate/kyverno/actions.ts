@@ -1,4 +1,5 @@
-import { type Origin, stringAt, valueAt } from '../notes.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
+import type { Origin } from '../notes.ts'
 import { ALWAYS, allOf, anyOf, NEVER, namespaceTerm, negated, type RequestTerm } from '../terms.ts'
 import type { SourceVersion } from '../versions.ts'
 import { namespaceLabelsTerm } from './match.ts'
@@ -39,11 +40,11 @@ function entriesRead(version: SourceVersion | undefined): Entries[] {
 function getActions(rule: unknown, entries: Entries): string[] {
   const listAt = (...path: string[]) => [valueAt(rule, ...path)].flat()
   const overrides = listAt('validate', 'failureActionOverrides')
-    .flatMap((each) => stringAt(each, 'action') ?? [])
+    .flatMap((each) => textAt(each, 'action') ?? [])
     .filter(isEnforce)
   const parts = listAt('verifyImages').slice(0, entries === 'first' ? 1 : undefined)
   const own = [...listAt('validate'), ...parts].flatMap(
-    (part) => stringAt(part, 'failureAction') ?? [],
+    (part) => textAt(part, 'failureAction') ?? [],
   )
   return [...overrides, ...own]
 }

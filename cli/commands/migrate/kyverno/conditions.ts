@@ -1,6 +1,7 @@
+import { textAt, valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { and, not, or, quoted } from '../expression.ts'
-import { type Origin, stringAt, toText, valueAt } from '../notes.ts'
+import { type Origin, toText } from '../notes.ts'
 import type { SourceVersion } from '../versions.ts'
 import { fitsCel, hasWildcard } from '../wildcards.ts'
 import { hasVariables } from './shapes.ts'
@@ -20,7 +21,7 @@ export function foldConditions<T>(
   fold: { one: (condition: KyvernoCondition) => T; all: (of: T[]) => T; any: (of: T[]) => T },
 ): T {
   const one = (each: unknown, origin: Origin) => {
-    const operator = (stringAt(each, 'operator') ?? '').toLowerCase().replace(/equals$/, 'equal')
+    const operator = (textAt(each, 'operator') ?? '').toLowerCase().replace(/equals$/, 'equal')
     return fold.one({ key: valueAt(each, 'key'), operator, value: valueAt(each, 'value'), origin })
   }
   const listed = (list: unknown, origin: Origin) =>

@@ -1,6 +1,7 @@
 import { ADMIN as TESTER } from '#cli/common/test-file.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
 import { or } from '../expression.ts'
-import { type Origin, stringAt, toText, valueAt } from '../notes.ts'
+import { type Origin, toText } from '../notes.ts'
 import {
   ALWAYS,
   allOf,
@@ -48,12 +49,11 @@ export function autogenKinds(policy: unknown, rules: readonly unknown[]): string
   const isAboutOneObject = descriptions.some((each) => {
     const kinds = listOf(valueAt(each, 'kinds'))
     const isMixed = kinds.length > 1 && kinds.some((kind) => /(^|\/)Pod$/.test(toText(kind)))
-    const isNamed =
-      stringAt(each, 'name') !== undefined || listOf(valueAt(each, 'names')).length > 0
+    const isNamed = textAt(each, 'name') !== undefined || listOf(valueAt(each, 'names')).length > 0
     return isMixed || isNamed || valueAt(each, 'selector') || valueAt(each, 'annotations')
   })
   if (isAboutOneObject) return []
-  const requested = stringAt(policy, 'metadata', 'annotations', AUTOGEN) ?? 'all'
+  const requested = textAt(policy, 'metadata', 'annotations', AUTOGEN) ?? 'all'
   const names = requested.split(',').map((name) => name.trim())
   return WORKLOAD_KINDS.filter((kind) => requested === 'all' || names.includes(kind))
 }

@@ -1,4 +1,5 @@
-import { type Origin, stringAt, valueAt } from '../notes.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
+import type { Origin } from '../notes.ts'
 import type { MigrationSettings, PolicyPlan } from '../plan.ts'
 import { STRICT_REVOCATION } from '../signers.ts'
 import { negated, opaque } from '../terms.ts'
@@ -25,9 +26,9 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
     return []
   }
   const spec = root.at('spec').read(specShape, valueAt(value, 'spec') ?? {})
-  const name = stringAt(value, 'metadata', 'name')
+  const name = textAt(value, 'metadata', 'name')
   const isNamespaced = value.kind === 'Policy'
-  const namespace = stringAt(value, 'metadata', 'namespace') ?? settings.namespace
+  const namespace = textAt(value, 'metadata', 'namespace') ?? settings.namespace
   if (name === undefined) root.at('metadata').report('omitted', 'Required value: name')
   if (isNamespaced && namespace === undefined) {
     root.at('metadata').report('omitted', 'this Policy has no namespace: set --namespace')
@@ -100,7 +101,7 @@ function rulePlans(rule: KyvernoRule, name: string, parent: Parent, ruleAt: Orig
   const { webhookConfiguration: webhook = {} } = spec
   const controllers = autogenKinds(ruleAt.object.value, spec.rules)
   const context = Array.isArray(rule.context) ? rule.context : []
-  const variables = context.flatMap((entry) => stringAt(entry, 'name') ?? [])
+  const variables = context.flatMap((entry) => textAt(entry, 'name') ?? [])
   const failurePolicy = webhook.failurePolicy ?? spec.failurePolicy
   const timeoutSeconds = webhook.timeoutSeconds ?? spec.webhookTimeoutSeconds
   const hasSeveral = rule.verifyImages.length > 1

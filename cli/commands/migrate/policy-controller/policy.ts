@@ -1,4 +1,5 @@
 import { parseReference } from '#shared/image/reference.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
 import { migratableKind } from '#shared/policy/document/foreign.ts'
 import {
   anything,
@@ -11,7 +12,7 @@ import {
   text,
 } from '#shared/policy/document/shape.ts'
 import { and, indented, not, or, quoted } from '../expression.ts'
-import { type Origin, stringAt, valueAt } from '../notes.ts'
+import type { Origin } from '../notes.ts'
 import { failClosed, type MigrationSettings, type PolicyPlan, requireSome } from '../plan.ts'
 import { imagesLike, SAMPLE_DIGEST, UNLISTED } from '../sample-images.ts'
 import {
@@ -79,8 +80,8 @@ function configuredNoMatch(origins: readonly Origin[]): string | undefined {
   const values = origins
     .map(({ object }) => object.value)
     .filter(({ kind }) => kind === 'ConfigMap')
-    .filter((value) => stringAt(value, 'metadata', 'name') === 'config-policy-controller')
-    .map((value) => stringAt(value, 'data', 'no-match-policy'))
+    .filter((value) => textAt(value, 'metadata', 'name') === 'config-policy-controller')
+    .map((value) => textAt(value, 'data', 'no-match-policy'))
     .map((value) => (value === 'allow' || value === 'warn' ? value : 'deny'))
   return (['deny', 'warn', 'allow'] as const).find((value) => values.includes(value))
 }
@@ -89,7 +90,7 @@ function createPlan(
   root: Origin,
   settings: MigrationSettings,
 ): (Coverage & { plan: PolicyPlan }) | undefined {
-  const name = stringAt(root.object.value, 'metadata', 'name')
+  const name = textAt(root.object.value, 'metadata', 'name')
   const spec = root.at('spec').read(specShape, valueAt(root.object.value, 'spec') ?? {})
   if (name === undefined) return root.at('metadata').report('omitted', 'Required value: name')
   if (spec === undefined) return undefined

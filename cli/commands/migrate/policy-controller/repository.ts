@@ -2,8 +2,8 @@ import path from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { unpackTar } from 'modern-tar'
 import { readTargets } from '#cli/config/trust/refresh.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
 import { decodeJson } from '#shared/json.ts'
-import { stringAt, valueAt } from '../notes.ts'
 import type { RootParts } from '../plan.ts'
 import { toAuthority, toLog } from './trusted-root.ts'
 
@@ -27,7 +27,7 @@ export async function readRepository(repository: PackedRepository): Promise<Root
   const found = await readTargets(root, read, (listed) =>
     Object.hasOwn(listed, trustedRootTarget)
       ? [trustedRootTarget]
-      : Object.keys(listed).filter((name) => stringAt(listed[name], 'custom', 'sigstore', 'usage')),
+      : Object.keys(listed).filter((name) => textAt(listed[name], 'custom', 'sigstore', 'usage')),
   )
   if (found[0]?.name === trustedRootTarget) {
     const json = decodeJson(found[0].bytes)
@@ -42,7 +42,7 @@ export async function readRepository(repository: PackedRepository): Promise<Root
   // Older repositories have a target for each key. policy-controller reads no timestamp authority there.
   const used = (usage: string, convert: typeof toLog) =>
     found.flatMap(({ metadata, bytes }) => {
-      const field = (name: string) => stringAt(metadata, 'custom', 'sigstore', name)
+      const field = (name: string) => textAt(metadata, 'custom', 'sigstore', name)
       if (field('usage')?.toLowerCase() !== usage) return []
       return convert(field('uri'), Buffer.from(bytes).toString())
     })

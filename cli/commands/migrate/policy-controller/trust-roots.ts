@@ -1,6 +1,7 @@
 import { parseRoleState } from '#cli/config/trust/metadata.ts'
 import { isMirror, normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
+import { textAt, valueAt } from '#shared/json/fields.ts'
 import {
   anything,
   Diagnostics,
@@ -11,7 +12,7 @@ import {
   required,
   text,
 } from '#shared/policy/document/shape.ts'
-import { type Origin, stringAt, valueAt } from '../notes.ts'
+import type { Origin } from '../notes.ts'
 import type { RemoteRoot, RootParts, TrustRoot } from '../plan.ts'
 import { readRepository } from './repository.ts'
 import { toAuthority, toLog } from './trusted-root.ts'
@@ -46,8 +47,8 @@ const BY_HAND = 'put the trusted root into trustedRoot.value of the attestor'
 export async function readTrustRoots(origins: readonly Origin[]): Promise<Map<string, TrustRoot>> {
   const roots = new Map<string, TrustRoot>()
   for (const { value } of origins.map((each) => each.object)) {
-    const name = stringAt(value, 'metadata', 'name')
-    const isOurs = stringAt(value, 'apiVersion')?.startsWith('policy.sigstore.dev/')
+    const name = textAt(value, 'metadata', 'name')
+    const isOurs = textAt(value, 'apiVersion')?.startsWith('policy.sigstore.dev/')
     if (value.kind !== 'TrustRoot' || !isOurs || name === undefined) continue
     const read = await readTrustRoot(valueAt(value, 'spec') ?? {}, name).catch((cause: Error) => ({
       error: `cannot be read (${cause.message}): correct it, or ${BY_HAND}`,

@@ -1,7 +1,7 @@
 import { lstatSync } from 'node:fs'
 import path from 'node:path'
 import { type DiskPath, isWithin, statIfThere, toDiskPath } from '#cli/files/paths.ts'
-import { stringAt } from '#shared/tools/apiserver/fields.ts'
+import { stringAt } from '#shared/json/fields.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 
 /** The names that kustomize looks for. */

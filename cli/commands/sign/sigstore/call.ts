@@ -5,9 +5,9 @@ import { createAddressPolicy } from '#shared/http/address.ts'
 import { withoutLimits } from '#shared/http/context.ts'
 import { sameCode } from '#shared/http/errors.ts'
 import { createGuardedFetch } from '#shared/http/fetch.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { MAX_SERVICE_BYTES, SIGNING_CALL_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
-import { dig } from '#shared/signature/untrusted.ts'
 
 /** The longest part of a service's own message that is passed on, characters. */
 const MESSAGE_CHARS = 300
@@ -98,6 +98,6 @@ export function parseAnswer({ service, url }: ServiceCall, body: Bytes): JsonVal
 
 /** Empty unless the body is JSON with a message. Proxies, for example, respond with HTML. */
 function messageIn(body: Bytes): string {
-  const message = dig(parseSecretJson(Buffer.from(body).toString()), 'message')
+  const message = fieldAt(parseSecretJson(Buffer.from(body).toString()), 'message')
   return typeof message === 'string' ? `: ${message}` : ''
 }

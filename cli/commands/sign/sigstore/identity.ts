@@ -1,7 +1,7 @@
 import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { dig } from '#shared/signature/untrusted.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'
 import { callService, serviceError } from './call.ts'
@@ -66,7 +66,7 @@ async function tokenOfActions(address: string, bearer: string, signal: AbortSign
     authorization: `Bearer ${bearer}`,
     signal,
   })
-  const token = dig(parseSecretJson(Buffer.from(response).toString()), 'value')
+  const token = fieldAt(parseSecretJson(Buffer.from(response).toString()), 'value')
   if (typeof token === 'string') return token
   throw serviceError(service, address, 'answered without a token')
 }
@@ -80,13 +80,13 @@ function readClaims(token: string) {
 /** Whether Fulcio refuses such a token depends on how it is set up for the issuer. */
 export function hasUnverifiedEmail(token: string): boolean {
   const claims = readClaims(token)
-  return Boolean(dig(claims, 'email')) && String(dig(claims, 'email_verified')) !== 'true'
+  return Boolean(fieldAt(claims, 'email')) && String(fieldAt(claims, 'email_verified')) !== 'true'
 }
 
 /** Names the errors for which every Fulcio would only call the token "invalid". */
 function checked(token: string): string {
   const claims = readClaims(token)
-  const [subject, email, expiry] = ['sub', 'email', 'exp'].map((name) => dig(claims, name))
+  const [subject, email, expiry] = ['sub', 'email', 'exp'].map((name) => fieldAt(claims, name))
   if (!subject && !email) throw badInput('the identity token is not a JWT with a subject')
   if (typeof expiry === 'number' && expiry > 0 && expiry * 1000 < Date.now()) {
     throw badInput(`the identity token expired at ${new Date(expiry * 1000).toISOString()}`)

@@ -6,7 +6,7 @@ import { toBytes } from '#cli/signing/formats.ts'
 import { localSigner } from '#cli/signing/keys.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { dig } from '#shared/signature/untrusted.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { type SigningKey, toSigningKey } from '../key.ts'
 import { callService, parseAnswer, serviceError } from './call.ts'
 import { hasUnverifiedEmail, type IdentitySource } from './identity.ts'
@@ -90,8 +90,9 @@ async function requestCertificate(
   })
   const answer = parseAnswer(call, body)
   const issued =
-    dig(answer, 'signedCertificateEmbeddedSct') ?? dig(answer, 'signedCertificateDetachedSct')
-  const chain = dig(dig(issued, 'chain'), 'certificates')
+    fieldAt(answer, 'signedCertificateEmbeddedSct') ??
+    fieldAt(answer, 'signedCertificateDetachedSct')
+  const chain = fieldAt(fieldAt(issued, 'chain'), 'certificates')
   return Array.isArray(chain) ? String(chain[0]) : ''
 }
 

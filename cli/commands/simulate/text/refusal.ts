@@ -1,5 +1,5 @@
 import { durationText } from '#cli/pages/trace/step.ts'
-import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { ServerStatus } from '#shared/tools/apiserver/status.ts'
 import type { TraceStage, TraceStep } from '#shared/tools/apiserver/trace.ts'
 import type { ChainResult } from '#shared/tools/apiserver/types.ts'

@@ -1,7 +1,7 @@
+import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
 import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
 import { type Catalog, DecodeError } from '#shared/tools/apiserver/catalog.ts'
-import { objectsAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { fixedRandom } from '#shared/tools/apiserver/generated.ts'
 import { readAnswers } from '#shared/tools/apiserver/input/answers.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'

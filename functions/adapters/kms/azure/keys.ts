@@ -1,6 +1,7 @@
 import type { AzureLogin } from '#functions/deployment/config.ts'
 import { fromBase64Url, toBase64Url } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { fieldAt } from '#shared/json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import type { AzureKey, CloudKeyPort } from '#shared/ports.ts'
 import { ecdsaSignatureToDer, ecdsaSignatureToRaw } from '#shared/signature/der.ts'
@@ -132,7 +133,7 @@ function readVersion(
   if (name !== key.name.toLowerCase() || !version || version !== (key.version ?? version)) {
     throw new InvalidResponse('it is about another key or version')
   }
-  const isEnabled = isJsonObject(attributes) ? getOwn(attributes, 'enabled') : undefined
+  const isEnabled = fieldAt(attributes, 'enabled')
   if (!isJsonObject(attributes) || typeof isEnabled !== 'boolean') {
     throw new InvalidResponse('it does not say whether the key is enabled')
   }

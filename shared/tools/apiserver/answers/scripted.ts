@@ -1,6 +1,6 @@
 import { toBase64, utf8 } from '../../../bytes.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
-import { objectAt, stringAt } from '../fields.ts'
 import type { HookCall, HookReply, WebhookClient } from '../webhook-client.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { dns1035Label } from '../../../cel/library/named-formats.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { objectAt, stringAt } from '../fields.ts'
 import { ObjectField } from '../kinds/validation/field.ts'
 import { pathSegmentErrors } from '../kinds/validation/metadata.ts'
 import { dnsSubdomainErrors, kindErrors } from '../kinds/validation/names.ts'

@@ -1,6 +1,6 @@
+import { objectsAt } from '../../../json/fields.ts'
 import { MAX_TIMEOUT_SECONDS } from '../../../limits/review.ts'
 import { compileConditions } from '../expressions/conditions.ts'
-import { objectsAt } from '../fields.ts'
 import {
   checkClientConfig,
   checkReviewVersions,

@@ -1,4 +1,5 @@
 import { Scalar } from 'yaml'
+import { stringAt } from '../../../json/fields.ts'
 import {
   canonicalJson,
   getOwn,
@@ -8,7 +9,6 @@ import {
   stringifyJson,
 } from '../../../json.ts'
 import { resolve } from '../../../yaml/scalars.ts'
-import { stringAt } from '../fields.ts'
 
 /** One line of YAML that was kept, added or removed. */
 export interface ObjectDiffLine {

@@ -1,8 +1,8 @@
 import type { Host } from '../../../cel/types.ts'
+import { getName, objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
-import { getName, objectsAt, stringAt, stringsAt } from '../fields.ts'
 import { aggregate, resourceText } from '../status.ts'
 
 const group = 'rbac.authorization.k8s.io'

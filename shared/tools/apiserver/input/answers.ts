@@ -1,10 +1,10 @@
 import { parseDuration } from '../../../cel/library/time.ts'
 import { Duration } from '../../../cel/values.ts'
 import { didYouMean } from '../../../edit-distance.ts'
+import { objectAt } from '../../../json/fields.ts'
 import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../../../json.ts'
 import { MAX_ERRORS } from '../../../limits/review.ts'
 import type { Path } from '../../../policy/document/shape.ts'
-import { objectAt } from '../fields.ts'
 import type { InputError, InputPlace } from '../source.ts'
 import { readInputDocuments } from './documents.ts'
 

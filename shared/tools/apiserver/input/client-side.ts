@@ -1,7 +1,7 @@
+import { getName, objectAt, stringAt, withMetadata } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import { MAX_ANNOTATIONS_BYTES } from '../../../limits/seal.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
-import { getName, objectAt, stringAt, withMetadata } from '../fields.ts'
 import { withLastApplied } from '../merge/last-applied.ts'
 
 /** Go writes `<` as `\u003c`, and nothing as more. */

@@ -1,7 +1,7 @@
+import { getName, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { CONFIGURING_GROUPS } from '../api-version.ts'
 import type { ClusterState } from '../context.ts'
-import { getName, stringAt, withMetadata } from '../fields.ts'
 import { getStorageKey } from '../server/cluster.ts'
 import { loadChain } from '../server/load.ts'
 import type { InputError, InputObject } from '../source.ts'

@@ -1,5 +1,3 @@
-import type { JsonObject, JsonValue } from '../../../json.ts'
-import type { ClusterState } from '../context.ts'
 import {
   fieldAt,
   getName,
@@ -8,7 +6,9 @@ import {
   stringAt,
   withFields,
   withMetadata,
-} from '../fields.ts'
+} from '../../../json/fields.ts'
+import type { JsonObject, JsonValue } from '../../../json.ts'
+import type { ClusterState } from '../context.ts'
 import { generatedName, generateUid, toTimestamp } from '../generated.ts'
 import { withLastApplied } from '../merge/last-applied.ts'
 import { mergePatch } from '../merge/merge-patch.ts'

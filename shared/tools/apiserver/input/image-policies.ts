@@ -1,8 +1,8 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import { stringifyJson } from '../../../json.ts'
 import { loadPolicies } from '../../../policy/compile/load.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
-import { getName, stringAt } from '../fields.ts'
 import type { InputError, InputObject } from '../source.ts'
 
 export function isException({ object }: InputObject): boolean {

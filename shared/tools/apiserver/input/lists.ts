@@ -1,8 +1,8 @@
+import { fieldAt, stringAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import { cutList, startOfItem } from '../../../yaml/items.ts'
 import type { TextPart } from '../../../yaml/parts.ts'
 import { getChild, type SourceNode } from '../../../yaml/source-node.ts'
-import { fieldAt, stringAt } from '../fields.ts'
 import type { InputError } from '../source.ts'
 import { readPart, type WrittenValue } from './documents.ts'
 

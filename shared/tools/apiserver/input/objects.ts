@@ -1,7 +1,7 @@
+import { fieldAt, stringAt } from '../../../json/fields.ts'
 import type { JsonValue } from '../../../json.ts'
 import { isPolicyKind, isTypo, POLICY_GROUP } from '../../../policy/document/kinds.ts'
 import type { Path } from '../../../policy/document/shape.ts'
-import { fieldAt, stringAt } from '../fields.ts'
 import type { InputError, InputObject, InputPlace } from '../source.ts'
 import { keepAll } from './documents.ts'
 import { eachObject, type WrittenObject } from './stream.ts'

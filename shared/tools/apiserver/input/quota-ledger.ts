@@ -1,6 +1,6 @@
+import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ClusterState } from '../context.ts'
-import { getName, objectAt, stringAt } from '../fields.ts'
 import {
   type Amounts,
   amountsAt,

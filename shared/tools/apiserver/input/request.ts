@@ -1,9 +1,16 @@
 import type { Operation } from '../../../admission/types.ts'
+import {
+  fieldAt,
+  getName,
+  objectAt,
+  stringAt,
+  withFields,
+  withMetadata,
+} from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { getTypeMeta } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ClusterState } from '../context.ts'
-import { fieldAt, getName, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
 import { kubectlApplyPatch } from '../merge/three-way.ts'
 import type { InputObject } from '../source.ts'
 import { resourceText } from '../status.ts'

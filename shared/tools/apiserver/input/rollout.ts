@@ -1,5 +1,5 @@
+import { fieldAt, objectAt, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject, type JsonValue } from '../../../json.ts'
-import { fieldAt, objectAt, stringAt } from '../fields.ts'
 
 /** What a workload's controller does with its Pods after a write. */
 export interface Rollout {

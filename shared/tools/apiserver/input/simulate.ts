@@ -1,5 +1,5 @@
+import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getName, objectAt, stringAt } from '../fields.ts'
 import { hasStatus } from '../kinds/plugins/resource-quota.ts'
 import { loadChain } from '../server/load.ts'
 import type { InputError, InputObject } from '../source.ts'

@@ -1,6 +1,6 @@
+import { getName, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { Catalog, ServedResource } from '../catalog.ts'
-import { getName, stringAt, withMetadata } from '../fields.ts'
 import { resourceText } from '../status.ts'
 import type { GrowingCluster } from './cluster.ts'
 import type { SimulationInput } from './options.ts'

@@ -1,6 +1,6 @@
+import { objectsAt, stringAt } from '../../../json/fields.ts'
 import { formatApiVersion } from '../api-version.ts'
 import type { ServedKind } from '../catalog.ts'
-import { objectsAt, stringAt } from '../fields.ts'
 
 const BUILT_IN: Readonly<Record<string, { since: number; successor?: string }>> = {
   'v1 ComponentStatus': { since: 19 },

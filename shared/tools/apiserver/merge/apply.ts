@@ -1,7 +1,7 @@
+import { fieldAt, getName, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import type { ServedKind, TypeSchema } from '../catalog.ts'
-import { fieldAt, getName, objectAt, objectsAt, stringAt } from '../fields.ts'
 import { badRequest, plainError, StatusError } from '../status.ts'
 import { hasLastApplied, lastApplied, withLastApplied } from './last-applied.ts'
 import { appliedFields, ownedFields, withoutAbandoned } from './ownership.ts'

@@ -1,6 +1,6 @@
+import { fieldAt } from '../../../json/fields.ts'
 import { canonicalJson, type JsonValue } from '../../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
-import { fieldAt } from '../fields.ts'
 import { plainError } from '../status.ts'
 import { printed } from './errors.ts'
 

@@ -1,3 +1,4 @@
+import { fieldAt } from '../../../json/fields.ts'
 import {
   goJson,
   isJsonObject,
@@ -6,7 +7,6 @@ import {
   stringifyJson,
 } from '../../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
-import { fieldAt } from '../fields.ts'
 
 /** A member or list item that is merged and owned on its own. */
 export interface MergeElement {

@@ -1,6 +1,6 @@
 import { AdmissionError } from '../../../errors.ts'
+import { objectAt, stringAt, withFields, withMetadata } from '../../../json/fields.ts'
 import { goJson, isJsonObject, type JsonObject, parseJson } from '../../../json.ts'
-import { objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
 
 export const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
 

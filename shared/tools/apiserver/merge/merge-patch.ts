@@ -1,5 +1,5 @@
+import { objectAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, setOwn } from '../../../json.ts'
-import { objectAt } from '../fields.ts'
 
 /** The object after a JSON merge patch (RFC 7386): null removes a member, and lists are replaced. */
 export function mergePatch(object: JsonObject, patch: JsonObject): JsonObject {

@@ -1,3 +1,4 @@
+import { fieldAt, listAt, withFields } from '../../../json/fields.ts'
 import {
   canonicalJson,
   getOwn,
@@ -6,7 +7,6 @@ import {
   type JsonValue,
 } from '../../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
-import { fieldAt, listAt, withFields } from '../fields.ts'
 import { badRequest, plainError, type StatusError } from '../status.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
 import { itemSchema, memberSchema } from './elements.ts'

@@ -1,6 +1,6 @@
+import { objectAt } from '../../../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../json.ts'
 import type { TypeSchema } from '../catalog.ts'
-import { objectAt } from '../fields.ts'
 import {
   isGranularList,
   isGranularObject,

@@ -1,3 +1,4 @@
+import { fieldAt, listAt, objectAt, stringAt, withMetadata } from '../../../json/fields.ts'
 import {
   getOwn,
   isJsonEqual,
@@ -6,7 +7,6 @@ import {
   type JsonValue,
 } from '../../../json.ts'
 import { DecodeError, type ServedKind, type TypeSchema } from '../catalog.ts'
-import { fieldAt, listAt, objectAt, stringAt, withMetadata } from '../fields.ts'
 import { badRequest } from '../status.ts'
 import type { RequestPatch } from '../types.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'

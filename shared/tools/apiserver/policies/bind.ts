@@ -1,7 +1,7 @@
+import { getName, objectAt, stringAt, stringsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ClusterState } from '../context.ts'
 import { createPlaceLookup, type FieldPlaces } from '../expressions/evaluate.ts'
-import { getName, objectAt, stringAt, stringsAt } from '../fields.ts'
 import { type MatchCriteria, readCriteria } from '../match.ts'
 import type { InputObject, InputPlace } from '../source.ts'
 import { getPrograms, type PolicyPrograms } from './compile.ts'

@@ -1,5 +1,6 @@
 import { compose } from '../../../cel/compile/composition.ts'
 import { trim } from '../../../cel/library/strings.ts'
+import { fieldAt, getName, objectsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isIdentifier } from '../../../policy/document/names.ts'
 import {
@@ -10,7 +11,6 @@ import {
 } from '../expressions/compile.ts'
 import { type CompiledConditions, compileConditions } from '../expressions/conditions.ts'
 import type { PolicyVariables } from '../expressions/evaluate.ts'
-import { fieldAt, getName, objectsAt } from '../fields.ts'
 import { ObjectField } from '../kinds/validation/field.ts'
 import type { FieldError } from '../status.ts'
 import { compileChecks, NO_EXPRESSION, type PolicyChecks } from './compile-validations.ts'

@@ -1,6 +1,6 @@
+import { withFields } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
-import { withFields } from '../fields.ts'
 import { NAMESPACES } from '../match.ts'
 import { notFound } from '../status.ts'
 

@@ -1,8 +1,8 @@
+import { objectAt, stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
-import { objectAt, stringAt } from '../fields.ts'
 import { NAMESPACES } from '../match.ts'
 import { resourceText } from '../status.ts'
 

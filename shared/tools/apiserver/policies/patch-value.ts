@@ -17,9 +17,9 @@ import {
   Uint,
 } from '../../../cel/values.ts'
 import { AdmissionError } from '../../../errors.ts'
+import { objectAt, objectsAt } from '../../../json/fields.ts'
 import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../../../json.ts'
 import type { ExpressionInput } from '../expressions/activation.ts'
-import { objectAt, objectsAt } from '../fields.ts'
 import { internalError } from '../status.ts'
 import type { PolicyMutation } from './compile.ts'
 

@@ -1,7 +1,7 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
-import { getName, stringAt } from '../fields.ts'
 import { type MatchCriteria, matchRequest, type RequestMatch } from '../match.ts'
 import { resourceText, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'

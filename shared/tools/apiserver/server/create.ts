@@ -1,5 +1,5 @@
+import { getName, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getName, stringAt, withMetadata } from '../fields.ts'
 import { generatedName, generateUid, toTimestamp } from '../generated.ts'
 import { withDistinctOwners } from '../kinds/strategy/owners.ts'
 import { alreadyExists, badRequest, notFound, plainError, resourceText } from '../status.ts'

@@ -1,6 +1,13 @@
+import {
+  fieldAt,
+  getName,
+  objectAt,
+  stringAt,
+  stringsAt,
+  withMetadata,
+} from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
-import { fieldAt, getName, objectAt, stringAt, stringsAt, withMetadata } from '../fields.ts'
 import { toTimestamp } from '../generated.ts'
 import { conflict, invalid, notFound, resourceText } from '../status.ts'
 import { type RoutedRequest, toAttributes } from './route.ts'

@@ -1,7 +1,7 @@
 import { applyPatch } from '../../../admission/patch.ts'
 import { AdmissionError } from '../../../errors.ts'
+import { stringAt } from '../../../json/fields.ts'
 import { goJson, isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
-import { stringAt } from '../fields.ts'
 import { serverSideApply } from '../merge/apply.ts'
 import { mergePatch } from '../merge/merge-patch.ts'
 import { strategicMerge } from '../merge/strategic.ts'

@@ -1,7 +1,7 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { RequestAttributes } from '../context.ts'
-import { getName, stringAt } from '../fields.ts'
 import { resourceText, StatusError } from '../status.ts'
 import type { ChainRequest } from '../types.ts'
 import type { RequestRun } from './run.ts'

@@ -1,7 +1,7 @@
+import { getName, objectAt, stringAt, withFields, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, ClusterState, RequestAttributes } from '../context.ts'
-import { getName, objectAt, stringAt, withFields, withMetadata } from '../fields.ts'
 import { fixedRandom, generateUid, toTimestamp } from '../generated.ts'
 import { IN_TREE_PLUGINS } from '../kinds/plugins/all.ts'
 import { prepareObject } from '../kinds/strategy/prepare.ts'

@@ -1,5 +1,5 @@
+import { getName, objectAt, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getName, objectAt, stringAt, withMetadata } from '../fields.ts'
 import { withDistinctOwners } from '../kinds/strategy/owners.ts'
 import { toScale } from '../kinds/strategy/scale.ts'
 import { badRequest, conflict, notFound, resourceText } from '../status.ts'

@@ -1,7 +1,7 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { validateConfiguration } from '../configuration/validate.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
-import { getName, stringAt } from '../fields.ts'
 import { prepareObject } from '../kinds/strategy/prepare.ts'
 import { validateObject } from '../kinds/validation/by-kind.ts'
 import { aggregate, type FieldError, fieldErrorText, invalid } from '../status.ts'

@@ -1,8 +1,8 @@
 import { AdmissionError } from '../../../errors.ts'
+import { fieldAt, stringAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import { MAX_YAML_REPLY_CHARS } from '../../../limits/api-server.ts'
 import { parseYaml } from '../../../yaml.ts'
-import { fieldAt, stringAt } from '../fields.ts'
 import { type CallFailure, clientFailure } from './failure.ts'
 import { cannotUnmarshal, getJsonType, parseLeniently, withoutByteOrderMark } from './go-json.ts'
 

@@ -1,5 +1,5 @@
+import { stringAt } from '../../../json/fields.ts'
 import { MAX_WEBHOOK_REDIRECTS, MAX_WEBHOOK_RETRIES } from '../../../limits/api-server.ts'
-import { stringAt } from '../fields.ts'
 import type { HookCall, HookReply, WebhookClient } from '../webhook-client.ts'
 import { type CallFailure, clientFailure } from './failure.ts'
 import { parseLeniently } from './go-json.ts'

@@ -1,8 +1,8 @@
 import type { Phase } from '../../../admission/response.ts'
 import { ADMISSION_API_VERSION } from '../../../admission/types.ts'
 import { fromBase64 } from '../../../bytes.ts'
+import { objectAt, stringAt, stringsAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
-import { objectAt, stringAt, stringsAt } from '../fields.ts'
 import { decodeReview } from './decode.ts'
 import { CallFailure, clientFailure } from './failure.ts'
 

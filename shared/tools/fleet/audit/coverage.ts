@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '../../../admission/types.ts'
 import { Cache } from '../../../cache.ts'
 import type { ClusterClient, ClusterSession, JsonRecord } from '../../../cluster/types.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { getObject, getString } from '../../../json/fields.ts'
+import { stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import { labelsIn, matchesNamespace } from '../../../policy/selector.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '../../webhook/selectors.ts'
@@ -39,7 +39,7 @@ export class Namespaces {
 
   static async list(source: ObjectSource): Promise<Namespaces> {
     const entries = await source.list('Namespace', (object) => {
-      const name = getString(getObject(object, 'metadata'), 'name')
+      const name = stringAt(object, 'metadata', 'name')
       return [name, { apiVersion: 'v1', kind: 'Namespace', ...object }] as const
     })
     return new Namespaces(new Map(entries), source.isDump)

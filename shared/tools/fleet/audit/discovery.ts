@@ -1,7 +1,7 @@
 import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { groupPath } from '../../../cluster/path.ts'
 import { toAdmissionError } from '../../../errors.ts'
-import { getObject, getObjects, getString } from '../../../json/fields.ts'
+import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import { getOwn, type JsonObject } from '../../../json.ts'
 
 /** A resource in one version of its API. */
@@ -28,22 +28,22 @@ export async function discoverResources(
   groups: ReadonlySet<string>,
 ): Promise<Discovery> {
   const { body } = await client.send({ path: '/apis' })
-  const served = getObjects(body, 'groups')
-    .flatMap((group) => [getObject(group, 'preferredVersion'), ...getObjects(group, 'versions')])
-    .map((version) => getString(version, 'groupVersion'))
+  const served = objectsAt(body, 'groups')
+    .flatMap((group) => [objectAt(group, 'preferredVersion'), ...objectsAt(group, 'versions')])
+    .map((version) => stringAt(version, 'groupVersion'))
   const found: Discovery = { resources: [], failures: [] }
   for (const apiVersion of new Set(['v1', ...served.filter(Boolean)])) {
     const api = splitApiVersion(apiVersion)
     if (!groups.has('*') && !groups.has(api.group)) continue
     try {
       const { body: list } = await client.send({ path: groupPath(apiVersion) })
-      for (const each of getObjects(list, 'resources')) {
-        const [resource, verbs] = [getString(each, 'name'), getOwn(each, 'verbs')]
+      for (const each of objectsAt(list, 'resources')) {
+        const [resource, verbs] = [stringAt(each, 'name'), getOwn(each, 'verbs')]
         if (resource.includes('/')) continue
         found.resources.push({
           ...api,
           resource,
-          kind: getString(each, 'kind'),
+          kind: stringAt(each, 'kind'),
           isNamespaced: getOwn(each, 'namespaced') === true,
           isListable: Array.isArray(verbs) && verbs.includes('list'),
         })
@@ -59,24 +59,21 @@ export async function discoverResources(
 export function discoverInDump(objects: readonly JsonObject[]): Discovery {
   const plurals = new Map<string, string>()
   for (const definition of objects.filter(({ kind }) => kind === 'CustomResourceDefinition')) {
-    const spec = getObject(definition, 'spec')
-    const names = getObject(spec, 'names')
-    const key = `${getString(spec, 'group')} ${getString(names, 'kind')}`
-    plurals.set(key, getString(names, 'plural'))
+    const spec = objectAt(definition, 'spec')
+    const names = objectAt(spec, 'names')
+    const key = `${stringAt(spec, 'group')} ${stringAt(names, 'kind')}`
+    plurals.set(key, stringAt(names, 'plural'))
   }
   const resources = new Map<string, ApiResource>()
   for (const object of objects) {
-    const [api, kind] = [
-      splitApiVersion(getString(object, 'apiVersion')),
-      getString(object, 'kind'),
-    ]
+    const [api, kind] = [splitApiVersion(stringAt(object, 'apiVersion')), stringAt(object, 'kind')]
     const key = `${api.apiVersion} ${kind}`
     if (resources.get(key)?.isNamespaced) continue
     resources.set(key, {
       ...api,
       resource: plurals.get(`${api.group} ${kind}`) || guessPlural(kind),
       kind,
-      isNamespaced: getString(getObject(object, 'metadata'), 'namespace') !== '',
+      isNamespaced: stringAt(object, 'metadata', 'namespace') !== '',
       isListable: true,
     })
   }

@@ -1,4 +1,4 @@
-import { getObject, getObjects, getString } from '../../../json/fields.ts'
+import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { AuditedWorkload } from './report.ts'
 import type { ObjectSource } from './resources.ts'
@@ -15,11 +15,11 @@ export interface Owned {
 }
 
 export function readOwned(pod: JsonObject, namespace: string): Owned {
-  const metadata = getObject(pod, 'metadata')
+  const metadata = objectAt(pod, 'metadata')
   return {
     namespace,
     owner: findController(metadata) ?? toOwner({ ...metadata, apiVersion: 'v1', kind: 'Pod' }),
-    templateHash: getString(getObject(metadata, 'labels'), 'pod-template-hash'),
+    templateHash: stringAt(metadata, 'labels', 'pod-template-hash'),
   }
 }
 
@@ -34,10 +34,10 @@ export async function listOwners(source: ObjectSource): Promise<(pod: Owned) => 
     ['batch/v1', 'Job'],
   ] as const) {
     await source.list(kind, (object) => {
-      const metadata = getObject(object, 'metadata')
-      const self = { apiVersion, kind, name: getString(metadata, 'name') }
-      known.set(getOwnerKey(getString(metadata, 'namespace'), self), {
-        uid: getString(metadata, 'uid'),
+      const metadata = objectAt(object, 'metadata')
+      const self = { apiVersion, kind, name: stringAt(metadata, 'name') }
+      known.set(getOwnerKey(stringAt(metadata, 'namespace'), self), {
+        uid: stringAt(metadata, 'uid'),
         controller: findController(metadata),
       })
     })
@@ -66,15 +66,15 @@ function inferDeployment({ owner, templateHash }: Owned): Owner | undefined {
 }
 
 export function findController(metadata: JsonObject): Owner | undefined {
-  const found = getObjects(metadata, 'ownerReferences').find((each) => each.controller === true)
+  const found = objectsAt(metadata, 'ownerReferences').find((each) => each.controller === true)
   return found && toOwner(found)
 }
 
 export function toOwner(reference: JsonObject): Owner {
   return {
-    apiVersion: getString(reference, 'apiVersion'),
-    kind: getString(reference, 'kind'),
-    name: getString(reference, 'name'),
-    uid: getString(reference, 'uid') || undefined,
+    apiVersion: stringAt(reference, 'apiVersion'),
+    kind: stringAt(reference, 'kind'),
+    name: stringAt(reference, 'name'),
+    uid: stringAt(reference, 'uid') || undefined,
   }
 }

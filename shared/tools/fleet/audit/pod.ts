@@ -1,7 +1,7 @@
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { isDigest } from '../../../bytes.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
-import { getObject, getObjects, getString } from '../../../json/fields.ts'
+import { listAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { RunningImage } from './report.ts'
 
@@ -33,24 +33,24 @@ export interface RunningPod {
 
 /** Reads a stored Pod. Undefined if it has finished, and so runs nothing. */
 export function readPod(stored: JsonObject): RunningPod | undefined {
-  const status = getObject(stored, 'status')
+  const status = objectAt(stored, 'status')
   if (status.phase === 'Succeeded' || status.phase === 'Failed') return undefined
-  const { managedFields: _, ...metadata } = getObject(stored, 'metadata')
-  const spec = getObject(stored, 'spec')
+  const { managedFields: _, ...metadata } = objectAt(stored, 'metadata')
+  const spec = objectAt(stored, 'spec')
   const containers = LISTS.flatMap(([list, statusList]) => {
-    const statuses = getObjects(status, statusList)
-    return getObjects(spec, list).map((container): Container => {
-      const [name, image] = [getString(container, 'name'), getString(container, 'image')]
+    const statuses = objectsAt(status, statusList)
+    return listContainers(spec, list).map((container): Container => {
+      const [name, image] = [stringAt(container, 'name'), stringAt(container, 'image')]
       const digest = pinnedDigest(image)
       if (digest !== undefined) return { list, name, image, digest }
       const own = statuses.find((each) => each.name === name) ?? {}
-      return { list, name, image, ...parseImageId(getString(own, 'imageID')) }
+      return { list, name, image, ...parseImageId(stringAt(own, 'imageID')) }
     })
   })
   const created = { phase: 'Pending', ...(status.qosClass && { qosClass: status.qosClass }) }
   return {
-    name: getString(metadata, 'name'),
-    namespace: getString(metadata, 'namespace') || 'default',
+    name: stringAt(metadata, 'name'),
+    namespace: stringAt(metadata, 'namespace') || 'default',
     object: { apiVersion: 'v1', kind: 'Pod', metadata, spec, status: created },
     containers,
   }
@@ -84,11 +84,11 @@ export function toCreateRequest(
   { name, namespace, object, containers }: RunningPod,
   images: readonly (string | undefined)[],
 ): AdmissionRequest {
-  const spec = { ...getObject(object, 'spec') }
+  const spec = { ...objectAt(object, 'spec') }
   for (const [list] of LISTS) {
     const first = containers.findIndex((each) => each.list === list)
     if (first < 0) continue
-    spec[list] = getObjects(spec, list).flatMap((container, index) => {
+    spec[list] = listContainers(spec, list).flatMap((container, index) => {
       const image = images[first + index]
       return image === undefined ? [] : [{ ...container, image }]
     })
@@ -118,4 +118,9 @@ export function toCreation(
     dryRun: false,
     options: { apiVersion: 'meta.k8s.io/v1', kind: 'CreateOptions' },
   }
+}
+
+/** An item that is no object counts as a container without an image, so that the audit names it. */
+function listContainers(spec: JsonObject, list: string): JsonObject[] {
+  return listAt(spec, list).map((each) => objectAt(each))
 }

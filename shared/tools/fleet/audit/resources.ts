@@ -1,5 +1,5 @@
 import type { KubeClient, ListOptions } from '../../../cluster/kube-client.ts'
-import { getObject, getString } from '../../../json/fields.ts'
+import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { type ApiResource, type Discovery, discoverInDump, discoverResources } from './discovery.ts'
 
@@ -64,9 +64,7 @@ export function createDumpSource(objects: readonly JsonObject[]): ObjectSource {
     listResource: async ({ apiVersion, kind }, namespace, keep) =>
       objects
         .filter((each) => each.kind === kind && each.apiVersion === apiVersion)
-        .filter((each) =>
-          ['', getString(getObject(each, 'metadata'), 'namespace')].includes(namespace),
-        )
+        .filter((each) => ['', stringAt(each, 'metadata', 'namespace')].includes(namespace))
         .map(keep),
   }
 }

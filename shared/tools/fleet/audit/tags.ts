@@ -1,7 +1,7 @@
 import { isDigest } from '../../../bytes.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import { parseReference } from '../../../image/reference.ts'
-import { getObject, getObjects, getString } from '../../../json/fields.ts'
+import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Container } from './pod.ts'
 
@@ -38,12 +38,12 @@ export class TagLookup {
     if (digest === running) return digest
     const read = async (name: string) => (await session.manifest(repository, name))?.json ?? {}
     const manifest = await read(digest)
-    const children = getObjects(manifest, 'manifests').map((each) => getString(each, 'digest'))
+    const children = objectsAt(manifest, 'manifests').map((each) => stringAt(each, 'digest'))
     if (children.some((child) => child === running)) return digest
     if (container.configDigest === undefined) return undefined
-    if (getObject(manifest, 'config').digest === running) return digest
+    if (objectAt(manifest, 'config').digest === running) return digest
     for (const child of children.filter(isDigest).slice(0, MAX_SEARCHED_MANIFESTS)) {
-      if (getObject(await read(child), 'config').digest === running) return digest
+      if (objectAt(await read(child), 'config').digest === running) return digest
     }
     return undefined
   }

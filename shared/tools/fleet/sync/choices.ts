@@ -1,5 +1,5 @@
+import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { configurationName, DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '../../webhook/names.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { hasSafeSelector } from '../../webhook/selectors.ts'

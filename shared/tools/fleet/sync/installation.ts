@@ -1,7 +1,7 @@
 import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../errors.ts'
+import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../webhook/names.ts'
 import { parseWebhookUrl, type WebhookUrl } from '../../webhook/url.ts'
 import {

@@ -1,5 +1,5 @@
+import { objectAt, objectsAt, stringAt, withFields } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { objectAt, objectsAt, stringAt, withFields } from '../../apiserver/fields.ts'
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
 

@@ -1,6 +1,6 @@
 import { FIELD_MANAGER } from '../../../cluster/kube-client.ts'
+import { objectAt, objectsAt, withFields } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../json.ts'
-import { objectAt, objectsAt, withFields } from '../../apiserver/fields.ts'
 
 /** The members of `fieldsV1` that a sync decides alone. Metadata is shared with others. */
 const BODY = ['f:webhooks', 'f:spec']

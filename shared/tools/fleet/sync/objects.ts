@@ -1,7 +1,7 @@
 import type { Collection } from '../../../cluster/types.ts'
+import { getName, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
-import { getName, objectAt, objectsAt, stringAt } from '../../apiserver/fields.ts'
 import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../webhook/names.ts'
 import { withoutPlatformTerms } from './platform.ts'
 

@@ -1,6 +1,6 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { URL_HASH_SUFFIX } from '../../../policy/types.ts'
-import { getName, stringAt } from '../../apiserver/fields.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
 import {
   BINDING,

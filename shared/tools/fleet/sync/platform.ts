@@ -1,5 +1,5 @@
+import { objectAt, objectsAt, stringAt, withFields } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
-import { objectAt, objectsAt, stringAt, withFields } from '../../apiserver/fields.ts'
 import { readLastApplied } from './last-applied.ts'
 
 /**

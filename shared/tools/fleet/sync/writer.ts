@@ -1,8 +1,8 @@
 import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
 import { objectPath } from '../../../cluster/path.ts'
 import { AdmissionError } from '../../../errors.ts'
+import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { recordLastApplied } from './last-applied.ts'
 import { takeOverFields } from './managed-fields.ts'
 import {

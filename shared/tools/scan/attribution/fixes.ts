@@ -1,7 +1,7 @@
+import { fieldAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../json.ts'
 import { DecodeError, type ServedKind } from '../../apiserver/catalog.ts'
 import type { FieldFix, FieldSteps } from '../report.ts'
-import { getValueUnder } from './origin.ts'
 
 /** How many stored values of fixes are cached per kind. A policy library has a few dozen. */
 const MAX_REMEMBERED_FIXES = 1000
@@ -46,7 +46,7 @@ export function withFix(
 function withValue(holder: Held, path: FieldSteps, depth: number, value: Held): Held {
   const step = path[depth]
   if (step === undefined) return value
-  const inner = withValue(getValueUnder(holder, step), path, depth + 1, value)
+  const inner = withValue(fieldAt(holder, step), path, depth + 1, value)
   if (inner === undefined && depth + 1 < path.length) return undefined
   if (typeof step === 'number')
     return Array.isArray(holder) ? holder.with(step, inner ?? null) : [inner ?? null]
@@ -81,7 +81,7 @@ function storedValue(kind: ServedKind, path: FieldSteps, value: Held): { value: 
   try {
     const { object, unknownFields } = kind.decode(alone)
     if (unknownFields.length > 0) return undefined
-    return { value: path.reduce<Held>(getValueUnder, kind.withDefaults(object)) }
+    return { value: fieldAt(kind.withDefaults(object), ...path) }
   } catch (thrown) {
     if (thrown instanceof DecodeError) return undefined
     throw thrown

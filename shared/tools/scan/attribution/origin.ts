@@ -1,13 +1,8 @@
 import type { CelResult } from '../../../cel/values.ts'
-import { getOwn, isJsonObject, type JsonValue } from '../../../json.ts'
+import { fieldAt } from '../../../json/fields.ts'
+import type { JsonValue } from '../../../json.ts'
 import { Branches } from '../branches.ts'
 import type { FieldFix, FieldSteps } from '../report.ts'
-
-/** The value under a key or an index, if there is one. */
-export function getValueUnder(holder: JsonValue | undefined, step: string | number) {
-  if (typeof step === 'number') return Array.isArray(holder) ? holder[step] : undefined
-  return isJsonObject(holder) ? getOwn(holder, step) : undefined
-}
 
 /** A field of the object, set or not. There is one instance per path. */
 export class TracedField {
@@ -26,10 +21,7 @@ export class TracedField {
   at(step: string | number): TracedField {
     this.#children ??= new Branches()
     const known = this.#children.get(step)
-    return (
-      known ??
-      this.#children.set(step, new TracedField(getValueUnder(this.value, step), this, step))
-    )
+    return known ?? this.#children.set(step, new TracedField(fieldAt(this.value, step), this, step))
   }
 
   /** True for the field itself too. */
@@ -132,7 +124,7 @@ export function getOriginUnder(origin: ValueOrigin, key: CelResult): ValueOrigin
     )
   }
   if (typeof key === 'string' && !Array.isArray(origin.value)) return origin.at(key)
-  const isItem = typeof key === 'number' && getValueUnder(origin.value, key) !== undefined
+  const isItem = typeof key === 'number' && fieldAt(origin.value, key) !== undefined
   return isItem ? origin.at(key) : deriveOrigin(getFields(origin))
 }
 

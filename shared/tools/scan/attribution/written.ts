@@ -1,5 +1,6 @@
 import { parseQuantity } from '../../../cel/library/quantity.ts'
 import { CelError } from '../../../cel/values.ts'
+import { fieldAt } from '../../../json/fields.ts'
 import {
   isJsonEqual,
   isJsonObject,
@@ -9,7 +10,6 @@ import {
 } from '../../../json.ts'
 import { canonicalQuantity } from '../../apiserver/kinds/go/quantity.ts'
 import type { FailingField } from '../report.ts'
-import { getValueUnder } from './origin.ts'
 
 type Held = JsonValue | undefined
 
@@ -58,11 +58,11 @@ function writtenField(field: FailingField, seen: JsonObject, written: JsonObject
     const own: string | number = typeof step === 'number' ? writtenIndex(there, here, step) : step
     if (own === -1) return { path: path.slice(0, depth) }
     if (own !== step) path = path.with(depth, own)
-    const next: Held = getValueUnder(here, own) ?? undefined
-    there = getValueUnder(there, step)
+    const next: Held = fieldAt(here, own) ?? undefined
+    there = fieldAt(there, step)
     if (next === undefined && there !== undefined) {
       const source = FILLED_FROM.get(step)
-      if (source && getValueUnder(here, source) !== undefined)
+      if (source && fieldAt(here, source) !== undefined)
         return { path: [...path.slice(0, depth), source] }
       if (isConverted) return { path: path.slice(0, depth) }
     }
@@ -87,7 +87,7 @@ function arrives(written: JsonValue, seen: Held): boolean {
 /** `stringData` is merged into `data`, and wins. */
 function secretField({ path }: FailingField, { data, stringData }: JsonObject): FailingField {
   const [, key] = path
-  const isText = key !== undefined && getValueUnder(stringData, key) !== undefined
+  const isText = key !== undefined && fieldAt(stringData, key) !== undefined
   return { path: isText || (stringData && !data) ? path.with(0, 'stringData') : path }
 }
 
@@ -118,11 +118,10 @@ function isSameItem(written: Held, seen: Held): boolean {
 
 /** True if `seen` is `written` with defaults added and zero values dropped. */
 function isPartOf(written: JsonValue, seen: Held): boolean {
-  if (Array.isArray(written))
-    return written.every((item, i) => isPartOf(item, getValueUnder(seen, i)))
+  if (Array.isArray(written)) return written.every((item, i) => isPartOf(item, fieldAt(seen, i)))
   if (isJsonObject(written)) {
     return Object.entries(written).every(
-      ([key, value]) => !value || isPartOf(value, getValueUnder(seen, key)),
+      ([key, value]) => !value || isPartOf(value, fieldAt(seen, key)),
     )
   }
   return seen !== undefined && arrives(written, seen)

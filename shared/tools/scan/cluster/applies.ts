@@ -1,5 +1,5 @@
+import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { fieldAt, getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { isMetered } from '../../apiserver/kinds/plugins/quota-usage.ts'
 import { grouped } from '../../grouped.ts'

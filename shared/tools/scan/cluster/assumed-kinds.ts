@@ -1,7 +1,7 @@
+import { objectsAt, stringAt, stringsAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { Catalog } from '../../apiserver/catalog.ts'
 import type { ClusterState } from '../../apiserver/context.ts'
-import { objectsAt, stringAt, stringsAt } from '../../apiserver/fields.ts'
 import { loadCatalog } from '../../apiserver/kinds/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'

@@ -1,6 +1,6 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ClusterState } from '../../apiserver/context.ts'
-import { getName, stringAt } from '../../apiserver/fields.ts'
 import { type BoundPolicy, bindPolicies } from '../../apiserver/policies/bind.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'

@@ -1,9 +1,9 @@
 import type { GroupVersionKind } from '../../../admission/types.ts'
 import { editDistance } from '../../../edit-distance.ts'
+import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { parseGroupVersion } from '../../apiserver/api-version.ts'
 import type { Catalog } from '../../apiserver/catalog.ts'
-import { stringAt } from '../../apiserver/fields.ts'
 import { resemblesImagePolicy } from '../../apiserver/input/objects.ts'
 
 /** The groups that Kubernetes serves only on request, or no longer, and that the catalog lacks. */

@@ -1,5 +1,5 @@
+import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
-import { fieldAt, getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'

@@ -1,6 +1,6 @@
+import { stringAt } from '../../../json/fields.ts'
 import { POLICY_SCOPES } from '../../../policy/types.ts'
 import { ADMISSION_GROUP, parseGroupVersion } from '../../apiserver/api-version.ts'
-import { stringAt } from '../../apiserver/fields.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 

@@ -1,7 +1,7 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isValidatingKind } from '../../../policy/types.ts'
 import { parseGroupVersion } from '../../apiserver/api-version.ts'
-import { getName, stringAt } from '../../apiserver/fields.ts'
 import { placed } from '../../apiserver/input/cluster.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import { loadUsable } from '../../apiserver/server/load.ts'

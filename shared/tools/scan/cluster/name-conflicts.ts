@@ -1,5 +1,3 @@
-import { isJsonEqual, type JsonObject } from '../../../json.ts'
-import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import {
   fieldAt,
   getName,
@@ -7,7 +5,9 @@ import {
   stringAt,
   withFields,
   withMetadata,
-} from '../../apiserver/fields.ts'
+} from '../../../json/fields.ts'
+import { isJsonEqual, type JsonObject } from '../../../json.ts'
+import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import { describeLostLabels } from '../../apiserver/input/client-side.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { updateQuotaStatus } from '../../apiserver/input/quota-ledger.ts'

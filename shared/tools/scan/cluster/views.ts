@@ -1,5 +1,5 @@
+import { getName } from '../../../json/fields.ts'
 import type { ClusterState } from '../../apiserver/context.ts'
-import { getName } from '../../apiserver/fields.ts'
 import { getIdentity } from '../../apiserver/input/cluster.ts'
 import type { ClusterEntry } from '../../apiserver/server/cluster.ts'
 import { loadUsable } from '../../apiserver/server/load.ts'

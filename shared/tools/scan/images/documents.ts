@@ -1,6 +1,6 @@
+import { fieldAt, objectAt, objectsAt, stringAt, withFields } from '../../../json/fields.ts'
 import { canonicalJson } from '../../../json.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '../../../policy/types.ts'
-import { fieldAt, objectAt, objectsAt, stringAt, withFields } from '../../apiserver/fields.ts'
 import {
   compileImagePolicies,
   imagePolicyKey,

@@ -1,7 +1,7 @@
+import { fieldAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
-import { fieldAt, objectAt, objectsAt, stringAt } from '../../apiserver/fields.ts'
 import { bareNamespace } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
 import type { Placeholders } from './placeholders.ts'

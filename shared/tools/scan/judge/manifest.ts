@@ -1,5 +1,5 @@
+import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { stringAt } from '../../apiserver/fields.ts'
 import { fixedRandom } from '../../apiserver/generated.ts'
 import {
   idleSetting,

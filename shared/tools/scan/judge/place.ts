@@ -1,6 +1,6 @@
 import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
+import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../json.ts'
-import { fieldAt, getName, objectAt, stringAt } from '../../apiserver/fields.ts'
 import type { ScanManifest } from '../input.ts'
 import type { FieldSteps, ScanFinding, ScannedObject } from '../report.ts'
 import type { FollowedFinding } from './verdicts.ts'

@@ -1,4 +1,4 @@
-import { getName } from '../../apiserver/fields.ts'
+import { getName } from '../../../json/fields.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import type { QuotaCharge, StoredCharges } from '../../apiserver/input/quota-charges.ts'
 import type { QuotaLedger } from '../../apiserver/input/quota-ledger.ts'

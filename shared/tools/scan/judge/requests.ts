@@ -1,7 +1,7 @@
+import { getName, objectAt, stringAt, withMetadata } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../json.ts'
 import { getTypeMeta } from '../../apiserver/api-version.ts'
 import { type Catalog, DecodeError, type ServedResource } from '../../apiserver/catalog.ts'
-import { getName, objectAt, stringAt, withMetadata } from '../../apiserver/fields.ts'
 import { describeTooLarge } from '../../apiserver/input/client-side.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { createRequest } from '../../apiserver/input/request.ts'

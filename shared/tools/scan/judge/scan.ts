@@ -1,4 +1,4 @@
-import { stringAt } from '../../apiserver/fields.ts'
+import { stringAt } from '../../../json/fields.ts'
 import { StoredCharges } from '../../apiserver/input/quota-charges.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
 import { getApply } from '../cluster/gather.ts'

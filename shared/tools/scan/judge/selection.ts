@@ -1,5 +1,5 @@
+import { fieldAt } from '../../../json/fields.ts'
 import type { RequestAttributes } from '../../apiserver/context.ts'
-import { fieldAt } from '../../apiserver/fields.ts'
 import { type MatchCriteria, matchRequest, NAMESPACES } from '../../apiserver/match.ts'
 import {
   type PolicyInvocation,

@@ -1,5 +1,5 @@
+import { objectAt } from '../../../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
-import { objectAt } from '../../apiserver/fields.ts'
 import { groupsOf } from '../../grouped.ts'
 import type { FieldSteps } from '../report.ts'
 

@@ -1,5 +1,5 @@
+import { fieldAt, getName, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import { type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
-import { fieldAt, getName, objectAt, objectsAt, stringAt } from '../../apiserver/fields.ts'
 import type { ScanFile } from '../input.ts'
 import type { FieldSteps } from '../report.ts'
 import { readManifests } from './manifests.ts'

@@ -1,7 +1,7 @@
 import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
+import { fieldAt, withFields } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import type { ServedKind, TypeSchema } from '../../apiserver/catalog.ts'
-import { fieldAt, withFields } from '../../apiserver/fields.ts'
 import { formatField } from '../names.ts'
 import type { FieldSteps } from '../report.ts'
 import {

@@ -1,3 +1,4 @@
+import { getName, objectsAt, stringAt } from '../../../json/fields.ts'
 import { type ExceptionSpec, exceptionDocument } from '../../../policy/document/exception.ts'
 import { readKind } from '../../../policy/document/kinds.ts'
 import { Diagnostics, formatPath } from '../../../policy/document/shape.ts'
@@ -6,7 +7,6 @@ import {
   type CompiledConditions,
   compileConditions,
 } from '../../apiserver/expressions/conditions.ts'
-import { getName, objectsAt, stringAt } from '../../apiserver/fields.ts'
 import type { InputError, InputObject } from '../../apiserver/source.ts'
 import { formatObject } from '../names.ts'
 import type { JudgedRequest } from '../ports.ts'

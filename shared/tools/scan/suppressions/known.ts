@@ -1,5 +1,5 @@
+import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { getName, stringAt } from '../../apiserver/fields.ts'
 import type { ScanFile } from '../input.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScanNotice, Suppression } from '../report.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { getName } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { getName } from '#shared/tools/apiserver/fields.ts'
 import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
 import { findInstallation } from '#shared/tools/fleet/sync/installation.ts'
 import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'

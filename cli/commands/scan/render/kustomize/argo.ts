@@ -1,4 +1,4 @@
-import { fieldAt, stringAt } from '#shared/tools/apiserver/fields.ts'
+import { fieldAt, stringAt } from '#shared/json/fields.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { readManifests } from '#shared/tools/scan/read/manifests.ts'
 import { toPathFromTop } from '../../sources/repository.ts'

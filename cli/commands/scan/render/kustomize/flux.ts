@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { isWithin, statIfThere } from '#cli/files/paths.ts'
+import { fieldAt, getName, objectAt, stringAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import { fieldAt, getName, objectAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { readManifests } from '#shared/tools/scan/read/manifests.ts'
 import { FLUX_GROUP, findKustomizationFiles } from '../../sources/kustomizations.ts'

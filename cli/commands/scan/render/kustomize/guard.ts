@@ -1,7 +1,7 @@
 import path from 'node:path'
 import { withSlashes } from '#cli/files/paths.ts'
+import { fieldAt, stringAt } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import { fieldAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { findKustomizationFiles } from '../../sources/kustomizations.ts'
 import {
   BUILTIN_FIELDS,

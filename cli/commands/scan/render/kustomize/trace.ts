@@ -1,6 +1,6 @@
 import path from 'node:path'
+import { fieldAt, getName, objectAt, stringAt } from '#shared/json/fields.ts'
 import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
-import { fieldAt, getName, objectAt, stringAt } from '#shared/tools/apiserver/fields.ts'
 import { splitFieldPath } from '#shared/tools/apiserver/input/objects.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import type { Rendering, ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'

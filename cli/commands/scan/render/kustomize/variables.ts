@@ -1,6 +1,6 @@
+import { fieldAt, objectAt, objectsAt } from '#shared/json/fields.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { MIB } from '#shared/limits/units.ts'
-import { fieldAt, objectAt, objectsAt } from '#shared/tools/apiserver/fields.ts'
 
 /** What the values may add to one build, characters. Further variables stay, and are unknown. */
 const MAX_ADDED_CHARS = 16 * MIB

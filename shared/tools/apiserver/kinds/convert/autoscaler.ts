@@ -1,5 +1,12 @@
+import {
+  fieldAt,
+  listAt,
+  objectAt,
+  objectsAt,
+  stringAt,
+  withFields,
+} from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../../../json.ts'
-import { fieldAt, listAt, objectAt, objectsAt, stringAt, withFields } from '../../fields.ts'
 import { decodeStruct, type ValueRewrite } from '../go/decode.ts'
 import type { GoType, TypeLookup } from '../go/types.ts'
 import { readAnnotation, withAnnotations } from './annotations.ts'

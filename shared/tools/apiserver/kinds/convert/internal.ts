@@ -1,6 +1,6 @@
 import { toBase64, utf8 } from '../../../../bytes.ts'
+import { listAt, objectAt, objectsAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { listAt, objectAt, objectsAt, withFields } from '../../fields.ts'
 import { fillIn, type RewriteTable } from '../defaults/rule.ts'
 import type { TypeLookup } from '../go/types.ts'
 import { withAnnotations } from './annotations.ts'

@@ -1,7 +1,7 @@
 import type { GroupVersionKind } from '../../../../admission/types.ts'
+import { fieldAt, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../../json.ts'
 import type { ServedKind, ServedResource, TypeSchema } from '../../catalog.ts'
-import { fieldAt, objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { StatusError } from '../../status.ts'
 import type { GoType } from '../go/types.ts'
 import { pruneResource } from './prune.ts'

@@ -1,3 +1,4 @@
+import { objectAt } from '../../../../json/fields.ts'
 import {
   isJsonObject,
   type JsonObject,
@@ -6,7 +7,6 @@ import {
   stringifyJson,
 } from '../../../../json.ts'
 import { DecodeError, type ServedKind } from '../../catalog.ts'
-import { objectAt } from '../../fields.ts'
 import { decodeStruct } from '../go/decode.ts'
 import type { GoType } from '../go/types.ts'
 import { EMBEDDED, memberSchema, PRESERVE } from './schema.ts'

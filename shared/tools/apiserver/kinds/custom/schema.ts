@@ -1,6 +1,6 @@
+import { fieldAt, objectAt, stringAt, stringsAt } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../../json.ts'
 import type { TypeSchema } from '../../catalog.ts'
-import { fieldAt, objectAt, stringAt, stringsAt } from '../../fields.ts'
 import { getScalar, getTopology, schemaOfType } from '../go/schema.ts'
 import type { GoType } from '../go/types.ts'
 

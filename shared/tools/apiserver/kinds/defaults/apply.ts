@@ -1,5 +1,5 @@
+import { withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { withFields } from '../../fields.ts'
 import { isEmpty, type ValueRewrite } from '../go/decode.ts'
 import type { GoField, GoType } from '../go/types.ts'
 import { CORE_DEFAULTS } from './core.ts'

@@ -1,4 +1,4 @@
-import { listAt, objectAt, stringAt } from '../../fields.ts'
+import { listAt, objectAt, stringAt } from '../../../../json/fields.ts'
 import { getPullPolicy } from './pod.ts'
 import { type DefaultsTable, when } from './rule.ts'
 

@@ -1,4 +1,3 @@
-import type { JsonObject } from '../../../../json.ts'
 import {
   getName,
   listAt,
@@ -7,7 +6,8 @@ import {
   stringAt,
   withFields,
   withMetadata,
-} from '../../fields.ts'
+} from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
 import { roundedToMilli } from '../go/quantity.ts'
 import { withPodDefaults } from './pod.ts'
 import { fillIn, type RewriteTable } from './rule.ts'

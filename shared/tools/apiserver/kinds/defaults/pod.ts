@@ -1,6 +1,6 @@
+import { objectAt, objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { MAX_REFERENCE_CHARS } from '../../../../limits/review.ts'
-import { objectAt, objectsAt } from '../../fields.ts'
 import { amountsAt, podAmounts } from '../plugins/amounts.ts'
 import { fillIn } from './rule.ts'
 

@@ -1,5 +1,5 @@
+import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { objectAt } from '../../fields.ts'
 
 /**
  * By Go type, the values of the fields that are unset. A later entry of a list sees what the

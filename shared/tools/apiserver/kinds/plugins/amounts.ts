@@ -5,8 +5,8 @@ import {
   Quantity,
   roundedUp,
 } from '../../../../cel/library/quantity.ts'
+import { objectAt, objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../../json.ts'
-import { objectAt, objectsAt } from '../../fields.ts'
 import { internalError } from '../../status.ts'
 import { quantityText } from '../go/quantity.ts'
 

@@ -1,10 +1,10 @@
 import { fromBase64 } from '../../../../bytes.ts'
 import { AdmissionError } from '../../../../errors.ts'
+import { stringAt } from '../../../../json/fields.ts'
 import { TAG } from '../../../../signature/der.ts'
 import { ATTRIBUTE_NAMES, type NameAttribute, parseName } from '../../../../signature/x509/name.ts'
 import { ascii, DerReader } from '../../../../signature/x509/reader.ts'
 import { type AdmissionPlugin, forbiddenRequest, type RequestAttributes } from '../../context.ts'
-import { stringAt } from '../../fields.ts'
 import { written } from './requests.ts'
 
 const CLIENT_SIGNER = 'kubernetes.io/kube-apiserver-client'

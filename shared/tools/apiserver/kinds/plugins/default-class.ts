@@ -1,7 +1,7 @@
+import { fieldAt, getName, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { compareTexts } from '../../../../policy/types.ts'
 import type { AdmissionPlugin } from '../../context.ts'
-import { fieldAt, getName, stringAt } from '../../fields.ts'
 import type { GroupResource } from '../../status.ts'
 import { getAnnotation, withSpec, written } from './requests.ts'
 import { STORAGE_CLASS_ANNOTATION, STORAGE_CLASSES } from './storage.ts'

@@ -1,3 +1,4 @@
+import { objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import {
   type AdmissionPlugin,
@@ -5,7 +6,6 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { objectAt, objectsAt, stringAt, withMetadata } from '../../fields.ts'
 import { aggregate } from '../../status.ts'
 import { type Amounts, amountsAt, compareAmounts, podAmounts, thousandths } from './amounts.ts'
 import { CONTAINER_NOUNS, getContainers, withSpec, written } from './requests.ts'

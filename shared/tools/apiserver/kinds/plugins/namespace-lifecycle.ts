@@ -1,5 +1,5 @@
+import { stringAt } from '../../../../json/fields.ts'
 import { type AdmissionPlugin, forbiddenRequest, type RequestAttributes } from '../../context.ts'
-import { stringAt } from '../../fields.ts'
 import { NAMESPACES } from '../../match.ts'
 import { notFound, StatusError } from '../../status.ts'
 import { getTarget } from './requests.ts'

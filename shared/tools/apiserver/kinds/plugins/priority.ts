@@ -1,3 +1,4 @@
+import { fieldAt, getName, objectAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import {
   type AdmissionPlugin,
@@ -5,7 +6,6 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { fieldAt, getName, objectAt, stringAt } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 import { withSpec, written } from './requests.ts'
 

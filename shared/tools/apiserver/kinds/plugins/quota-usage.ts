@@ -1,5 +1,5 @@
+import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { type Amounts, amountsAt, largestAmounts, podAmounts, totalAmounts } from './amounts.ts'
 import { getStorageClass } from './storage.ts'
 

@@ -1,7 +1,7 @@
 import type { Operation } from '../../../../admission/types.ts'
+import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { RequestAttributes } from '../../context.ts'
-import { objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 
 /** `pods`, `pods/resize` or `ingresses.networking.k8s.io`. */

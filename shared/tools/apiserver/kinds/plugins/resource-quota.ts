@@ -1,3 +1,12 @@
+import {
+  fieldAt,
+  getName,
+  listAt,
+  objectAt,
+  objectsAt,
+  stringAt,
+  stringsAt,
+} from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import {
   type AdmissionPlugin,
@@ -5,7 +14,6 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { fieldAt, getName, listAt, objectAt, objectsAt, stringAt, stringsAt } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 import { getQosClass } from '../strategy/pod-spec.ts'
 import {

@@ -1,3 +1,4 @@
+import { fieldAt, objectAt, objectsAt } from '../../../../json/fields.ts'
 import { canonicalJson, getOwn, type JsonObject } from '../../../../json.ts'
 import {
   type AdmissionPlugin,
@@ -5,7 +6,6 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { fieldAt, objectAt, objectsAt } from '../../fields.ts'
 import { amountsAt, compareAmounts } from './amounts.ts'
 import { withSpec, written } from './requests.ts'
 

@@ -1,3 +1,4 @@
+import { fieldAt, getName, listAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import {
   type AdmissionPlugin,
@@ -5,7 +6,6 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../context.ts'
-import { fieldAt, getName, listAt, objectsAt, stringAt } from '../../fields.ts'
 import { generatedName } from '../../generated.ts'
 import { plainError } from '../../status.ts'
 import { CONTAINER_NOUNS, getAnnotation, getContainers, withSpec, written } from './requests.ts'

@@ -1,6 +1,6 @@
+import { stringAt, stringsAt, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { type AdmissionPlugin, type ChainContext, forbiddenRequest } from '../../context.ts'
-import { stringAt, stringsAt, withMetadata } from '../../fields.ts'
 import { compareAmounts } from './amounts.ts'
 import { getAnnotation, getTarget, written } from './requests.ts'
 

@@ -1,5 +1,5 @@
+import { objectsAt } from '../../../../json/fields.ts'
 import type { AdmissionPlugin } from '../../context.ts'
-import { objectsAt } from '../../fields.ts'
 import { withSpec, written } from './requests.ts'
 
 const NOT_READY = 'node.kubernetes.io/not-ready'

@@ -1,5 +1,3 @@
-import type { JsonObject } from '../../../../json.ts'
-import { NAMESPACE_NAME_LABEL } from '../../../../policy/selector.ts'
 import {
   fieldAt,
   getName,
@@ -9,7 +7,9 @@ import {
   stringsAt,
   withFields,
   withMetadata,
-} from '../../fields.ts'
+} from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { NAMESPACE_NAME_LABEL } from '../../../../policy/selector.ts'
 import { toTimestamp } from '../../generated.ts'
 import { copyFields, editAt, type Preparation, withValue } from './edit.ts'
 import { createPod } from './pod.ts'

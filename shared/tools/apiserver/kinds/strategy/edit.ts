@@ -1,6 +1,6 @@
+import { fieldAt, objectAt, withFields } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../../json.ts'
 import type { ChainContext, RequestAttributes } from '../../context.ts'
-import { fieldAt, objectAt, withFields } from '../../fields.ts'
 
 /** What the registry of one kind makes of an object. */
 export type Preparation = (

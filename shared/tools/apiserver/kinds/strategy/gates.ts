@@ -1,5 +1,5 @@
+import { objectAt, objectsAt, stringAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { objectAt, objectsAt, stringAt, withFields } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 import { type EditStep, editAt, type Preparation, withValue } from './edit.ts'
 import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'

@@ -1,5 +1,5 @@
+import { fieldAt, withMetadata } from '../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../../json.ts'
-import { fieldAt, withMetadata } from '../../fields.ts'
 import { resourceText } from '../../status.ts'
 import { describeDifferences } from './differences.ts'
 import { type Preparation, valueAt } from './edit.ts'

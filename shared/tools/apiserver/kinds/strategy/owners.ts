@@ -1,6 +1,6 @@
+import { objectsAt, withMetadata } from '../../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../../json.ts'
 import type { ChainContext } from '../../context.ts'
-import { objectsAt, withMetadata } from '../../fields.ts'
 
 /** Drops repeated owner references with a warning, as the API server does before and after mutation. */
 export function withDistinctOwners(

@@ -1,6 +1,6 @@
 import { compareQuantities, parseQuantity, Quantity } from '../../../../cel/library/quantity.ts'
+import { fieldAt, objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../../json.ts'
-import { fieldAt, objectsAt } from '../../fields.ts'
 
 export const CONTAINER_LISTS = ['initContainers', 'containers', 'ephemeralContainers']
 

@@ -1,5 +1,12 @@
+import {
+  fieldAt,
+  listAt,
+  objectAt,
+  objectsAt,
+  stringAt,
+  stringsAt,
+} from '../../../../json/fields.ts'
 import { getOwn, isJsonEqual, type JsonObject } from '../../../../json.ts'
-import { fieldAt, listAt, objectAt, objectsAt, stringAt, stringsAt } from '../../fields.ts'
 import { toTimestamp } from '../../generated.ts'
 import { copyFields, editAt, type Preparation, withValue } from './edit.ts'
 import { CONTAINER_LISTS, getQosClass } from './pod-spec.ts'

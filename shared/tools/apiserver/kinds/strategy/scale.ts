@@ -1,7 +1,7 @@
+import { objectAt, objectsAt, stringAt, stringsAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { compareTexts } from '../../../../policy/types.ts'
 import type { ServedResource } from '../../catalog.ts'
-import { objectAt, objectsAt, stringAt, stringsAt, withFields } from '../../fields.ts'
 import { copyFields, valueAt } from './edit.ts'
 
 const IDENTITY = ['name', 'namespace', 'uid', 'resourceVersion', 'creationTimestamp']

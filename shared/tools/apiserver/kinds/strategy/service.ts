@@ -1,6 +1,6 @@
+import { objectAt, objectsAt, stringAt, stringsAt, withFields } from '../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject, type JsonValue } from '../../../../json.ts'
 import type { ChainContext } from '../../context.ts'
-import { objectAt, objectsAt, stringAt, stringsAt, withFields } from '../../fields.ts'
 import { editAt, type Preparation, withValue } from './edit.ts'
 
 /** Stand-ins for what the API server draws at random, from its default ranges. */

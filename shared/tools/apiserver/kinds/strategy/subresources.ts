@@ -1,6 +1,6 @@
+import { objectAt, objectsAt, stringAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { ChainContext } from '../../context.ts'
-import { objectAt, objectsAt, stringAt, withFields } from '../../fields.ts'
 import { toTimestamp } from '../../generated.ts'
 import { resourceText } from '../../status.ts'
 import { copyFields, editAt, type Preparation, withValue } from './edit.ts'

@@ -1,5 +1,5 @@
+import { fieldAt, getName, objectAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../../json.ts'
-import { fieldAt, getName, objectAt, stringAt, withMetadata } from '../../fields.ts'
 import { type Preparation, withValue } from './edit.ts'
 
 const JOB_UID_LABEL = 'batch.kubernetes.io/controller-uid'

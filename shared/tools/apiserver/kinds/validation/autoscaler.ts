@@ -1,4 +1,4 @@
-import { objectAt } from '../../fields.ts'
+import { objectAt } from '../../../../json/fields.ts'
 import { parseAmount } from '../strategy/pod-spec.ts'
 import type { KindCheck, ObjectField } from './field.ts'
 import { pathSegmentErrors } from './metadata.ts'

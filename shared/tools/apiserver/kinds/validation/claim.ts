@@ -1,4 +1,4 @@
-import { objectAt } from '../../fields.ts'
+import { objectAt } from '../../../../json/fields.ts'
 import { describeDifferences } from '../strategy/differences.ts'
 import { copyFields } from '../strategy/edit.ts'
 import { parseAmount } from '../strategy/pod-spec.ts'

@@ -1,6 +1,6 @@
+import { listAt, stringAt, stringsAt } from '../../../../json/fields.ts'
 import { getOwn, isJsonEqual, isJsonObject, type JsonValue } from '../../../../json.ts'
 import type { ChainContext } from '../../context.ts'
-import { listAt, stringAt, stringsAt } from '../../fields.ts'
 import type { FieldError } from '../../status.ts'
 import { printed, quoted } from './printed.ts'
 

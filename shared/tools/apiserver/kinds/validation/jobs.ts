@@ -1,7 +1,7 @@
 import { utf8Length } from '../../../../cel/code-points.ts'
+import { objectAt } from '../../../../json/fields.ts'
 import type { JsonValue } from '../../../../json.ts'
 import { matchesLabels } from '../../../../policy/selector.ts'
-import { objectAt } from '../../fields.ts'
 import { describeDifferences } from '../strategy/differences.ts'
 import { jobLabels } from '../strategy/workloads.ts'
 import type { KindCheck, ObjectField, TextRule } from './field.ts'

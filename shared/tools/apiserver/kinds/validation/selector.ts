@@ -1,6 +1,6 @@
+import { objectAt } from '../../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../../policy/selector.ts'
-import { objectAt } from '../../fields.ts'
 import type { FieldError } from '../../status.ts'
 import { ObjectField } from './field.ts'
 import { labelValueErrors, qualifiedNameErrors } from './names.ts'

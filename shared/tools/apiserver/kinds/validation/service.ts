@@ -1,4 +1,4 @@
-import { objectAt } from '../../fields.ts'
+import { objectAt } from '../../../../json/fields.ts'
 import { internalError } from '../../status.ts'
 import {
   hasHealthCheck,

@@ -1,6 +1,6 @@
+import { objectAt } from '../../../../json/fields.ts'
 import { stringifyJson } from '../../../../json.ts'
 import type { ChainContext } from '../../context.ts'
-import { objectAt } from '../../fields.ts'
 import { describeDifferences } from '../strategy/differences.ts'
 import { copyFields } from '../strategy/edit.ts'
 import { parseAmount } from '../strategy/pod-spec.ts'

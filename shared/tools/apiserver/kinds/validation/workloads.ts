@@ -1,5 +1,5 @@
+import { getName, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import { isJsonObject } from '../../../../json.ts'
-import { getName, objectAt, objectsAt, stringAt } from '../../fields.ts'
 import { describeDifferences } from '../strategy/differences.ts'
 import { copyFields } from '../strategy/edit.ts'
 import { TEMPLATE_GENERATION } from '../strategy/workloads.ts'

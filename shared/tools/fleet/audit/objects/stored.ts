@@ -1,6 +1,6 @@
 import type { AdmissionRequest } from '../../../../admission/types.ts'
 import { isBelowTop } from '../../../../cluster/owners.ts'
-import { getObject, getString } from '../../../../json/fields.ts'
+import { objectAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { ApiResource } from '../discovery.ts'
 import { findController, type Owner, toOwner } from '../owners.ts'
@@ -36,9 +36,9 @@ export function readObject(
   granted?: ReadonlySet<string>,
 ): StoredObject {
   const { apiVersion, group, version, resource, kind } = api
-  const { managedFields: _, ...metadata } = getObject(item, 'metadata')
-  const name = getString(metadata, 'name')
-  const namespace = api.isNamespaced ? getString(metadata, 'namespace') || 'default' : ''
+  const { managedFields: _, ...metadata } = objectAt(item, 'metadata')
+  const name = stringAt(metadata, 'name')
+  const namespace = api.isNamespaced ? stringAt(metadata, 'namespace') || 'default' : ''
   // The request for a Namespace has its name as the namespace.
   const inRequest = group === '' && resource === 'namespaces' ? name : namespace
   const self = toOwner({ ...metadata, apiVersion, kind })

@@ -1,18 +1,12 @@
 import { isAlias, isCollection, isMap, isNode, isPair, isScalar, isSeq } from 'yaml'
+import { fieldAt } from '../../../../json/fields.ts'
 import { isJsonEqual, isJsonObject, type JsonObject, type JsonValue } from '../../../../json.ts'
 import { readManifests } from '../../read/manifests.ts'
 import type { FieldSteps } from '../../report.ts'
 import type { FieldEdit, RefuseEdit } from '../edit.ts'
 import { planRemoval } from './remove.ts'
 import { planAssignment } from './set.ts'
-import {
-  applySplices,
-  EditedSource,
-  getMember,
-  getStart,
-  isBlockScalar,
-  withEdits,
-} from './source.ts'
+import { applySplices, EditedSource, getStart, isBlockScalar, withEdits } from './source.ts'
 import { hasAction, hasVariable } from './templates.ts'
 
 const SHARED = 'it is shared with another place through an anchor, an alias or a merge key'
@@ -126,7 +120,7 @@ function findObstacle(
     if (!hasRoomFor(value, step)) return 'its parent in the manifest is missing or has another type'
     parent = node
     node = source.child(parent, step)
-    value = getMember(value, step)
+    value = fieldAt(value, step)
     if (node === undefined && value !== undefined) return SHARED
     // A key without a colon has no node, and a tag would apply to the new value.
     if (node === null || (isScalar(node) && node.tag !== undefined)) return UNUSUAL
@@ -142,9 +136,7 @@ function findObstacle(
 
 /** Missing mappings can be created, but missing list items cannot. */
 function hasRoomFor(holder: JsonValue | undefined, step: string | number): boolean {
-  return typeof step === 'number'
-    ? getMember(holder, step) !== undefined
-    : isJsonObject(holder ?? {})
+  return typeof step === 'number' ? fieldAt(holder, step) !== undefined : isJsonObject(holder ?? {})
 }
 
 function isShared(source: EditedSource, node: unknown): boolean {

@@ -14,7 +14,8 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml'
-import { getOwn, isJsonObject, type JsonValue, setOwn } from '../../../../json.ts'
+import { fieldAt } from '../../../../json/fields.ts'
+import { isJsonObject, type JsonValue, setOwn } from '../../../../json.ts'
 import { keyText, parseNodes } from '../../../../yaml/reader.ts'
 import { grouped } from '../../../grouped.ts'
 import type { FieldEdit } from '../edit.ts'
@@ -192,14 +193,6 @@ function commentsByOffset(text: string): Map<number, string> {
   return comments
 }
 
-export function getMember(
-  holder: JsonValue | undefined,
-  step: string | number,
-): JsonValue | undefined {
-  if (typeof step === 'number') return Array.isArray(holder) ? holder[step] : undefined
-  return isJsonObject(holder) ? getOwn(holder, step) : undefined
-}
-
 /** What the edited text must read as. Undefined for a value that is removed. */
 export function withEdits(
   value: JsonValue | undefined,
@@ -211,7 +204,7 @@ export function withEdits(
   if (first.path.length === depth) return first.fix.type === 'set' ? first.fix.value : undefined
   const below = grouped(edits, ({ path }) => path[depth] ?? '')
   const edited = (step: string | number) =>
-    withEdits(getMember(value, step), below.get(step) ?? [], depth + 1)
+    withEdits(fieldAt(value, step), below.get(step) ?? [], depth + 1)
   if (Array.isArray(value))
     return value.map((_, index) => edited(index)).filter((item) => item !== undefined)
   const copy = isJsonObject(value) ? { ...value } : {}

@@ -1,5 +1,5 @@
+import { fieldAt } from '../../../../json/fields.ts'
 import { splitDocuments } from '../../../../yaml/split.ts'
-import { fieldAt } from '../../../apiserver/fields.ts'
 import { readPart } from '../../../apiserver/input/documents.ts'
 import type { ScanFile } from '../../input.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { getName } from '#shared/json/fields.ts'
 import { JsonDouble } from '#shared/json.ts'
 import { MAX_INPUT_BYTES } from '#shared/limits/inputs.ts'
-import { getName } from '#shared/tools/apiserver/fields.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 
 const yaml = (name: string) => `apiVersion: v1\nkind: Pod\nmetadata:\n  name: ${name}\n`

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { createScriptedClient } from '#shared/tools/apiserver/answers/scripted.ts'
-import { objectAt } from '#shared/tools/apiserver/fields.ts'
 import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import { simulate } from '#shared/tools/apiserver/input/simulate.ts'

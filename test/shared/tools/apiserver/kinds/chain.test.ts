@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { fieldAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { fieldAt } from '#shared/tools/apiserver/fields.ts'
 import { play } from '../play.ts'
 import { gadgets } from './definition.ts'
 

@@ -1,5 +1,5 @@
+import { fieldAt, listAt, objectAt, objectsAt, stringAt } from '../../../../../json/fields.ts'
 import type { JsonObject } from '../../../../../json.ts'
-import { fieldAt, listAt, objectAt, objectsAt, stringAt } from '../../../fields.ts'
 import {
   type CheckedPod,
   named,

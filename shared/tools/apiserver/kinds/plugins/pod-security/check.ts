@@ -1,5 +1,5 @@
+import { fieldAt, stringAt } from '../../../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../../../json.ts'
-import { fieldAt, stringAt } from '../../../fields.ts'
 
 /** A Pod or pod template, and the version of the Pod Security Standards that it is held to. */
 export interface CheckedPod {

@@ -1,3 +1,4 @@
+import { getName, objectAt, stringAt } from '../../../../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../../../../json.ts'
 import {
   type AdmissionPlugin,
@@ -5,7 +6,6 @@ import {
   forbiddenRequest,
   type RequestAttributes,
 } from '../../../context.ts'
-import { getName, objectAt, stringAt } from '../../../fields.ts'
 import { NAMESPACES } from '../../../match.ts'
 import { fieldErrorText, invalid } from '../../../status.ts'
 import { TEMPLATE_PATHS } from '../../strategy/pod-spec.ts'

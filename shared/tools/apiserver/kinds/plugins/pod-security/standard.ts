@@ -1,6 +1,6 @@
+import { listAt, objectAt, objectsAt, stringAt } from '../../../../../json/fields.ts'
 import type { JsonObject } from '../../../../../json.ts'
 import { labelsIn } from '../../../../../policy/selector.ts'
-import { listAt, objectAt, objectsAt, stringAt } from '../../../fields.ts'
 import type { FieldError } from '../../../status.ts'
 import { getContainers } from '../requests.ts'
 import { addedCapabilities, BASELINE } from './baseline.ts'

@@ -1,6 +1,6 @@
+import { objectAt } from '../../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../../../json.ts'
 import type { ChainContext } from '../../../context.ts'
-import { objectAt } from '../../../fields.ts'
 import { memberSchema, PRESERVE } from '../../custom/schema.ts'
 import type { ObjectField } from '../field.ts'
 import { internal } from '../printed.ts'

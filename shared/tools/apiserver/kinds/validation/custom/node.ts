@@ -1,3 +1,4 @@
+import { fieldAt, listAt, objectAt, stringsAt } from '../../../../../json/fields.ts'
 import {
   canonicalJson,
   getOwn,
@@ -6,7 +7,6 @@ import {
   type JsonObject,
   type JsonValue,
 } from '../../../../../json.ts'
-import { fieldAt, listAt, objectAt, stringsAt } from '../../../fields.ts'
 import type { ObjectField } from '../field.ts'
 
 export const LIST_TYPE = 'x-kubernetes-list-type'

@@ -1,5 +1,6 @@
 import { runeCount } from '../../../../../cel/code-points.ts'
 import { equals } from '../../../../../cel/run/equality.ts'
+import { fieldAt, listAt, objectsAt, stringAt, stringsAt } from '../../../../../json/fields.ts'
 import {
   goJson,
   isJsonObject,
@@ -7,7 +8,6 @@ import {
   type JsonObject,
   type JsonValue,
 } from '../../../../../json.ts'
-import { fieldAt, listAt, objectsAt, stringAt, stringsAt } from '../../../fields.ts'
 import type { FieldError } from '../../../status.ts'
 import { ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'

@@ -1,7 +1,7 @@
+import { objectAt, stringAt } from '../../../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../../../json.ts'
 import { getTypeMeta } from '../../../api-version.ts'
 import type { ServedResource } from '../../../catalog.ts'
-import { objectAt, stringAt } from '../../../fields.ts'
 import type { FieldError } from '../../../status.ts'
 import { valueAt } from '../../strategy/edit.ts'
 import type { KindCheck, ObjectField } from '../field.ts'

@@ -5,8 +5,8 @@ import { compileRegex } from '../../../../../cel/regex/engine.ts'
 import { SECOND } from '../../../../../cel/time-text.ts'
 import type { Regex } from '../../../../../cel/types.ts'
 import { Duration } from '../../../../../cel/values.ts'
+import { stringAt } from '../../../../../json/fields.ts'
 import type { JsonObject } from '../../../../../json.ts'
-import { stringAt } from '../../../fields.ts'
 import { isCidr, isIp } from '../values.ts'
 
 type Format = (text: string) => boolean

@@ -1,5 +1,5 @@
+import { objectAt } from '../../../../../json/fields.ts'
 import { isJsonObject } from '../../../../../json.ts'
-import { objectAt } from '../../../fields.ts'
 import { fieldErrorText } from '../../../status.ts'
 import { PRESERVE } from '../../custom/schema.ts'
 import { ObjectField } from '../field.ts'

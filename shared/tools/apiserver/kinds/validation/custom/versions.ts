@@ -1,6 +1,6 @@
 import { utf8Length } from '../../../../../cel/code-points.ts'
 import { dns1035Label } from '../../../../../cel/library/named-formats.ts'
-import { objectAt } from '../../../fields.ts'
+import { objectAt } from '../../../../../json/fields.ts'
 import type { ObjectField } from '../field.ts'
 import { joined, messagesIf } from '../values.ts'
 import { followPath } from './node.ts'

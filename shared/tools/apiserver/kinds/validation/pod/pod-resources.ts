@@ -1,4 +1,4 @@
-import { objectAt } from '../../../fields.ts'
+import { objectAt } from '../../../../../json/fields.ts'
 import { isHugePages } from '../../defaults/pod.ts'
 import { podAmounts } from '../../plugins/amounts.ts'
 import { compareAmounts } from '../../strategy/pod-spec.ts'

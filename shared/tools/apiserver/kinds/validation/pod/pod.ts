@@ -1,5 +1,5 @@
+import { objectAt } from '../../../../../json/fields.ts'
 import type { JsonObject } from '../../../../../json.ts'
-import { objectAt } from '../../../fields.ts'
 import { describeDifferences } from '../../strategy/differences.ts'
 import { editAt } from '../../strategy/edit.ts'
 import { CONTAINER_LISTS, getQosClass } from '../../strategy/pod-spec.ts'

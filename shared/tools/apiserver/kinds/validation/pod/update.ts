@@ -1,5 +1,5 @@
+import { objectAt } from '../../../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../../../json.ts'
-import { objectAt } from '../../../fields.ts'
 import { describeDifferences } from '../../strategy/differences.ts'
 import { editAt } from '../../strategy/edit.ts'
 import type { ObjectField } from '../field.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { objectsAt } from '#shared/tools/apiserver/fields.ts'
+import { objectsAt } from '#shared/json/fields.ts'
 import { claim, manifest, merge, playSituation, pod, testExamples } from '../../examples.ts'
 import { play } from '../../play.ts'
 import { OBJECT_EXAMPLES } from './object-examples.ts'
