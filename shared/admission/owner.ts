@@ -1,5 +1,30 @@
-import { getOwn, isJsonObject, type JsonObject } from '../json.ts'
+import { fieldAt, objectsAt, stringAt } from '../json/fields.ts'
+import type { JsonObject } from '../json.ts'
 import type { AdmissionRequest } from './types.ts'
+
+/** An object, as an owner reference names it. An object in a file may have no uid. */
+export interface Owner {
+  apiVersion: string
+  kind: string
+  name: string
+  uid?: string | undefined
+}
+
+/** The owner that is marked as the object's controller, whatever kind it is of. */
+export function findController(object: JsonObject | null): Owner | undefined {
+  const references = objectsAt(object, 'metadata', 'ownerReferences')
+  const found = references.find((each) => fieldAt(each, 'controller') === true)
+  return found && toOwner(found)
+}
+
+export function toOwner(reference: JsonObject): Owner {
+  return {
+    apiVersion: stringAt(reference, 'apiVersion'),
+    kind: stringAt(reference, 'kind'),
+    name: stringAt(reference, 'name'),
+    uid: stringAt(reference, 'uid') || undefined,
+  }
+}
 
 /**
  * True for an object, other than a Pod, that a controller owns. Such an object must not be patched:
@@ -7,7 +32,8 @@ import type { AdmissionRequest } from './types.ts'
  * Controllers do neither with Pods.
  */
 export function isControllerOwned({ object, resource }: AdmissionRequest): boolean {
-  return isControlled(object) && !(resource.group === '' && resource.resource === 'pods')
+  const isPod = resource.group === '' && resource.resource === 'pods'
+  return !isPod && findController(object) !== undefined
 }
 
 /**
@@ -15,17 +41,6 @@ export function isControllerOwned({ object, resource }: AdmissionRequest): boole
  * their owner, often with images that have left the registry.
  */
 export function isEmptyReplicaSet({ object, kind }: AdmissionRequest): boolean {
-  if (kind.group !== 'apps' || kind.kind !== 'ReplicaSet' || object === null) return false
-  const spec = getOwn(object, 'spec')
-  return isJsonObject(spec) && getOwn(spec, 'replicas') === 0
-}
-
-/** True where one of the owners is marked as the controller, whatever kind it is of. */
-function isControlled(object: JsonObject | null): boolean {
-  const metadata = object === null ? undefined : getOwn(object, 'metadata')
-  const owners = isJsonObject(metadata) ? getOwn(metadata, 'ownerReferences') : undefined
-  return (
-    Array.isArray(owners) &&
-    owners.some((owner) => isJsonObject(owner) && getOwn(owner, 'controller') === true)
-  )
+  const isReplicaSet = kind.group === 'apps' && kind.kind === 'ReplicaSet'
+  return isReplicaSet && fieldAt(object, 'spec', 'replicas') === 0
 }

@@ -1,13 +1,9 @@
-import { getOwn, isJsonObject, type JsonValue } from '../json.ts'
+import { findController, type Owner } from '../admission/owner.ts'
+import { fieldAt } from '../json/fields.ts'
 import type { KubeClient } from './kube-client.ts'
 
-/** An object, as an owner reference names it. */
-export interface Owner {
-  apiVersion: string
-  kind: string
-  name: string
-  uid: string
-}
+/** An owner that a report can refer to: the garbage collector knows owners by their uid. */
+export type StoredOwner = Owner & { uid: string }
 
 /** Pods, and the kinds of Kubernetes that own them. */
 export const POD_OWNERS = [
@@ -27,23 +23,20 @@ export function findResource(object: Pick<Owner, 'apiVersion' | 'kind'>): string
   return POD_OWNERS.find((each) => each.apiVersion === apiVersion && each.kind === kind)?.resource
 }
 
-/** The controller in the owner references of an object's `metadata`. */
-export function getController(metadata: JsonValue | undefined): Owner | undefined {
-  const references = isJsonObject(metadata) ? getOwn(metadata, 'ownerReferences') : undefined
-  for (const reference of Array.isArray(references) ? references : []) {
-    if (!isJsonObject(reference) || getOwn(reference, 'controller') !== true) continue
-    const [apiVersion, kind, name, uid] = ['apiVersion', 'kind', 'name', 'uid'].map((key) => {
-      const value = getOwn(reference, key)
-      return typeof value === 'string' ? value : ''
-    })
-    if (apiVersion && kind && name && uid) return { apiVersion, kind, name, uid }
-  }
-  return undefined
+export function isStored(owner: Owner | undefined): owner is StoredOwner {
+  return Boolean(owner?.apiVersion && owner.kind && owner.name && owner.uid)
 }
 
-/** Whether an object's controller counts as its owner. The audit draws the same line. */
-export function isBelowTop(object: Pick<Owner, 'apiVersion' | 'kind'>): boolean {
-  return ['pods', 'replicasets', 'jobs'].includes(findResource(object) ?? '')
+/** The kinds between a Pod and its top owner. */
+export const MIDDLE_OWNERS = [
+  { apiVersion: 'apps/v1', kind: 'ReplicaSet' },
+  { apiVersion: 'batch/v1', kind: 'Job' },
+] as const
+
+/** Whether an object's controller counts as its owner. */
+export function isBelowTop({ apiVersion, kind }: Pick<Owner, 'apiVersion' | 'kind'>): boolean {
+  if (apiVersion === 'v1' && kind === 'Pod') return true
+  return MIDDLE_OWNERS.some((each) => each.apiVersion === apiVersion && each.kind === kind)
 }
 
 /**
@@ -54,13 +47,13 @@ export function isBelowTop(object: Pick<Owner, 'apiVersion' | 'kind'>): boolean 
 export async function findTopOwner(
   client: KubeClient,
   namespace: string,
-  object: Owner,
+  object: StoredOwner,
   resource: string,
-): Promise<Owner | undefined> {
+): Promise<StoredOwner | undefined> {
   const collection = { apiVersion: object.apiVersion, resource, namespace }
   const stored = await client.get(collection, object.name, { metadataOnly: true })
-  const metadata = stored && getOwn(stored, 'metadata')
-  if (!isJsonObject(metadata) || getOwn(metadata, 'uid') !== object.uid) return undefined
-  if (getOwn(metadata, 'deletionTimestamp') !== undefined) return undefined
-  return (isBelowTop(object) && getController(metadata)) || object
+  if (!stored || fieldAt(stored, 'metadata', 'uid') !== object.uid) return undefined
+  if (fieldAt(stored, 'metadata', 'deletionTimestamp') !== undefined) return undefined
+  const controller = isBelowTop(object) ? findController(stored) : undefined
+  return isStored(controller) ? controller : object
 }

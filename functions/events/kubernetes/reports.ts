@@ -1,5 +1,11 @@
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
-import { findResource, findTopOwner, isBelowTop, type Owner } from '#shared/cluster/owners.ts'
+import {
+  findResource,
+  findTopOwner,
+  isBelowTop,
+  isStored,
+  type StoredOwner,
+} from '#shared/cluster/owners.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import type { PolicyReportResult, ReportApi } from '#shared/events/policy-report.ts'
 import { getCollectionOf, readStoredReport, saveReport } from '#shared/events/report-store.ts'
@@ -22,7 +28,7 @@ export interface ReportUpdate {
   /** Empty for a cluster-scoped object. */
   namespace: string
   /** The object, or else its controller: the way to the top owner starts here. */
-  start: Owner
+  start: StoredOwner
   /** The resource of `start`. */
   resource: string
   /** The request is about `start` itself, so it replaces what earlier requests said. */
@@ -40,9 +46,10 @@ export function toReportUpdate(
   subject: Subject,
 ): ReportUpdate | undefined {
   const { namespace = '', object, isNew, isDenied } = subject
-  const controller = isBelowTop(object) ? subject.controller : undefined
-  const start = controller ?? (object.uid ? { ...object, uid: object.uid } : undefined)
-  if (isDenied || start === undefined || subject.via !== undefined) return undefined
+  const controller =
+    isBelowTop(object) && isStored(subject.controller) ? subject.controller : undefined
+  const start = controller ?? object
+  if (isDenied || !isStored(start) || subject.via !== undefined) return undefined
   const isDirect = controller === undefined
   const ofWorkload = findResource(start)
   const reported = events.filter((event) => ofWorkload || (isDirect && isAboutObject(event)))

@@ -1,15 +1,15 @@
+import { findController, type Owner } from '#shared/admission/owner.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
-import { getController, type Owner } from '#shared/cluster/owners.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { REPORT_APIS } from '#shared/events/policy-report.ts'
 import { textAt } from '#shared/json/fields.ts'
-import { getOwn, type JsonObject } from '#shared/json.ts'
+import type { JsonObject } from '#shared/json.ts'
 
 /** What a review is about, in the terms of object references. */
 export interface Subject {
   /** Undefined for a cluster-scoped object. */
   namespace: string | undefined
-  object: Omit<Owner, 'uid'> & { uid: string | undefined }
+  object: Owner
   controller: Owner | undefined
   /**
    * Set if the request carries no stored object, but a Scale, an Eviction, the options of `exec` or
@@ -56,7 +56,6 @@ export function getSubject(event: PolicyEvent, request: AdmissionRequest): Subje
     return { ...place, object, via, controller: undefined, isNew: false }
   }
   const isNew = operation === 'CREATE'
-  const stored = request.object ?? request.oldObject
   return {
     ...place,
     object: {
@@ -66,7 +65,7 @@ export function getSubject(event: PolicyEvent, request: AdmissionRequest): Subje
       // Each attempt to create a denied object has another uid.
       uid: isNew && isDenied ? undefined : uid,
     },
-    controller: getController(stored === null ? undefined : getOwn(stored, 'metadata')),
+    controller: findController(request.object ?? request.oldObject),
     isNew,
   }
 }

@@ -1,4 +1,5 @@
 import pLimit from 'p-limit'
+import { findController } from '../../../admission/owner.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { needsPods } from '../needs.ts'
@@ -21,7 +22,6 @@ import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
 import { toRunningImages } from './replay.ts'
 import type { ClusterAudit, RunningImage } from './report.ts'
 import type { ObjectSource } from './resources.ts'
-import { hasController } from './restart.ts'
 import { markNew } from './what-if.ts'
 import { groupByOwner } from './workloads.ts'
 
@@ -136,7 +136,7 @@ async function listPods(
   const listed = await source.list('Pod', (stored): ListedPod | undefined => {
     const pod = readPod(stored)
     if (pod === undefined) return undefined
-    const keepsTags = pin === 'pods' && hasController(pod)
+    const keepsTags = pin === 'pods' && findController(pod.object) !== undefined
     const key = `${keepsTags}${getKey(pod)}`
     const group = groups.get(key) ?? {
       key,

@@ -1,9 +1,8 @@
-import { objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
+import { findController, type Owner, toOwner } from '../../../admission/owner.ts'
+import { MIDDLE_OWNERS } from '../../../cluster/owners.ts'
+import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import type { AuditedWorkload } from './report.ts'
 import type { ObjectSource } from './resources.ts'
-
-export type Owner = Pick<AuditedWorkload, 'apiVersion' | 'kind' | 'name' | 'uid'>
 
 /** What is needed to find a Pod's top owner. */
 export interface Owned {
@@ -18,7 +17,7 @@ export function readOwned(pod: JsonObject, namespace: string): Owned {
   const metadata = objectAt(pod, 'metadata')
   return {
     namespace,
-    owner: findController(metadata) ?? toOwner({ ...metadata, apiVersion: 'v1', kind: 'Pod' }),
+    owner: findController(pod) ?? toOwner({ ...metadata, apiVersion: 'v1', kind: 'Pod' }),
     templateHash: stringAt(metadata, 'labels', 'pod-template-hash'),
   }
 }
@@ -29,16 +28,13 @@ export function readOwned(pod: JsonObject, namespace: string): Owned {
  */
 export async function listOwners(source: ObjectSource): Promise<(pod: Owned) => Owner> {
   const known = new Map<string, { uid: string; controller: Owner | undefined }>()
-  for (const [apiVersion, kind] of [
-    ['apps/v1', 'ReplicaSet'],
-    ['batch/v1', 'Job'],
-  ] as const) {
+  for (const { apiVersion, kind } of MIDDLE_OWNERS) {
     await source.list(kind, (object) => {
       const metadata = objectAt(object, 'metadata')
       const self = { apiVersion, kind, name: stringAt(metadata, 'name') }
       known.set(getOwnerKey(stringAt(metadata, 'namespace'), self), {
         uid: stringAt(metadata, 'uid'),
-        controller: findController(metadata),
+        controller: findController(object),
       })
     })
   }
@@ -63,18 +59,4 @@ function inferDeployment({ owner, templateHash }: Owned): Owner | undefined {
   if (owner.kind !== 'ReplicaSet' || templateHash === '' || !owner.name.endsWith(suffix))
     return undefined
   return { apiVersion: 'apps/v1', kind: 'Deployment', name: owner.name.slice(0, -suffix.length) }
-}
-
-export function findController(metadata: JsonObject): Owner | undefined {
-  const found = objectsAt(metadata, 'ownerReferences').find((each) => each.controller === true)
-  return found && toOwner(found)
-}
-
-export function toOwner(reference: JsonObject): Owner {
-  return {
-    apiVersion: stringAt(reference, 'apiVersion'),
-    kind: stringAt(reference, 'kind'),
-    name: stringAt(reference, 'name'),
-    uid: stringAt(reference, 'uid') || undefined,
-  }
 }

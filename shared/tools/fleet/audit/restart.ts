@@ -2,18 +2,11 @@ import type { AppliedPolicy } from '../../../engine/types.ts'
 import { toAdmissionError } from '../../../errors.ts'
 import { isPinned } from '../../../image/pin.ts'
 import { isReference, parseReference } from '../../../image/reference.ts'
-import { objectsAt } from '../../../json/fields.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Container, RunningPod } from './pod.ts'
 import { listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
 import type { PodRun, RunningResult } from './running.ts'
-
-/** True if a controller would replace the Pod from a template. */
-export function hasController({ object }: RunningPod): boolean {
-  const references = objectsAt(object, 'metadata', 'ownerReferences')
-  return references.some((each) => each.controller === true)
-}
 
 /**
  * The images that a replacement of the Pod would be created with. `keepsTags` says that its

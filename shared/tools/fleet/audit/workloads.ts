@@ -1,7 +1,8 @@
+import type { Owner } from '../../../admission/owner.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { grouped } from '../../grouped.ts'
 import type { PodVerdict } from './judge.ts'
-import { getOwnerKey, type Owner } from './owners.ts'
+import { getOwnerKey } from './owners.ts'
 import { toRunningImages } from './replay.ts'
 import type { AuditedWorkload, AuditFinding, RunningImage } from './report.ts'
 

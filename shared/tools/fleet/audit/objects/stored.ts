@@ -1,9 +1,9 @@
+import { findController, type Owner, toOwner } from '../../../../admission/owner.ts'
 import type { AdmissionRequest } from '../../../../admission/types.ts'
 import { isBelowTop } from '../../../../cluster/owners.ts'
 import { objectAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { ApiResource } from '../discovery.ts'
-import { findController, type Owner, toOwner } from '../owners.ts'
 import { toCreation } from '../pod.ts'
 
 /** An object that ValidatingPolicies judge as it is stored, like Kyverno's background scan. */
@@ -45,7 +45,7 @@ export function readObject(
   return {
     self,
     namespace,
-    controller: isBelowTop(self) ? findController(metadata) : undefined,
+    controller: isBelowTop(self) ? findController(item) : undefined,
     request: toCreation(
       { group, version, kind },
       { group, version, resource },
