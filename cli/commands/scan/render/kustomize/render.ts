@@ -1,11 +1,7 @@
 import { readFileSync } from 'node:fs'
-import path from 'node:path'
 import { decodeText } from '#cli/files/encoding.ts'
-import { stringAt } from '#shared/json/fields.ts'
-import { type JsonValue, stringifyJson } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
-import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import type { ScanFile, Unrendered } from '#shared/tools/scan/input.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
@@ -15,8 +11,8 @@ import type { PassedOver } from '../../sources/omissions.ts'
 import type { ToolResult, ToolRunner } from '../tools.ts'
 import { type ArgoPath, listArgoPaths } from './argo.ts'
 import { build, findKustomize, NO_KUSTOMIZE } from './build.ts'
+import { type Builds, createClassifier, listUnusedComponents } from './classify.ts'
 import { type FluxKustomization, listFluxKustomizations } from './flux.ts'
-import type { Kustomization } from './guard.ts'
 import { Tracer } from './trace.ts'
 import {
   type FoundRoots,
@@ -29,9 +25,6 @@ import {
 
 /** How deeply Flux Kustomizations may patch each other. Real repositories need three rounds. */
 const MAX_FLUX_ROUNDS = 8
-
-/** A folder of patches, or a file name with that word. */
-const PATCH_NAME = /^patch(es)?\/|(^|[-_./])patch(es)?[-_.][^/]*$/i
 
 export interface RenderedSources {
   files: SourceFile[]
@@ -109,7 +102,7 @@ class Renderer {
       unbuilt.push(root)
       if (result) unrendered.push({ from, message: explain(root, result.failure) })
     }
-    return { files: [...this.#listPlainFiles(built, unbuilt, plain), ...rendered], unrendered }
+    return { files: [...this.#listPlainFiles({ built, unbuilt, plain }), ...rendered], unrendered }
   }
 
   /** One Flux Kustomization can patch another, so those that count are the rendered ones. */
@@ -172,41 +165,18 @@ class Renderer {
   }
 
   /** The files that are applied as they are. The others are named in a notice. */
-  #listPlainFiles(
-    built: readonly Root[],
-    unbuilt: readonly Root[],
-    plain: ReadonlySet<string>,
-  ): SourceFile[] {
-    const tree = this.#tree
+  #listPlainFiles(builds: Builds): SourceFile[] {
     const { omissions } = this.#settings
-    const tops = (roots: readonly Root[]) => roots.map(({ top }) => top)
-    const all = tree.listParts([...tree.scanned, ...tops(built), ...tops(unbuilt)])
-    const [used, resources] = [new Set(listFiles(all)), new Set(listFiles(all, 'resource'))]
-    const inputs = new Set(
-      all
-        .flatMap(({ files }) => files.filter(({ role }) => role !== 'resource'))
-        .map(({ real }) => real),
-    )
-    const rendered = new Set(listFiles(tree.listParts(tops(built))))
-    const unknown = new Set(listFiles(tree.listParts(tops(unbuilt))))
-    const listing = tree.listParts(tops(unbuilt), ({ isChanging }) => !isChanging)
-    const unchanged = new Set(listFiles(listing, 'resource'))
-    const byFolder = new Map(all.map((each) => [each.folder, each]))
-    const applied = new Set(tree.listParts([...tops(built), ...tops(unbuilt)]))
-    for (const part of tree.scanned.filter((each) => each.isComponent && !applied.has(each)))
-      omissions.pass('parts of a Component that nothing includes', tree.nameOf(part.file))
-    return this.#files.filter(({ name, real, text }) => {
-      if (real === undefined || unchanged.has(real) || plain.has(real)) return true
-      if (!used.has(real) && !isStrayPatch(real, text, byFolder)) return true
-      if (rendered.has(real)) return false
-      if (!used.has(real)) omissions.pass('patches that no kustomization uses', name)
-      else if (inputs.has(real) || !resources.has(real))
-        omissions.pass('patches and other inputs of a kustomization', name)
-      else if (unknown.has(real))
-        omissions.pass('changed by a kustomization that is not built', name)
-      else omissions.pass('parts of a Component that nothing includes', name)
-      return false
-    })
+    for (const { file } of listUnusedComponents(this.#tree, builds))
+      omissions.pass('parts of a Component that nothing includes', this.#tree.nameOf(file))
+    const classify = createClassifier(this.#tree, builds)
+    const plain: SourceFile[] = []
+    for (const file of this.#files) {
+      const found = classify(file)
+      if (found === 'checked as written') plain.push(file)
+      else if (found !== 'checked as built') omissions.pass(found, file.name)
+    }
+    return plain
   }
 
   /** The text only serves to find lines and comments, so a file that has gone counts as empty. */
@@ -244,29 +214,6 @@ function withSources(roots: readonly Root[]): { root: Root; from: RenderSource }
       return { root, from: { ...root.from, name } }
     })
   })
-}
-
-/** True for a file beside a kustomization, or in a subfolder, that only makes sense as a patch. */
-function isStrayPatch(
-  real: string,
-  text: string,
-  byFolder: ReadonlyMap<string, Kustomization>,
-): boolean {
-  const folder = path.dirname(real)
-  const near = byFolder.get(folder) ?? byFolder.get(path.dirname(folder))
-  if (near === undefined) return false
-  const name = path.relative(near.folder, real).replaceAll(path.sep, '/')
-  if (near.isComponent || PATCH_NAME.test(name)) return true
-  if (!text.includes('$patch') && !text.includes('op:')) return false
-  const { documents } = readInputDocuments(name, text)
-  return documents.length > 0 && documents.every(({ value }) => isPatch(value))
-}
-
-/** True for a JSON patch, or for a document with a directive of a strategic merge patch. */
-function isPatch(value: JsonValue): boolean {
-  if (Array.isArray(value)) return stringAt(value[0], 'op') !== ''
-  // Inside a string, the quotes would be escaped.
-  return /[{,]"\$patch":/.test(stringifyJson(value))
 }
 
 function explain(root: Root, why: string): string {
