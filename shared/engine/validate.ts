@@ -1,4 +1,4 @@
-import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
+import { isControllerOwned } from '../admission/owner.ts'
 import { isMirrorPod, isPatchable } from '../admission/patchable.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
@@ -19,15 +19,34 @@ import {
   checkOutcomesAnnotation,
   failUnevaluated,
 } from './on-missing.ts'
+import { policiesToJudge } from './policies-to-judge.ts'
 import { lacksEvidence, requireEvidence } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
-const loadControlled = lazy(() => import('./existing/controlled.ts'))
-const loadCustomWorkloads = lazy(() => import('./custom-workloads.ts'))
-const loadKeptTags = lazy(() => import('./kept-tags.ts'))
-const loadValidating = lazy(() => import('./validating.ts'))
-const loadAffected = lazy(() => import('../policy/update/affected.ts'))
+/** The ordinary flow. `others` are findings of other kinds of policy, and are decided along with these. */
+async function validateImages(
+  view: RequestView,
+  run: EngineRun,
+  others: readonly Finding[],
+): Promise<EngineDecision> {
+  const matched = await matchPolicies(view, run)
+  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
+  if (refusal) return denied(refusal)
+  const seal = await openSeal(matched, view, run)
+  const evaluation = await evaluatePolicies(matched, view, seal, run)
+  const explained = await explainFailures(evaluation, view, seal, run)
+  const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
+  const decision = toDecision(
+    excuseMirrorPod([...findings, ...others], view),
+    run.resolver,
+    seal.use,
+  )
+  const warnings = warnOfSkipped(matched, view)
+  return warnings.length === 0
+    ? decision
+    : { ...decision, warnings: [...decision.warnings, ...warnings] }
+}
 
 /**
  * The validate phase: evaluates the policies on the final object, with facts from the seal and live
@@ -48,15 +67,10 @@ export function createValidate(instance: InstanceState): Engine['validate'] {
   }
 }
 
-/** Judges the Pod of a custom workload's template. Mutate leaves such workloads alone, so there is no seal. */
-async function judgeTemplate(pod: RequestView, run: EngineRun): Promise<readonly Finding[]> {
-  if (!isImageScope(run.call.scope)) return (await loadValidating()).judgeValidating(pod, run)
-  const matched = { ...(await matchPolicies(pod, run)), needsSeal: false }
-  const evaluation = await evaluatePolicies(matched, pod, emptySeal('unused'), run)
-  return matched.isNew ? evaluation.findings : excuseOldFailures(evaluation, run)
-}
+const loadCustomWorkloads = lazy(() => import('./custom-workloads.ts'))
+const loadValidating = lazy(() => import('./validating.ts'))
 
-/** `custom` are the findings about the Pod templates of a custom workload. */
+/** Chooses the flow. `custom` are the findings about the Pod templates of a custom workload. */
 function validate(
   view: RequestView,
   run: EngineRun,
@@ -90,28 +104,12 @@ async function validateStale(
   return validateImages(view, under('ivpol'), [...others, ...custom])
 }
 
-/** `others` are the findings of other kinds of policy, which are decided along with these. */
-async function validateImages(
-  view: RequestView,
-  run: EngineRun,
-  others: readonly Finding[] = [],
-): Promise<EngineDecision> {
-  const matched = await matchPolicies(view, run)
-  const refusal = matched.needsSeal && checkOutcomesAnnotation(view.request, matched.policies)
-  if (refusal) return denied(refusal)
-  const seal = await openSeal(matched, view, run)
-  const evaluation = await evaluatePolicies(matched, view, seal, run)
-  const explained = await explainFailures(evaluation, view, seal, run)
-  const findings = matched.isNew ? explained.findings : await excuseOldFailures(explained, run)
-  const decision = toDecision(
-    excuseMirrorPod([...findings, ...others], view),
-    run.resolver,
-    seal.use,
-  )
-  const warnings = warnOfSkipped(matched, view)
-  return warnings.length === 0
-    ? decision
-    : { ...decision, warnings: [...decision.warnings, ...warnings] }
+/** Judges the Pod of a custom workload's template. Mutate leaves such workloads alone, so there is no seal. */
+async function judgeTemplate(pod: RequestView, run: EngineRun): Promise<readonly Finding[]> {
+  if (!isImageScope(run.call.scope)) return (await loadValidating()).judgeValidating(pod, run)
+  const matched = { ...(await matchPolicies(pod, run)), needsSeal: false }
+  const evaluation = await evaluatePolicies(matched, pod, emptySeal('unused'), run)
+  return matched.isNew ? evaluation.findings : excuseOldFailures(evaluation, run)
 }
 
 interface Matched extends Applied {
@@ -153,6 +151,8 @@ interface Evaluation {
   callCache: CallCache
   exemptions: Applied['exemptions']
 }
+
+const loadKeptTags = lazy(() => import('./kept-tags.ts'))
 
 async function evaluatePolicies(
   { policies, exemptions, findings: settled, skipped, isNew, needsSeal }: Matched,
@@ -219,27 +219,6 @@ function excuseMirrorPod(
 
 function isPass({ status }: Finding): boolean {
   return status === 'pass'
-}
-
-/**
- * The matching policies that have to judge the request. A workload that a controller owns and a
- * ReplicaSet without replicas are left to the judgement of their Pods, and an update without a new
- * image to the policies that read what it changes.
- */
-export async function policiesToJudge(
-  selected: readonly PreparedPolicy[],
-  view: RequestView,
-  isNew: boolean,
-  run: EngineRun,
-): Promise<readonly PreparedPolicy[]> {
-  let concerned = selected
-  if (isControllerOwned(view.request) || isEmptyReplicaSet(view.request)) {
-    const { withoutJudgedPods } = await loadControlled()
-    concerned = await withoutJudgedPods(selected, view, run)
-  }
-  if (isNew || concerned.length === 0) return concerned
-  const { isAffected } = await loadAffected()
-  return concerned.filter((each) => isAffected(each, view))
 }
 
 /** Warns that the images of a ReplicaSet without replicas were not checked. A policy that only audits never warns. */
