@@ -15,7 +15,7 @@ import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { Applies, type Apply } from './applies.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
-import type { ServedRequest } from './server.ts'
+import type { ScanRequest, ServedRequest } from './server.ts'
 import { hasMatched, ScanTally } from './tally.ts'
 
 /** How many objects are checked concurrently: enough to hide latency, too few to be throttled. */
@@ -45,30 +45,19 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   const tally = new ScanTally(cluster.policies)
   const waiting: Waiting[] = []
   const judgeWaiting = () => judgeAll(waiting.splice(0), suppressions, tally, diagnostics)
-  for (const { manifest, files, isFromHelm, applyName } of getManifests(input, diagnostics)) {
+  for (const { files, applyName, ...found } of getManifests(input, diagnostics)) {
     const apply = await applies.get(applyName)
-    const { catalog, server } = apply
-    client.useCatalog(catalog)
+    client.useCatalog(apply.catalog)
     await ports.progress?.({ objects: tally.size, files })
-    if (isUnsupportedPolicy(manifest.input)) {
-      reportUnsupported(manifest.input, input.isStrict === true, diagnostics)
-      // With its CRD it is also a manifest, which other policies may be about.
-      if (!catalog.resourceOf(stringAt(manifest.object, 'apiVersion'), getKind(manifest.input)))
-        continue
-    }
-    const [assumed, ...others] = await cluster.assumedKinds.guessCatalogs(manifest.object, catalog)
-    const request = client.requestOf(manifest, isFromHelm, assumed)
-    if (request === undefined) continue
+    if (passesOverPolicy(found.manifest, apply, input, diagnostics)) continue
+    const requests = await toRequests(found, apply, cluster, client)
+    if (requests === undefined) continue
     // Quota adds up in order, and depends on the verdict, so such an object is judged by itself.
-    if (server.ledger.hasQuota(request.sent.namespace)) await judgeWaiting()
-    const close = apply.charges.open(request)
-    const served = await server.serve(request)
-    const requests = others.flatMap((each) => client.requestOf(manifest, isFromHelm, each) ?? [])
-    const alternatives: ServedRequest[] = []
-    for (const each of requests) alternatives.push(await server.serve(each))
-    server.keep(served)
-    waiting.push({ manifest, served, alternatives, apply, close })
-    if (!cluster.images || close || waiting.length === OBJECTS_AT_ONCE) await judgeWaiting()
+    if (apply.server.ledger.hasQuota(requests.likely.sent.namespace)) await judgeWaiting()
+    const submitted = await submit(found.manifest, requests, apply)
+    waiting.push(submitted)
+    if (!cluster.images || submitted.close || waiting.length === OBJECTS_AT_ONCE)
+      await judgeWaiting()
   }
   await judgeWaiting()
   for (const each of input.unrendered ?? []) tally.add(toUnknownObject(each))
@@ -76,6 +65,49 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
   cluster.assumedKinds.report(diagnostics)
   diagnostics.take(suppressions.finish())
   return buildReport(input, cluster, tally, diagnostics)
+}
+
+/** Reports a policy that Countersign does not run. With its CRD it is also a manifest, which other policies may be about. */
+function passesOverPolicy(
+  { input, object }: ScanManifest,
+  { catalog }: Apply,
+  { isStrict }: ScanInput,
+  diagnostics: ScanDiagnostics,
+): boolean {
+  if (!isUnsupportedPolicy(input)) return false
+  reportUnsupported(input, isStrict === true, diagnostics)
+  return !catalog.resourceOf(stringAt(object, 'apiVersion'), getKind(input))
+}
+
+interface Requests {
+  likely: ScanRequest
+  /** Without its CRD, a custom resource has one for each other plural and scope that it may have. */
+  others: readonly ScanRequest[]
+}
+
+/** Undefined if the manifest makes no request, which the client has then reported. */
+async function toRequests(
+  { manifest, isFromHelm }: { manifest: ScanManifest; isFromHelm: boolean },
+  { catalog }: Apply,
+  { assumedKinds }: ScanCluster,
+  client: ScanClient,
+): Promise<Requests | undefined> {
+  const [assumed, ...rest] = await assumedKinds.guessCatalogs(manifest.object, catalog)
+  const likely = client.requestOf(manifest, isFromHelm, assumed)
+  if (likely === undefined) return undefined
+  const others = rest.flatMap((each) => client.requestOf(manifest, isFromHelm, each) ?? [])
+  return { likely, others }
+}
+
+/** Sends the requests to the API server's model, which keeps the object of the likely one. */
+async function submit(manifest: ScanManifest, requests: Requests, apply: Apply): Promise<Waiting> {
+  const { server, charges } = apply
+  const close = charges.open(requests.likely)
+  const served = await server.serve(requests.likely)
+  const alternatives: ServedRequest[] = []
+  for (const each of requests.others) alternatives.push(await server.serve(each))
+  server.keep(served)
+  return { manifest, served, alternatives, apply, close }
 }
 
 interface Waiting {
