@@ -38,6 +38,14 @@ export async function withTimeout<T>(
   }
 }
 
+/**
+ * A signal that follows this one. Node warns when a signal has more than ten listeners, so work
+ * that runs beside much other work listens to a signal of its own.
+ */
+export function withOwnListeners(signal: AbortSignal): AbortSignal {
+  return AbortSignal.any([signal])
+}
+
 function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = () => reject(signal.reason)

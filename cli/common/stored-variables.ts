@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { SecretError } from '#functions/adapters/secrets/source.ts'
 import { readVariable, type VariablePlatform } from '#functions/adapters/variables.ts'
+import { withOwnListeners } from '#shared/timeout.ts'
 
 export interface UnusableVariable {
   name: string
@@ -14,8 +15,7 @@ export async function findUnusableVariables(
   signal: AbortSignal,
 ): Promise<UnusableVariable[]> {
   const stored = [...new Set(names)].filter((name) => platform.secrets?.has(name))
-  // Each read listens for the end, and Node warns of more than ten listeners on its own signal.
-  const shared = AbortSignal.any([signal])
+  const shared = withOwnListeners(signal)
   setMaxListeners(0, shared)
   const found = await Promise.all(
     stored.map(async (name) => {

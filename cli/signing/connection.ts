@@ -12,6 +12,7 @@ import { SIGNING_TRIES } from '#shared/limits/signing.ts'
 import type { CredentialsPort, FetchPort } from '#shared/ports.ts'
 import { createAuth } from '#shared/registry/auth.ts'
 import { describeErrorCode, REGISTRY_CODES } from '#shared/registry/errors.ts'
+import { withOwnListeners } from '#shared/timeout.ts'
 
 /** One registry request of a signer, milliseconds: enough to upload a large SBOM over a slow line. */
 const PUSH_TIMEOUT_MS = 120_000
@@ -116,8 +117,7 @@ function guarded(
   const fetch: FetchPort = (address, init) => guards.fetch(address, { ...init, ...written })
   const what = `${method} ${url.host}${url.pathname}`
   const request = { url, what, headers, authorization, staysOnOrigin, maxBytes: MAX_MANIFEST_BYTES }
-  // A signal of its own: Node warns past ten listeners on one, and layers are pushed at once.
-  const signal = AbortSignal.any([context.signal])
+  const signal = withOwnListeners(context.signal)
   return createGuardedFetch({ ...guards, fetch })(request, { ...context, signal })
 }
 

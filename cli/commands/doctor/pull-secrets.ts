@@ -4,6 +4,7 @@ import { serverPlatform } from '#cli/common/server-platform.ts'
 import { PullSecretReader } from '#functions/adapters/pull-secrets/read.ts'
 import { readVariable, withSecrets } from '#functions/adapters/variables.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { withOwnListeners } from '#shared/timeout.ts'
 import { type Diagnosis, fail, ok, skip, warn } from './types.ts'
 
 const CHECK = 'pull secrets'
@@ -28,7 +29,7 @@ export async function checkPullSecrets(
   const reader = new PullSecretReader(pullSecrets, platform)
   const specs = [{ imagePullSecrets: [{ name: secret }] }]
   const keyrings = await pLimit(CONCURRENT_NAMESPACES).map(namespaces, (namespace) =>
-    reader.read(namespace, specs, AbortSignal.any([signal])),
+    reader.read(namespace, specs, withOwnListeners(signal)),
   )
   const failure = keyrings.find((each) => each.failure)?.failure
   if (failure === undefined)

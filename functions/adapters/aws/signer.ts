@@ -4,7 +4,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import { KIB } from '#shared/limits/units.ts'
 import type { AwsSignerPort, AwsSignerQuery } from '#shared/ports.ts'
-import { withTimeout } from '#shared/timeout.ts'
+import { withOwnListeners, withTimeout } from '#shared/timeout.ts'
 import { type AwsPlatform, type AwsService, getAwsClient } from './client.ts'
 import { describeAwsError, getStatus, loadCredentials } from './errors.ts'
 
@@ -38,8 +38,7 @@ export function createAwsSigner(platform: AwsPlatform, now: () => number): AwsSi
     if (cached !== undefined) return cached
     const what = `AWS Signer GetRevocationStatus in ${query.region}`
     const name = { what, code: 'REVOCATION_UNKNOWN' } as const
-    // A signal of its own: Node warns past ten listeners on one, and a Pod may have more images.
-    const revoked = await withTimeout(AbortSignal.any([signal]), CALL_TIMEOUT_MS, name, (attempt) =>
+    const revoked = await withTimeout(withOwnListeners(signal), CALL_TIMEOUT_MS, name, (attempt) =>
       getRevoked(platform, query, attempt).catch((cause: unknown) => {
         const hint = getStatus(cause) === 403 ? ': allow signer:GetRevocationStatus' : ''
         const message = `${what}: ${describeAwsError(cause).reason}${hint}`

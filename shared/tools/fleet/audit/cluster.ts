@@ -1,8 +1,8 @@
 import pLimit from 'p-limit'
-import { findController } from '../../../admission/owner.ts'
+import type { Owner } from '../../../admission/owner.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
-import { needsPods } from '../needs.ts'
+import { withOwnListeners } from '../../../timeout.ts'
 import type { AttestorTally } from './attestors.ts'
 import {
   EXCLUDED_BY_LABELS,
@@ -13,17 +13,16 @@ import {
 import { createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
 import { createObjectJudge } from './objects/judge.ts'
 import { listObjects } from './objects/list.ts'
-import { PODS, readObject, type StoredObject } from './objects/stored.ts'
-import { addObjects } from './objects/workloads.ts'
-import { listOwners, type Owned, readOwned } from './owners.ts'
+import type { StoredObject } from './objects/stored.ts'
+import { addObjects, type JudgedObject } from './objects/workloads.ts'
+import { listOwners, type Owned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
-import { type RunningPod, readPod } from './pod.ts'
+import { type ListedPod, listPods, type PodGroup } from './pod-groups.ts'
 import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
-import { toRunningImages } from './replay.ts'
-import type { ClusterAudit, RunningImage } from './report.ts'
+import type { ClusterAudit } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import { markNew } from './what-if.ts'
-import { groupByOwner } from './workloads.ts'
+import { groupByOwner, type JudgedPod } from './workloads.ts'
 
 /** Pods of one cluster that are judged at once: hides latency, and does not flood a registry. */
 const CONCURRENT_PODS = 8
@@ -33,22 +32,6 @@ export interface ClusterOptions extends JudgePorts {
   tally: AttestorTally
   /** Called as Pods are listed and judged. The audit waits for a promise that it returns. */
   onProgress?: ((step: 'listed' | 'judged', pods: number) => Promise<void> | undefined) | undefined
-}
-
-/** Pods that the policies cannot tell apart. Only the first is kept. */
-interface PodGroup {
-  key: string
-  first: RunningPod
-  images: readonly RunningImage[]
-  keepsTags: boolean
-}
-
-interface ListedPod extends Owned {
-  name: string
-  group: PodGroup
-  isSelected: boolean
-  /** Kept only if a ValidatingPolicy matches Pods. */
-  stored: StoredObject | undefined
 }
 
 /**
@@ -61,100 +44,117 @@ export async function auditCluster(
   options: ClusterOptions,
 ): Promise<ClusterAudit> {
   const shared = await options.getPlan(cluster)
-  const { plan, current } = shared.objects
-  refuseIfAllSkipped([shared.plan, plan])
+  refuseIfAllSkipped([shared.plan, shared.objects.plan])
+  const contents = await listContents(cluster, source, shared, options)
+  const run = startRun(cluster, shared, contents.namespaces, options)
+  const pods = await judgePods(contents, run)
+  const objects = await judgeObjects(contents.listed?.objects ?? [], run)
+  if (run.ports.signal.aborted)
+    throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
+  const audit = { name: cluster.name, pods: pods.length, workloads: groupByOwner(pods) }
+  if (contents.listed === undefined) return audit
+  const validated = pods.flatMap((pod) =>
+    pod.validated ? [{ ...pod, verdict: pod.validated }] : [],
+  )
+  const workloads = addObjects(audit.workloads, validated, objects)
+  return { ...audit, workloads, objects: objects.length, unlisted: contents.listed.unlisted }
+}
+
+interface Contents {
+  pods: readonly ListedPod[]
+  /** Undefined without a ValidatingPolicy. */
+  listed: Awaited<ReturnType<typeof listObjects>> | undefined
+  namespaces: Namespaces
+  findTopOwner: (pod: Owned) => Owner
+}
+
+async function listContents(
+  cluster: AuditedCluster,
+  source: ObjectSource,
+  shared: SharedPlan,
+  { onProgress }: ClusterOptions,
+): Promise<Contents> {
+  const { plan } = shared.objects
   const pods = await listPods(cluster, source, shared)
   const listed = plan.routes.length > 0 ? await listObjects(plan, source) : undefined
-  await options.onProgress?.('listed', pods.length)
+  await onProgress?.('listed', pods.length)
   // These come after the Pods, so that the namespace and owner of a new Pod are among them.
   const namespaces = await Namespaces.list(source)
-  const findTopOwner = await listOwners(source)
+  return { pods, listed, namespaces, findTopOwner: await listOwners(source) }
+}
 
+/** What judging the Pods and judging the other objects share. */
+interface AuditRun {
+  cluster: AuditedCluster
+  shared: SharedPlan
+  ports: ClusterOptions
+  isWhatIf: boolean
+  findExclusion: (namespace: string) => Exclusion | undefined
+  judgeObject: (object: StoredObject) => Promise<PodVerdict>
+}
+
+function startRun(
+  cluster: AuditedCluster,
+  shared: SharedPlan,
+  namespaces: Namespaces,
+  options: ClusterOptions,
+): AuditRun {
+  const { plan, current } = shared.objects
   const client = namespaces.toClient(options.context.cluster?.(cluster.name))
-  // Each Pod under way listens to the signal, and Node warns if one signal has many listeners.
-  const signal = AbortSignal.any([options.signal])
-  const ports = { ...options, signal, context: { ...options.context, cluster: () => client } }
-  const judge = createGroupJudge(shared, ports)
-  const judgeReviewed = await createReviewJudge(cluster, ports)
+  const context = { ...options.context, cluster: () => client }
+  const ports = { ...options, signal: withOwnListeners(options.signal), context }
   const exclusions = new Map<string, Exclusion | undefined>()
   const findExclusion = (namespace: string) => {
     if (!exclusions.has(namespace))
       exclusions.set(namespace, namespaces.findExclusion(namespace, cluster))
     return exclusions.get(namespace)
   }
-  const onTurn = () => options.onProgress?.('judged', 0)
   const judgeObject = createObjectJudge(plan, current, {
     ...ports,
-    signal: AbortSignal.any([signal]),
-    onTurn,
+    signal: withOwnListeners(ports.signal),
+    onTurn: () => options.onProgress?.('judged', 0),
   })
-  const judged = await Promise.all(
+  return { cluster, shared, ports, isWhatIf: current !== undefined, findExclusion, judgeObject }
+}
+
+/** `verdict` is that of the image policies, and `validated` that of the ValidatingPolicies. */
+async function judgePods(
+  { pods, findTopOwner }: Contents,
+  { cluster, shared, ports, isWhatIf, findExclusion, judgeObject }: AuditRun,
+): Promise<(JudgedPod & { validated: PodVerdict | undefined })[]> {
+  const judge = createGroupJudge(shared, ports)
+  const judgeReviewed = await createReviewJudge(cluster, ports)
+  return Promise.all(
     pods.map(async (pod) => {
       const { name, namespace, group } = pod
       const exclusion = pod.isSelected ? findExclusion(namespace) : EXCLUDED_BY_LABELS
       const verdict = exclusion
-        ? exclude(group, exclusion, current !== undefined, await judgeReviewed?.(group))
+        ? exclude(group, exclusion, isWhatIf, await judgeReviewed?.(group))
         : await judge(group)
       const validated = pod.stored && !exclusion ? await judgeObject(pod.stored) : undefined
-      await options.onProgress?.('judged', 1)
+      await ports.onProgress?.('judged', 1)
       return { name, namespace, owner: findTopOwner(pod), images: group.images, verdict, validated }
     }),
   )
-  const objects = await Promise.all(
-    (listed?.objects ?? []).map(async (object) => {
+}
+
+function judgeObjects(
+  objects: readonly StoredObject[],
+  { cluster, isWhatIf, findExclusion, judgeObject }: AuditRun,
+): Promise<JudgedObject[]> {
+  const selector = cluster.webhooks?.objectSelector ?? {}
+  return Promise.all(
+    objects.map(async (object) => {
       const { namespace, object: stored } = object.request
-      const exclusion = matchesLabels(
-        cluster.webhooks?.objectSelector ?? {},
-        labelsIn(stored ?? {}),
-      )
+      const exclusion = matchesLabels(selector, labelsIn(stored ?? {}))
         ? namespace && findExclusion(namespace)
         : OBJECT_EXCLUDED_BY_LABELS
       const verdict = exclusion
-        ? exclude({ images: [] }, exclusion, current !== undefined)
+        ? exclude({ images: [] }, exclusion, isWhatIf)
         : await judgeObject(object)
       return { object, verdict }
     }),
   )
-  if (signal.aborted)
-    throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
-  const audit = { name: cluster.name, pods: judged.length, workloads: groupByOwner(judged) }
-  if (listed === undefined) return audit
-  const validated = judged.flatMap((pod) =>
-    pod.validated ? [{ ...pod, verdict: pod.validated }] : [],
-  )
-  const workloads = addObjects(audit.workloads, validated, objects)
-  return { ...audit, workloads, objects: objects.length, unlisted: listed.unlisted }
-}
-
-async function listPods(
-  { pin, webhooks }: AuditedCluster,
-  source: ObjectSource,
-  { getKey, objects }: SharedPlan,
-): Promise<ListedPod[]> {
-  const isNeeded = objects.plan.needs.some(needsPods)
-  const groups = new Map<string, PodGroup>()
-  const listed = await source.list('Pod', (stored): ListedPod | undefined => {
-    const pod = readPod(stored)
-    if (pod === undefined) return undefined
-    const keepsTags = pin === 'pods' && findController(pod.object) !== undefined
-    const key = `${keepsTags}${getKey(pod)}`
-    const group = groups.get(key) ?? {
-      key,
-      first: pod,
-      images: toRunningImages(pod.containers),
-      keepsTags,
-    }
-    groups.set(key, group)
-    const isSelected = matchesLabels(webhooks?.objectSelector ?? {}, labelsIn(stored))
-    return {
-      name: pod.name,
-      group,
-      isSelected,
-      ...readOwned(stored, pod.namespace),
-      stored: isNeeded ? readObject(stored, PODS) : undefined,
-    }
-  })
-  return listed.filter((pod) => pod !== undefined)
 }
 
 /** Returns a function that judges each group once. */

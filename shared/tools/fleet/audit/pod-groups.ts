@@ -1,0 +1,58 @@
+import { findController } from '../../../admission/owner.ts'
+import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
+import { needsPods } from '../needs.ts'
+import { PODS, readObject, type StoredObject } from './objects/stored.ts'
+import { type Owned, readOwned } from './owners.ts'
+import type { SharedPlan } from './plans.ts'
+import { type RunningPod, readPod } from './pod.ts'
+import type { AuditedCluster } from './policies.ts'
+import { toRunningImages } from './replay.ts'
+import type { RunningImage } from './report.ts'
+import type { ObjectSource } from './resources.ts'
+
+/** Pods that the policies cannot tell apart. Only the first is kept. */
+export interface PodGroup {
+  key: string
+  first: RunningPod
+  images: readonly RunningImage[]
+  keepsTags: boolean
+}
+
+export interface ListedPod extends Owned {
+  name: string
+  group: PodGroup
+  isSelected: boolean
+  /** Kept only if a ValidatingPolicy matches Pods. */
+  stored: StoredObject | undefined
+}
+
+export async function listPods(
+  { pin, webhooks }: AuditedCluster,
+  source: ObjectSource,
+  { getKey, objects }: SharedPlan,
+): Promise<ListedPod[]> {
+  const isNeeded = objects.plan.needs.some(needsPods)
+  const groups = new Map<string, PodGroup>()
+  const listed = await source.list('Pod', (stored): ListedPod | undefined => {
+    const pod = readPod(stored)
+    if (pod === undefined) return undefined
+    const keepsTags = pin === 'pods' && findController(pod.object) !== undefined
+    const key = `${keepsTags}${getKey(pod)}`
+    const group = groups.get(key) ?? {
+      key,
+      first: pod,
+      images: toRunningImages(pod.containers),
+      keepsTags,
+    }
+    groups.set(key, group)
+    const isSelected = matchesLabels(webhooks?.objectSelector ?? {}, labelsIn(stored))
+    return {
+      name: pod.name,
+      group,
+      isSelected,
+      ...readOwned(stored, pod.namespace),
+      stored: isNeeded ? readObject(stored, PODS) : undefined,
+    }
+  })
+  return listed.filter((pod) => pod !== undefined)
+}
