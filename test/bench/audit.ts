@@ -5,10 +5,14 @@ import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { writeAuditProject } from '#test/fakes/running.ts'
 import { createWorld, type PushedImage, type World } from '#test/fakes/world.ts'
-import { pushImages, startFleetApi } from './fleet.ts'
+import { fleetPod, pushImages, startFleetApi } from './fleet.ts'
+import { measure } from './measure.ts'
 import { CLI } from './peers/programs.ts'
 
-const TARGET = { clusters: 30, pods: 5000, digests: 500, cpuSeconds: 60, megabytes: 500 }
+const TARGET = { clusters: 30, pods: 5000, digests: 500, megabytes: 500 }
+
+/** The CPU for each Pod, as a multiple of that for reading and writing the Pod as JSON. */
+const MAX_CPU_RATIO = 30
 
 /** Twice the Pods may take this many times the CPU: linear, and a little for noise. */
 const MAX_GROWTH = 2.25
@@ -35,8 +39,12 @@ export async function printAudit(): Promise<boolean> {
       const figures = `${cpu.toFixed(1)} s CPU  ${megabytes.toFixed(0)} MB  ${requests} registry requests`
       console.log(`  ${`${count} Pods in each`.padEnd(46)} ${figures}`)
     }
+    const ratio = (whole.cpu * 1e6) / (clusters * pods) / (await measureJsonUs(images))
+    console.log(
+      `  a Pod takes ×${ratio.toFixed(1)} the CPU of reading and writing it as JSON, at most ${MAX_CPU_RATIO}`,
+    )
     const missed = Object.entries({
-      CPU: whole.cpu > TARGET.cpuSeconds,
+      CPU: !(ratio <= MAX_CPU_RATIO),
       memory: whole.megabytes > TARGET.megabytes,
       'linear growth': whole.cpu > half.cpu * MAX_GROWTH,
       'requests independent of Pods': whole.requests > half.requests * MAX_REQUEST_GROWTH,
@@ -46,6 +54,13 @@ export async function printAudit(): Promise<boolean> {
   } finally {
     await Promise.all([world.close(), workspace.close()])
   }
+}
+
+async function measureJsonUs(images: readonly PushedImage[]): Promise<number> {
+  const text = JSON.stringify(fleetPod(0, images))
+  const baseline = { name: 'JSON', run: () => JSON.stringify(JSON.parse(text)), runs: 5000 }
+  const [row] = await measure(baseline, [])
+  return row?.cpuUs ?? Number.NaN
 }
 
 async function auditFleet(

@@ -16,7 +16,7 @@ import { measureLargeScan } from './scan.ts'
 const run = promisify(execFile)
 
 /** How much slower than the other checkout this one may be. */
-const TARGETS = { warmCpuRatio: 1.15, firstAnswerExtraMs: 20, scanCpuRatio: 1.4 }
+const TARGETS = { warmCpuRatio: 1.15, firstAnswerRatio: 1.25, scanCpuRatio: 1.4 }
 const WARM_ROUNDS = 5
 const COLD_ROUNDS = 15
 
@@ -121,17 +121,13 @@ async function measureWarm({ mutate, validate }: Functions): Promise<number> {
 async function checkFirstAnswers(built: readonly Functions[]): Promise<boolean[]> {
   const met: boolean[] = []
   for (const phase of ['mutate', 'validate'] as const) {
-    const [ours = 0, theirs = 0] = await inTurns(
+    const figures = await inTurns(
       built,
       COLD_ROUNDS,
       async ({ mutate, validate }) =>
         (await coldRun(phase === 'mutate' ? mutate : await validate())).ms,
     )
-    const limit = TARGETS.firstAnswerExtraMs
-    const text = `${(ours - theirs).toFixed(1)} ms later, at most ${limit}`
-    met.push(
-      printCheck(`first answer of ${phase}, ms`, [ours, theirs], text, ours - theirs <= limit),
-    )
+    met.push(checkRatio(`first answer of ${phase}, ms`, figures, TARGETS.firstAnswerRatio))
   }
   return met
 }
@@ -152,21 +148,9 @@ async function inTurns<T>(
 function checkRatio(name: string, figures: readonly number[], limit: number): boolean {
   const [ours = 0, theirs = 0] = figures
   const ratio = ours / theirs
-  return printCheck(
-    name,
-    figures,
-    `×${ratio.toFixed(2)}, at most ${limit}`,
-    ratio > 0 && ratio <= limit,
-  )
-}
-
-function printCheck(
-  name: string,
-  figures: readonly number[],
-  text: string,
-  isMet: boolean,
-): boolean {
+  const isMet = ratio > 0 && ratio <= limit
   const both = figures.map((each) => each.toFixed(1)).join(' against ')
-  console.log(`  ${name.padEnd(32)} ${both}: ${text}, ${isMet ? 'met' : 'MISSED'}`)
+  const verdict = `×${ratio.toFixed(2)}, at most ${limit}, ${isMet ? 'met' : 'MISSED'}`
+  console.log(`  ${name.padEnd(32)} ${both}: ${verdict}`)
   return isMet
 }

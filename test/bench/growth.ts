@@ -12,11 +12,8 @@ import { type Bench, measure, type Row } from './measure.ts'
 const SIZES = [1, 10, 100]
 /** Caps policies × containers: 100 × 100 would exceed a request's limit on checks. */
 const MAX_CHECKS = 1000
-/**
- * The target is met within `cpuUs` microseconds (on Node 24) or, on a slower machine, within
- * `ratio` times the baseline.
- */
-const TARGET = { policies: 20, containers: 10, cpuUs: 3000, ratio: 300 }
+/** The most CPU for this review, as a multiple of the baseline. */
+const TARGET = { policies: 20, containers: 10, ratio: 300 }
 /** The slowdown allowed for 100 times the input: linear, with a factor of two for noise. */
 const MAX_GROWTH = 200
 
@@ -73,8 +70,8 @@ export function growthError(rows: readonly Row[]): string | undefined {
   const cpuOf = (policies: number, containers: number) =>
     rows.find(({ name }) => name === `validate: ${policies} policies, ${containers} containers`)
   const target = cpuOf(TARGET.policies, TARGET.containers)
-  if (target !== undefined && target.cpuUs > TARGET.cpuUs && target.ratio > TARGET.ratio) {
-    return `${target.name}: more than ${TARGET.cpuUs} µs`
+  if (target !== undefined && target.ratio > TARGET.ratio) {
+    return `${target.name}: more than ×${TARGET.ratio}`
   }
   const [one, hundred] = [cpuOf(10, 1), cpuOf(10, 100)]
   const [few, many] = [cpuOf(1, 10), cpuOf(100, 10)]

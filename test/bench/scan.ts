@@ -6,7 +6,9 @@ import { fleetManifests, fleetPolicies } from '#test/shared/tools/scan/fleet.ts'
 import { yamlOf } from '#test/shared/tools/scan/scanned.ts'
 import { median } from './measure.ts'
 
-const TARGET = { manifests: 2000, policies: 46, megabytes: 300, firstSeconds: 0.5 }
+const TARGET = { manifests: 2000, policies: 46, megabytes: 300 }
+/** The CPU of a small scan, as a multiple of that of a Node process that does nothing. */
+const MAX_SMALL_SCAN_RATIO = 15
 /** Four times the input may take this many times as long: linear, and a little for noise. */
 const MAX_GROWTH = 4.5
 const ROUNDS = 3
@@ -39,12 +41,21 @@ export function printScan(): boolean {
   for (const [load, { cpu, wall, megabytes }] of usages) {
     const ratio = cpu / (usages.get(base)?.cpu ?? Number.NaN)
     const isWithin = grown.includes(load) ? ratio <= MAX_GROWTH : megabytes <= TARGET.megabytes
-    const meets = load === small ? wall <= TARGET.firstSeconds : isWithin
     const figures = `${cpu.toFixed(2)} s CPU  ×${ratio.toFixed(2)}  ${wall.toFixed(2)} s  ${megabytes.toFixed(0)} MB`
-    console.log(`  ${load.name.padEnd(46)} ${figures}${meets ? '' : '  missed'}`)
-    isMet &&= meets
+    console.log(`  ${load.name.padEnd(46)} ${figures}${isWithin ? '' : '  missed'}`)
+    isMet &&= isWithin
   }
-  return isMet
+  const ratio = (usages.get(small)?.cpu ?? Number.NaN) / measureEmptyNode()
+  const isQuick = ratio <= MAX_SMALL_SCAN_RATIO
+  console.log(
+    `  ${isQuick ? 'met' : 'missed'}: ${small.name} take ×${ratio.toFixed(1)} the CPU of an empty Node process, at most ${MAX_SMALL_SCAN_RATIO}`,
+  )
+  return isMet && isQuick
+}
+
+/** Seconds of CPU. Such a short run varies much, so this is the median of many. */
+function measureEmptyNode(): number {
+  return median(Array.from({ length: 5 * ROUNDS }, () => runNode(['-e', ''], '.', 0).cpu))
 }
 
 /** Kubescape's library and its test objects, where `COUNTERSIGN_CASES` names the public suites. */
@@ -108,7 +119,11 @@ function written({ manifests, policies }: ScanLoad, folder: string): string {
 }
 
 function scanIn(cwd: string, program = resolve('dist/cli/countersign.mjs')): Usage {
-  const args = ['--import', REPORT_USAGE, program, 'scan', 'apps', '-p', 'policies.yaml']
+  return runNode([program, 'scan', 'apps', '-p', 'policies.yaml'], cwd, 1)
+}
+
+function runNode(line: readonly string[], cwd: string, exitCode: number): Usage {
+  const args = ['--import', REPORT_USAGE, ...line]
   const started = performance.now()
   const { status, stderr, output } = spawnSync(process.execPath, args, {
     cwd,
@@ -118,8 +133,8 @@ function scanIn(cwd: string, program = resolve('dist/cli/countersign.mjs')): Usa
   })
   const wall = (performance.now() - started) / 1000
   // Node ends with 1 on a crash too.
-  if (status !== 1 || /\n +at /.test(`${stderr}`))
-    throw new Error(`scan ended with ${status}: ${stderr}`)
+  if (status !== exitCode || /\n +at /.test(`${stderr}`))
+    throw new Error(`${line.join(' ')} ended with ${status}: ${stderr}`)
   const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(`${output[3]}`)
   return { cpu: (userCPUTime + systemCPUTime) / 1e6, wall, megabytes: maxRSS / 1024 }
 }
