@@ -11,6 +11,7 @@ import {
   NAMESPACE_TTL_MS,
 } from '../limits/cluster.ts'
 import type { FetchPort } from '../ports.ts'
+import { quote } from '../truncate.ts'
 import { listServedResources } from './discovery.ts'
 import { unknownResource, unusable } from './errors.ts'
 import { listPages } from './list.ts'
@@ -115,7 +116,7 @@ class Session implements ClusterSession {
     const { body } = await this.#reader.read(path)
     const name = body && listServedResources(body).find((each) => each.kind === kind)?.name
     if (name === undefined) {
-      const message = `the cluster has no kind ${JSON.stringify(kind.slice(0, 100))} in ${apiVersion}`
+      const message = `the cluster has no kind ${quote(kind)} in ${apiVersion}`
       throw new AdmissionError('CLUSTER_REFUSED', message)
     }
     resources.set(key, name, now() + DISCOVERY_TTL_MS)

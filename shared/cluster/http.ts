@@ -21,6 +21,7 @@ import {
 } from '../limits/cluster.ts'
 import { MIB } from '../limits/units.ts'
 import type { FetchPort, TrustingFetch } from '../ports.ts'
+import { quote } from '../truncate.ts'
 import type { HttpCall, HttpClient, JsonRecord } from './types.ts'
 
 /** One request of a policy without an answer, milliseconds. */
@@ -140,7 +141,7 @@ function headersOf(given: JsonValue): Record<string, string> {
         typeof value === 'string' &&
         value.length <= MAX_HTTP_HEADER_CHARS &&
         /^[\t\x20-\x7e]*$/.test(value)
-      if (!isName || !isValue) refuse(`header ${JSON.stringify(key.slice(0, 100))} is invalid`)
+      if (!isName || !isValue) refuse(`header ${quote(key)} is invalid`)
       return [name, String(value)]
     }),
   )

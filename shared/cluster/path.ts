@@ -1,5 +1,6 @@
 import { AdmissionError } from '../errors.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
+import { quote } from '../truncate.ts'
 import type { Collection } from './types.ts'
 
 /** A DNS label: the form of versions, resources and namespaces. */
@@ -51,6 +52,6 @@ export function toLabelSelector(labels: JsonValue): string {
 }
 
 function refuse(what: string, text: string): never {
-  const shown = JSON.stringify(text.slice(0, 100))
+  const shown = quote(text)
   throw new AdmissionError('CLUSTER_REFUSED', `${shown} is not ${what}`)
 }

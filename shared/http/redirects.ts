@@ -1,5 +1,6 @@
 import { AdmissionError, type ErrorCode } from '../errors.ts'
 import type { FetchPort } from '../ports.ts'
+import { truncate } from '../truncate.ts'
 import { discard } from './body.ts'
 
 /** A fetch that throws `code` on redirects, which could carry a token or a request to another host. */
@@ -11,6 +12,6 @@ export function withoutRedirects(fetch: FetchPort, code: ErrorCode): FetchPort {
     discard(response)
     const { host, pathname } = new URL(url)
     const message = `${init.method ?? 'GET'} ${host}${pathname}: answers with a redirect (${status}), which is not followed`
-    throw new AdmissionError(code, message.slice(0, 500), { host, status, reason: 'redirect' })
+    throw new AdmissionError(code, truncate(message, 500), { host, status, reason: 'redirect' })
   }
 }

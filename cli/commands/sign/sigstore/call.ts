@@ -8,6 +8,7 @@ import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import type { JsonValue } from '#shared/json.ts'
 import { MAX_SERVICE_BYTES, SIGNING_CALL_MS, SIGNING_TRIES } from '#shared/limits/signing.ts'
+import { truncate } from '#shared/truncate.ts'
 
 /** The longest part of a service's own message that is passed on, characters. */
 const MESSAGE_CHARS = 300
@@ -78,7 +79,7 @@ export function serviceError(
   reason: string,
   status?: number,
 ): AdmissionError {
-  const said = reason.slice(0, MESSAGE_CHARS)
+  const said = truncate(reason, MESSAGE_CHARS)
   return new AdmissionError('HTTP_UNAVAILABLE', `${nameService(service, url)}: ${said}`, {
     host: new URL(url).host,
     status,
