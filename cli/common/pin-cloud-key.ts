@@ -3,7 +3,7 @@ import { toBase64 } from '#shared/bytes.ts'
 import { MAX_KEY_VERSIONS } from '#shared/limits/kms.ts'
 import type { CloudKey, CloudKeyPort } from '#shared/ports.ts'
 import { importCloudKey } from '#shared/signature/keys/kms-cloud.ts'
-import { nameCloudKey } from '#shared/signature/keys/kms-reference.ts'
+import { getPinnedKeyId, nameCloudKey } from '#shared/signature/keys/kms-reference.ts'
 import { noVersion, tooManyVersions } from '#shared/signature/keys/kms-versions.ts'
 
 /**
@@ -20,7 +20,7 @@ export async function pinCloudKey(
   const fetchVersion = async (version: string | undefined): Promise<PinnedCloudKey> => {
     const answer = await port.getPublicKey({ ...key, ...(version && { version }) }, signal)
     await importCloudKey(answer, key)
-    return { key: name, ...answer, spki: toBase64(answer.spki) }
+    return { key: getPinnedKeyId(key), ...answer, spki: toBase64(answer.spki) }
   }
   if (!allVersions) {
     return [{ ...(await fetchVersion(named)), ...(named === undefined && { isLatest: true }) }]

@@ -272,7 +272,7 @@ export interface PinnedKeys {
 
 /** One version of a key in Azure or Google Cloud, as it was at build time. */
 export interface PinnedCloudKey extends Omit<CloudPublicKey, 'spki'> {
-  /** `nameCloudKey` of the key without a version. */
+  /** `getPinnedKeyId` of the key. */
   key: string
   /** SubjectPublicKeyInfo, DER in base64. */
   spki: string

@@ -2,7 +2,7 @@ import type { PinnedCloudKey } from '#functions/deployment/config.ts'
 import { fromBase64 } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CloudKey, CloudKeyPort } from '#shared/ports.ts'
-import { nameCloudKey } from '#shared/signature/keys/kms-reference.ts'
+import { getPinnedKeyId, nameCloudKey } from '#shared/signature/keys/kms-reference.ts'
 
 /** Answers from the pinned keys, until they expire, and asks the service about all others. */
 export function createPinnedCloudKeys(
@@ -10,8 +10,7 @@ export function createPinnedCloudKeys(
   pinned: readonly PinnedCloudKey[],
   now: () => number,
 ): CloudKeyPort {
-  const findVersions = ({ version: _, ...key }: CloudKey) =>
-    pinned.filter((each) => each.key === nameCloudKey(key))
+  const findVersions = (key: CloudKey) => pinned.filter((each) => each.key === getPinnedKeyId(key))
   const isValid = ({ expiresAt = Number.POSITIVE_INFINITY }: PinnedCloudKey) => now() < expiresAt
   return {
     ...port,

@@ -204,6 +204,16 @@ export function nameCloudKey(key: CloudKey): string {
   return key.version === undefined ? name : `${name}, version ${key.version}`
 }
 
+/**
+ * Identifies a key, whatever its version, among the pinned keys. Builds and policy bundles store
+ * this text, so it must not change with the wording of messages.
+ */
+export function getPinnedKeyId(key: CloudKey): string {
+  return key.service === 'azure'
+    ? `Azure key ${key.name} in ${new URL(key.origin).host}`
+    : `Google Cloud key ${key.name}`
+}
+
 /** The ARN of the replica in the preferred region. Aliases are different keys in every region, so theirs stay as they are. */
 function localReplica(key: KmsKey, preferRegion: string | undefined): KmsKey {
   const [, before, after] = MULTI_REGION_ARN.exec(key.keyId) ?? []

@@ -16,6 +16,7 @@ import { acceptPayload } from '#functions/policy-bundle/accept.ts'
 import { createBundleKey } from '#functions/policy-bundle/key.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { MAX_KEY_VERSIONS } from '#shared/limits/kms.ts'
+import { getPinnedKeyId } from '#shared/signature/keys/kms-reference.ts'
 import type { Attestor } from '#shared/signature/types.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
@@ -112,6 +113,15 @@ describe('--pin-keys', () => {
       cloud.now = NOW + 2000
       expect(await judge(deployment, latest)).toBe('inconclusive inconclusive')
     }
+  })
+
+  test('identifies a key as the bundles of earlier releases do', async () => {
+    cloud.rotate()
+    const ids = new Set((await pin()).config.kms.pinned?.cloud?.map(({ key }) => key))
+    expect([...ids]).toEqual(['Azure key release in shop.vault.azure.net'])
+    expect(getPinnedKeyId({ service: 'google', name: 'projects/p/x', version: '2' })).toBe(
+      'Google Cloud key projects/p/x',
+    )
   })
 
   test("a bundle's keys do not stand in for kms.verifyRemotely", async () => {
