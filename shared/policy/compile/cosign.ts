@@ -7,6 +7,7 @@ import {
   createKeylessAttestor,
 } from '../../signature/sigstore/attestor.ts'
 import { createTrust } from '../../signature/sigstore/trust.ts'
+import { TrustError, type TrustField } from '../../signature/sigstore/trust-error.ts'
 import type {
   AttestorDraft,
   CosignAttestor,
@@ -263,24 +264,26 @@ function decoded(bytes: Uint8Array): string {
 
 /**
  * Runs `run` and turns its AdmissionError into a FieldDiagnostic at `path`, or at the field that
- * the message starts with.
+ * the error names: trust material is validated as a whole.
  */
 async function at<T>(path: Path, run: () => T | Promise<T>): Promise<T> {
   try {
     return await run()
   } catch (thrown) {
     if (thrown instanceof FieldDiagnostic || !(thrown instanceof AdmissionError)) throw thrown
-    throw new FieldDiagnostic(['cosign', ...(namedField(thrown.message) ?? path)], thrown)
+    const named = thrown instanceof TrustError ? TRUST_PATHS[thrown.field] : undefined
+    throw new FieldDiagnostic(['cosign', ...(named ?? path)], thrown)
   }
 }
 
-/** Trust material is validated as a whole, so the faulty field is recovered from the message. */
-function namedField(message: string): Path | undefined {
-  if (message.startsWith('trusted root: ')) return ['trustedRoot', 'value']
-  const [, name] = /^((?:ctlog|keyless|certificate)\.[A-Za-z]+): /.exec(message) ?? []
-  if (name === undefined) return undefined
-  const path = name.split('.')
-  return path[0] === 'certificate' ? [...path, 'value'] : path
+const TRUST_PATHS: Readonly<Partial<Record<TrustField, Path>>> = {
+  'trusted root': ['trustedRoot', 'value'],
+  'ctlog.rekorPubKey': ['ctlog', 'rekorPubKey'],
+  'ctlog.ctLogPubKey': ['ctlog', 'ctLogPubKey'],
+  'ctlog.tsaCertChain': ['ctlog', 'tsaCertChain'],
+  'keyless.roots': ['keyless', 'roots'],
+  'certificate.cert': ['certificate', 'cert', 'value'],
+  'certificate.certChain': ['certificate', 'certChain', 'value'],
 }
 
 function invalid(reason: string): AdmissionError {

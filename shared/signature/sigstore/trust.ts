@@ -1,5 +1,4 @@
 import { equal, fromBase64, sha256, utf8 } from '../../bytes.ts'
-import { AdmissionError } from '../../errors.ts'
 import { MAX_TSA_CERTIFICATES, MAX_TSA_INTERMEDIATES } from '../../limits/signature.ts'
 import { importVerifyingKey } from '../keys/key.ts'
 import { publicKeyFromPem } from '../keys/pem.ts'
@@ -9,6 +8,7 @@ import { buildChain, getKey, isSelfIssued } from '../x509/chain.ts'
 import { CODE_SIGNING } from '../x509/leaf.ts'
 import { certificatesFromPem } from '../x509/pem.ts'
 import { ALWAYS, findIssuers, type Issuer } from './authority.ts'
+import { TrustError, type TrustField } from './trust-error.ts'
 import { loadTrustedRoots } from './trusted-root.ts'
 import { createTimestampAuthority, type TimestampAuthority } from './tsa.ts'
 import type { CertificateSigner, Thresholds, TransparencyLog, Trust } from './types.ts'
@@ -38,14 +38,14 @@ async function applySettings(
   const { root: json, roots, rekorPubKey, ctLogPubKey, tsaCertChain } = trust
   const { ignoreTlog = false, ignoreSct = false } = trust
   if (!json && !rekorPubKey && !ignoreTlog) {
-    throw invalid('ctlog', 'set a trusted root or a transparency log key, or ignore the log')
+    throw new TrustError('ctlog', 'set a trusted root or a transparency log key, or ignore the log')
   }
   if (json && !rekorPubKey && !ignoreTlog && !tsaCertChain && !root.thresholds.times) {
-    throw invalid('trusted root', 'has neither a transparency log nor a timestamp authority')
+    throw new TrustError('trusted root', 'has neither a transparency log nor a timestamp authority')
   }
   if (!json && roots && !ctLogPubKey && !ignoreSct) {
     const found = 'set a trusted root or a certificate log key, or ignore the log'
-    throw invalid('keyless.roots', found)
+    throw new TrustError('keyless.roots', found)
   }
   const expected = {
     logs: rekorPubKey ? 1 : root.thresholds.logs,
@@ -99,15 +99,15 @@ export async function createCertificateSigner({
   const all = chain ? readPem('certificate.certChain', decodedPem(chain)) : []
   if (all.length > MAX_POLICY_CHAIN_CERTIFICATES) {
     const reason = `certificate chain too long (${all.length}), maximum allowed is ${MAX_POLICY_CHAIN_CERTIFICATES}`
-    throw invalid('certificate.certChain', reason)
+    throw new TrustError('certificate.certChain', reason)
   }
-  if (leaf === undefined && all.length === 0) throw invalid('certificate', 'no certificate')
+  if (leaf === undefined && all.length === 0) throw new TrustError('certificate', 'no certificate')
   // A chain may begin with the certificate itself.
   const above = all.filter((each) => leaf === undefined || !equal(each.der, leaf.der))
   const roots = above.filter(isSelfIssued)
   const anchors = roots.length > 0 ? roots : above.slice(-1)
   if (all.length > 0 && anchors.length === 0) {
-    throw invalid('certificate.certChain', 'no CA certificate')
+    throw new TrustError('certificate.certChain', 'no CA certificate')
   }
   const intermediates = above.filter((each) => !anchors.includes(each))
   const signer = { anchors, intermediates }
@@ -132,7 +132,7 @@ async function pin(
   } catch (cause) {
     throw asInvalid('certificate.cert', cause)
   }
-  throw invalid('certificate.cert', 'a certificate that does not chain to certChain')
+  throw new TrustError('certificate.cert', 'a certificate that does not chain to certChain')
 }
 
 // --- overrides of the trusted root
@@ -141,13 +141,13 @@ async function rootsOf(pem: string): Promise<readonly Issuer[]> {
   const certificates = readPem('keyless.roots', pem)
   const issuers = await Promise.all(certificates.map((each) => findIssuers([each], ALWAYS)))
   if (issuers.some((each) => each.length === 0)) {
-    throw invalid('keyless.roots', 'a certificate that is not a CA for code signing')
+    throw new TrustError('keyless.roots', 'a certificate that is not a CA for code signing')
   }
   return issuers.flat()
 }
 
 /** A transparency log or CT log configured by its key alone. */
-async function logOf(field: string, pem: string): Promise<TransparencyLog> {
+async function logOf(field: TrustField, pem: string): Promise<TransparencyLog> {
   try {
     const spki = publicKeyFromPem(pem)
     const id = await sha256(spki)
@@ -165,45 +165,41 @@ async function tsaOf(pem: string): Promise<TimestampAuthority> {
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1
   if (count > MAX_TSA_CERTIFICATES) {
     const reason = `TSA certificate chain contains too many certificates (${count}), maximum allowed is ${MAX_TSA_CERTIFICATES}`
-    throw invalid(field, reason)
+    throw new TrustError(field, reason)
   }
   const certificates = readPem(field, pem)
   const isAuthority = ({ basicConstraints }: Certificate) => basicConstraints?.ca === true
   const [leaf, ...more] = certificates.filter((each) => !isAuthority(each))
   if (more.length > 0) {
-    throw invalid(field, 'certificate chain must contain at most one TSA certificate')
+    throw new TrustError(field, 'certificate chain must contain at most one TSA certificate')
   }
   const authorities = certificates.filter(isAuthority)
   const anchors = authorities.filter(isSelfIssued)
   const intermediates = authorities.filter((each) => !isSelfIssued(each))
   if (intermediates.length > MAX_TSA_INTERMEDIATES) {
     const reason = `TSA certificate chain contains too many intermediate certificates (${intermediates.length}), maximum allowed is ${MAX_TSA_INTERMEDIATES}`
-    throw invalid(field, reason)
+    throw new TrustError(field, reason)
   }
-  if (anchors.length === 0) throw invalid(field, 'no root certificate')
+  if (anchors.length === 0) throw new TrustError(field, 'no root certificate')
   const parts = { leaf, intermediates, anchors, ...ALWAYS }
   const authority = await createTimestampAuthority(parts).catch((cause) => {
     throw asInvalid(field, cause)
   })
-  if (authority === undefined) throw invalid(field, 'its certificates do not form a chain')
+  if (authority === undefined) throw new TrustError(field, 'its certificates do not form a chain')
   return authority
 }
 
-function readPem(field: string, pem: string): readonly Certificate[] {
+function readPem(field: TrustField, pem: string): readonly Certificate[] {
   try {
     const certificates = certificatesFromPem(pem)
     if (certificates.length > 0) return certificates
   } catch (cause) {
     throw asInvalid(field, cause)
   }
-  throw invalid(field, 'no certificate')
+  throw new TrustError(field, 'no certificate')
 }
 
-function asInvalid(field: string, cause: unknown): AdmissionError {
+function asInvalid(field: TrustField, cause: unknown): TrustError {
   const reason = cause instanceof Error ? cause.message : 'not readable'
-  return invalid(field, reason, cause)
-}
-
-function invalid(field: string, found: string, cause?: unknown): AdmissionError {
-  return new AdmissionError('CONFIG_INVALID', `${field}: ${found}`, { cause })
+  return new TrustError(field, reason, cause)
 }
