@@ -73,6 +73,8 @@ const TRANSIENT: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 export interface Diagnostic {
   /** A JSON path such as `request.kind`, or a location such as `policies/a.yaml:12:5`. */
   path: string
+  /** The field at that location, such as `spec.attestors[0]`. It is printed before the message. */
+  field?: string | undefined
   message: string
 }
 

@@ -29,9 +29,15 @@ export function printError(io: Io, command: string, thrown: unknown): ExitCode {
   return 2
 }
 
-/** Errors one a line: `file:line:column  message`. */
+/** Errors one a line: `file:line:column  field: message`. */
 export function listErrors(errors: readonly Diagnostic[]): string {
-  return escapePlain(errors.map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`).join(''))
+  const lines = errors.map(joinField).map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`)
+  return escapePlain(lines.join(''))
+}
+
+/** A diagnostic as outputs and logs have it, with its field at the start of its message. */
+export function joinField({ path, field, message }: Diagnostic): Omit<Diagnostic, 'field'> {
+  return { path, message: field ? `${field}: ${message}` : message }
 }
 
 function errorText(thrown: unknown): string {

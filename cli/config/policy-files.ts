@@ -101,5 +101,5 @@ export function toDiagnostic({
   message,
 }: PolicyError): Diagnostic {
   const place = line > 0 ? `${file}:${line}:${column}` : file
-  return { path: place, message: where === '' ? message : `${where}: ${message}` }
+  return { path: place, field: where || undefined, message }
 }

@@ -94,7 +94,7 @@ function getLine({ path: place }: Diagnostic): string {
 
 /** Converts an error at a document path to one at `file:line:column`. */
 export function locateDiagnostic(yaml: YamlFile, { path: where, message }: Diagnostic): Diagnostic {
-  return { path: yaml.locate(where), message: `${where}: ${message}` }
+  return { path: yaml.locate(where), field: where, message }
 }
 
 function configError(file: string, errors: readonly Diagnostic[], cause?: unknown): AdmissionError {

@@ -4,6 +4,7 @@ import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { parseHost, parsePort } from '#cli/common/listen.ts'
 import { serveMetrics } from '#cli/common/metrics/server.ts'
+import { joinField } from '#cli/common/output.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { findProxyErrors } from '#functions/adapters/http/proxy-settings.ts'
 import { createJsonLog } from '#functions/adapters/log.ts'
@@ -39,7 +40,7 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
   const errors = findProxyErrors(io.env)
   if (errors.length > 0) throw new AdmissionError('CONFIG_INVALID', 'not started', { errors })
   const log = createJsonLog((line) => io.out(`${line}\n`))
-  for (const note of warnings) log({ level: 'warn', event: 'note', ...note })
+  for (const note of warnings) log({ level: 'warn', event: 'note', ...joinField(note) })
   const clusters = selectClusters(deployment.config, options)
   const runController = createController(deployment, serverPlatform(io.env, log))
   const limit = pLimit(CONCURRENT_RUNS)

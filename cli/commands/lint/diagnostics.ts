@@ -5,7 +5,7 @@ import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
-import { readYaml } from '#cli/files/yaml.ts'
+import { locateDiagnostic, readYaml } from '#cli/files/yaml.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
@@ -128,7 +128,7 @@ export async function lintReferences(file: string): Promise<LintDiagnostic[]> {
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const place = (await readYaml(file)).locate('policies')
-    const error = { path: place, message: `policies: ${thrown.message}` }
+    const error = { path: place, field: 'policies', message: thrown.message }
     return [toDiagnostic(error, 'error', 'CONFIG_INVALID')]
   }
 }
@@ -142,11 +142,7 @@ async function deploymentDiagnostics(
   if (read === undefined || errors.length > 0) return []
   const yaml = await readYaml(file)
   const error = (where: string, message: string) =>
-    toDiagnostic(
-      { path: yaml.locate(where), message: `${where}: ${message}` },
-      'error',
-      'CONFIG_INVALID',
-    )
+    toDiagnostic(locateDiagnostic(yaml, { path: where, message }), 'error', 'CONFIG_INVALID')
   if (policies.length === 0) {
     return [
       error('policies', 'contains no policy; a deployment without policies would admit everything'),
@@ -161,16 +157,14 @@ async function deploymentDiagnostics(
   }
 }
 
-/** Converts an error whose `path` is `file:line:column` and whose message may start with a field. */
+/** Converts an error whose `path` is `file:line:column`. */
 export function toDiagnostic(
-  { path: place, message }: Diagnostic,
+  { path: place, field = '', message }: Diagnostic,
   severity: LintDiagnostic['severity'],
   code: LintDiagnostic['code'],
 ): LintDiagnostic {
   const [, file = place, line = '0', column = '0'] = /^(.*):(\d+):(\d+)$/s.exec(place) ?? []
-  const [, inside = '', rest = message] = /^([\w.[\]"-]+): (.*)$/s.exec(message) ?? []
-  const at = { file, line: Number(line), column: Number(column), path: inside }
-  return { severity, code, ...at, message: inside === '' ? message : rest }
+  return { severity, code, file, line: Number(line), column: Number(column), path: field, message }
 }
 
 export function inOrder(diagnostics: readonly LintDiagnostic[]): LintDiagnostic[] {

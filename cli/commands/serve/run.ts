@@ -3,6 +3,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { Metrics } from '#cli/common/metrics/samples.ts'
 import { serveMetrics } from '#cli/common/metrics/server.ts'
+import { joinField } from '#cli/common/output.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { findUnusableVariables } from '#cli/common/stored-variables.ts'
@@ -117,7 +118,7 @@ function logNotes(
   { clusters }: Config,
   { tlsFiles }: ServeSettings,
 ): void {
-  for (const note of warnings) log({ level: 'warn', event: 'note', ...note })
+  for (const note of warnings) log({ level: 'warn', event: 'note', ...joinField(note) })
   if (tlsFiles?.clientCa === undefined) return
   for (const [at, { name, mtls }] of clusters.entries()) {
     if (mtls !== undefined) continue

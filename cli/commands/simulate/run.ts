@@ -2,6 +2,7 @@ import path from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
+import { joinField } from '#cli/common/output.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
 import { findConfigIn } from '#cli/config/default-path.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
@@ -178,7 +179,7 @@ function redactError(
   const mask = masker.maskOfAll()
   const shown = (text: string) => escapeLines(mask.ownText(text))
   return new AdmissionError(code, escapeLines(message), {
-    errors: errors.map((error) => ({
+    errors: errors.map(joinField).map((error) => ({
       path: escapeLines(error.path),
       message: shown(error.message),
     })),

@@ -1,3 +1,4 @@
+import { joinField } from '#cli/common/output.ts'
 import {
   type ExpectedResult,
   OTHER_FLAGS,
@@ -66,7 +67,7 @@ export async function runTest(file: string, options: RunOptions): Promise<TestRu
       rows: [],
       others: 0,
       error: message,
-      ...(errors.length > 0 && { faults: errors }),
+      ...(errors.length > 0 && { faults: errors.map(joinField) }),
     }
   }
 }

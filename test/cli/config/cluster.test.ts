@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { joinField } from '#cli/common/output.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
@@ -26,7 +27,7 @@ function configOf(fields: object = {}, cluster: object = {}) {
 function errorsOf(thrown: unknown): string[] {
   if (!(thrown instanceof AdmissionError)) throw thrown
   expect(thrown.code).toBe('CONFIG_INVALID')
-  return thrown.errors.map(({ path: where, message }) => `${where}: ${message}`)
+  return thrown.errors.map(joinField).map(({ path: where, message }) => `${where}: ${message}`)
 }
 
 function parseErrors(input: unknown): string[] {

@@ -45,27 +45,27 @@ describe('readConfig', () => {
       name: 'a wrong value stands',
       change: ['https://admission', 'http://admission'],
       place: '2:11',
-      says: 'endpoint: ',
+      field: 'endpoint',
     },
     {
       name: 'a value inside a list stands',
       change: ['name: prod', 'name: PROD'],
       place: '6:11',
-      says: 'clusters[0].name: ',
+      field: 'clusters[0].name',
     },
     {
       name: 'the object stands that lacks a key',
       change: [/ {4}tokens.*\n/, ''],
       place: '6:5',
-      says: 'clusters[0].tokens: ',
+      field: 'clusters[0].tokens',
     },
     {
       name: 'a flow collection stands',
       change: ['env: SEAL', 'env: seal'],
       place: '4:35',
-      says: 'outcomes.key.secrets[0].env: ',
+      field: 'outcomes.key.secrets[0].env',
     },
-  ] as const)('an error says where $name', async ({ change, place, says }) => {
+  ] as const)('an error says where $name', async ({ change, place, field }) => {
     const file = await write('c.yaml', CONFIG.replace(change[0], change[1]))
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
@@ -73,7 +73,7 @@ describe('readConfig', () => {
       errors: [
         {
           path: `${file}:${place}`,
-          message: expect.stringMatching(says.replaceAll(/[[\]]/g, '\\$&')),
+          field,
         },
       ],
     })
@@ -128,7 +128,7 @@ describe('readConfig', () => {
       `events: { sinks: [{ kind: kubernetes }] }\n${CONFIG}${cluster}`,
     )
     await expect(readConfig(file)).rejects.toMatchObject({
-      errors: [{ message: expect.stringContaining('clusters[1].events.caFile: ') }],
+      errors: [{ field: 'clusters[1].events.caFile' }],
     })
   })
 
@@ -146,9 +146,9 @@ describe('readConfig', () => {
     await expect(readConfig(file)).rejects.toMatchObject({
       code: 'CONFIG_INVALID',
       errors: [
-        { message: expect.stringContaining('clusters[1].api.caFile: ') },
-        { message: expect.stringContaining('clusters[2].api.caFile: ') },
-        { path: `${file}:1:25`, message: expect.stringContaining('trust[0].trustedRoot: ') },
+        { field: 'clusters[1].api.caFile' },
+        { field: 'clusters[2].api.caFile' },
+        { path: `${file}:1:25`, field: 'trust[0].trustedRoot' },
       ],
     })
   })
@@ -158,19 +158,21 @@ describe('readConfig', () => {
       name: 'has the token of another one',
       cluster: `{ name: copy, tokens: ["${'b'.repeat(64)}", "${'a'.repeat(64)}"] }`,
       place: '8:',
-      says: 'clusters[1].tokens[1]: is also a token of cluster prod (clusters[0].tokens[0]), so either cluster can impersonate the other; replace it with `countersign tokens rotate`',
+      field: 'clusters[1].tokens[1]',
+      says: 'is also a token of cluster prod (clusters[0].tokens[0]), so either cluster can impersonate the other; replace it with `countersign tokens rotate`',
     },
     {
       name: 'has ended',
       cluster: `{ name: old, tokens: ["${'b'.repeat(64)}"], notAfter: 2026-11-30T00:00:00Z }`,
       place: '8:',
-      says: 'clusters[1].notAfter: access for cluster old expired at 2026-11-30T00:00:00Z: remove the cluster, or extend notAfter',
+      field: 'clusters[1].notAfter',
+      says: 'access for cluster old expired at 2026-11-30T00:00:00Z: remove the cluster, or extend notAfter',
     },
-  ])('a cluster that $name is reported', async ({ cluster, place, says }) => {
+  ])('a cluster that $name is reported', async ({ cluster, place, field, says }) => {
     const file = await write('c.yaml', `${CONFIG}  - ${cluster}\n`)
     const { trust } = await readConfig(file, Date.parse('2026-11-30T00:00:00Z'))
     expect(trust.notes()).toEqual([
-      { path: expect.stringContaining(`${file}:${place}`), message: says },
+      { path: expect.stringContaining(`${file}:${place}`), field, message: says },
     ])
   })
 
@@ -271,7 +273,8 @@ describe('loadPolicyFolder', () => {
       errors: [
         {
           path: `${path.join(folder, 'bad.yaml')}:2:7`,
-          message: expect.stringMatching(/^kind: MutatingPolicy/),
+          field: 'kind',
+          message: expect.stringMatching(/^MutatingPolicy/),
         },
       ],
     })

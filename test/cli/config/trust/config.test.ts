@@ -130,7 +130,8 @@ describe('readConfig', () => {
       errors: [
         {
           path: `${at('countersign.yaml')}:4:18`,
-          message: `trust[1].trustedRoot: no file ${at('no.json')}; \`countersign trust --out ${at('no.json')}\` writes it`,
+          field: 'trust[1].trustedRoot',
+          message: `no file ${at('no.json')}; \`countersign trust --out ${at('no.json')}\` writes it`,
         },
       ],
     })
@@ -143,6 +144,7 @@ describe('readConfig', () => {
     expect(trust.notes()).toEqual([
       {
         path: expect.stringMatching(/countersign\.yaml:3:\d+$/),
+        field: 'trust[0].trustedRoot',
         message: expect.stringContaining(
           'its last timestamp authority expires on 2025-06-19; `countersign trust',
         ),
