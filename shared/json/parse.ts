@@ -279,21 +279,37 @@ class Parser {
     if (!this.#take(c)) throw this.#unexpected(`"${c}"`)
   }
 
-  #unexpected(expected: string): AdmissionError {
+  #unexpected(expected: string): JsonSyntaxError {
     const found = this.#peek()
-    return this.#error(
-      `expected ${expected}, found ${found === '' ? 'the end' : quote(found)}`,
-      this.#at,
-    )
+    return found === ''
+      ? this.#error(`expected ${expected}, found the end`, this.#at)
+      : new JsonSyntaxError(this.#text, this.#at, `expected ${expected}`, { found })
   }
 
-  #error(message: string, at: number, cause?: unknown): AdmissionError {
-    const before = this.#text.slice(0, at)
+  #error(problem: string, at: number, cause?: unknown): JsonSyntaxError {
+    return new JsonSyntaxError(this.#text, at, problem, { cause })
+  }
+}
+
+/** `JSON_INVALID` at a position of the text. */
+export class JsonSyntaxError extends AdmissionError {
+  readonly offset: number
+  /** What is wrong there, without the character that was found. */
+  readonly problem: string
+
+  constructor(
+    text: string,
+    offset: number,
+    problem: string,
+    { found, cause }: { found?: string; cause?: unknown },
+  ) {
+    const before = text.slice(0, offset)
     const line = before.split('\n').length
-    const column = at - before.lastIndexOf('\n')
-    const where = `offset ${at} (line ${line}, column ${column})`
-    return new AdmissionError('JSON_INVALID', `JSON is not valid at ${where}: ${message}`, {
-      cause,
-    })
+    const column = offset - before.lastIndexOf('\n')
+    const where = `offset ${offset} (line ${line}, column ${column})`
+    const quoted = found === undefined ? '' : `, found ${quote(found)}`
+    super('JSON_INVALID', `JSON is not valid at ${where}: ${problem}${quoted}`, { cause })
+    this.offset = offset
+    this.problem = problem
   }
 }

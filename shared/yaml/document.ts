@@ -1,4 +1,4 @@
-import { AdmissionError } from '../errors.ts'
+import { JsonSyntaxError } from '../json/parse.ts'
 import { type JsonValue, parseJson } from '../json.ts'
 import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
 import { MIB } from '../limits/units.ts'
@@ -80,10 +80,8 @@ function parseJsonPart(text: string): ParsedPart {
     let root: SourceNode | undefined
     return { text, value, getRoot: () => (root ??= parseJsonNodes(mended, value)), comments: [] }
   } catch (thrown) {
-    if (!(thrown instanceof AdmissionError)) throw thrown
-    const [, at = 0, cause = ''] =
-      /offset (\d+) .*?(: .*?)(?:, found ".*)?$/s.exec(thrown.message) ?? []
-    const offset = Math.min(Number(at), text.trimEnd().length)
-    return { text, errors: [{ message: `JSON is not valid${cause}`, offset }] }
+    if (!(thrown instanceof JsonSyntaxError)) throw thrown
+    const offset = Math.min(thrown.offset, text.trimEnd().length)
+    return { text, errors: [{ message: `JSON is not valid: ${thrown.problem}`, offset }] }
   }
 }
