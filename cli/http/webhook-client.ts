@@ -20,11 +20,18 @@ export interface HttpsWebhookClientOptions {
   connectTo?: (url: URL) => { host: string; port: number } | undefined
 }
 
+interface ConnectionFailure {
+  /** The host was not found, or took no connection. */
+  isUnreached?: boolean
+  /** The host closed the connection before it had answered. */
+  isClosed?: boolean
+}
+
 export interface HttpsWebhookClient {
   /** One HTTP exchange, without redirects or retries. Never throws. */
   answer(call: WireCall): Promise<HookReply>
-  /** The same, and whether the host was not found or took no connection. */
-  send(call: WireCall): Promise<{ reply: HookReply; isUnreached?: boolean }>
+  /** The same, and what became of the connection. */
+  send(call: WireCall): Promise<{ reply: HookReply } & ConnectionFailure>
   close(): void
 }
 
@@ -57,10 +64,10 @@ export function createHttpsClient({
       return { reply: { by: BY, type: 'response', ...response, ms: performance.now() - started } }
     } catch (thrown) {
       if (signal.aborted) return { reply: { by: BY, type: 'timeout' } }
-      const { message, isUnreached } = describeTransportError(thrown)
+      const { message, ...failure } = describeTransportError(thrown)
       return {
         reply: { by: BY, type: 'failure', message, ms: performance.now() - started },
-        isUnreached,
+        ...failure,
       }
     }
   }
@@ -171,9 +178,11 @@ const DIAL_TEXTS: Texts = [
   [/^EAI_AGAIN$/, ({ hostname }) => `dial tcp: lookup ${hostname}: server misbehaving`],
 ]
 
+const CLOSED = /^(ECONNRESET|EPIPE)$/
+
 const TEXTS: Texts = [
   ...DIAL_TEXTS,
-  [/^(ECONNRESET|EPIPE)$/, ({ message }) => (message === 'aborted' ? 'unexpected EOF' : 'EOF')],
+  [CLOSED, ({ message }) => (message === 'aborted' ? 'unexpected EOF' : 'EOF')],
   [/^HPE_/, () => 'net/http: HTTP/1.x transport connection broken: malformed HTTP response'],
   [/^(EPROTO$|ERR_SSL_)/, handshakeText],
   [/^ERR_TLS_CERT_ALTNAME_INVALID$/, (error) => `${X509} ${wrongNameText(error)}`],
@@ -183,14 +192,18 @@ const TEXTS: Texts = [
 ]
 
 /** A transport error as Go's `net/http` words it. */
-function describeTransportError(thrown: unknown): { message: string; isUnreached: boolean } {
+function describeTransportError(thrown: unknown): { message: string } & ConnectionFailure {
   // Of a host with several addresses, Go reports the first.
   const cause: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown
-  if (!(cause instanceof Error)) return { message: String(cause), isUnreached: false }
+  if (!(cause instanceof Error)) return { message: String(cause) }
   const error: TransportError = cause
   const matches = ([code]: Texts[number]) => code.test(error.code ?? '')
   const [, textOf] = TEXTS.find(matches) ?? []
-  return { message: textOf?.(error) ?? error.message, isUnreached: DIAL_TEXTS.some(matches) }
+  return {
+    message: textOf?.(error) ?? error.message,
+    isUnreached: DIAL_TEXTS.some(matches),
+    isClosed: CLOSED.test(error.code ?? ''),
+  }
 }
 
 function handshakeText({ message }: TransportError): string {

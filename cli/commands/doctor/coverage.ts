@@ -1,6 +1,6 @@
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope } from '#shared/policy/types.ts'
-import { findGaps, findNarrowingTerms } from '#shared/tools/webhook/gaps.ts'
+import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
 import { formatNames } from './names.ts'
@@ -85,8 +85,8 @@ function findMissingSelectors(
     .flatMap(({ namespaceSelector }) =>
       findNarrowingTerms(own, namespaceSelector, 'namespaceSelector'),
     )
-    .filter((term) => !term.startsWith(`${NAMESPACE_NAME_LABEL} `))
-    .map((term) => `namespaceSelector lacks ${term}, so other namespaces are checked too`)
+    .filter(({ key, operator }) => key !== NAMESPACE_NAME_LABEL || operator === 'DoesNotExist')
+    .map((term) => `namespaceSelector lacks ${termText(term)}, so other namespaces are checked too`)
 }
 
 /** Each difference once, with its policies and phases. */

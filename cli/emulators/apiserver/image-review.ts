@@ -16,7 +16,6 @@ import {
   type RequestAttributes,
 } from '#shared/tools/apiserver/context.ts'
 import { resourceText, StatusError } from '#shared/tools/apiserver/status.ts'
-import type { HookReply } from '#shared/tools/apiserver/webhook-client.ts'
 import { httpErrorText } from '#shared/tools/apiserver/webhooks/http.ts'
 import { type MeterReading, measure } from './calls.ts'
 
@@ -190,16 +189,12 @@ async function postWithRetries(
   const { wait = (ms) => new Promise((resolve) => setTimeout(resolve, ms)) } = options
   let pause = options.retryBackoff || RETRY_BACKOFF
   for (let tries = 1; ; tries++) {
-    const reply = await network.answer(call)
-    if (!isRetryable(reply) || tries === TRIES) return { reply, tries }
+    const { reply, isClosed } = await network.send(call)
+    const isRetryable = reply.type === 'response' ? RETRY_STATUSES.has(reply.status) : isClosed
+    if (!isRetryable || tries === TRIES) return { reply, tries }
     await wait(pause)
     pause *= BACKOFF_FACTOR
   }
-}
-
-function isRetryable(reply: HookReply): boolean {
-  if (reply.type === 'response') return RETRY_STATUSES.has(reply.status)
-  return reply.type === 'failure' && reply.message.endsWith('EOF')
 }
 
 /** Parses a response. `kind` and `apiVersion` must match if present; a missing status denies. */

@@ -80,9 +80,9 @@ function rulesText(rules: readonly ResourceRule[]): string {
 
 function unsentBy(applied: WebhookReach, needed: Needed, rule: ResourceRule): string[] {
   const selectors = (['namespaceSelector', 'objectSelector'] as const).flatMap((field) =>
-    findNarrowingTerms(applied[field], needed[field], field).map(
-      (term) => `${field} requires ${term}`,
-    ),
+    findNarrowingTerms(applied[field], needed[field], field)
+      .map(termText)
+      .map((term) => `${field} requires ${term}`),
   )
   return [...selectors, ...unconverted(applied, needed, rule), ...skipping(applied, needed, rule)]
 }
@@ -143,20 +143,18 @@ const OPPOSITES = {
   DoesNotExist: 'Exists',
 } as const
 
-/** Lists the terms of `selector` that exclude something `other` selects, in kubectl's syntax. */
+/** Lists the terms of `selector` that exclude something `other` selects. */
 export function findNarrowingTerms(
   selector: LabelSelector,
   other: LabelSelector,
   field: 'namespaceSelector' | 'objectSelector',
-): string[] {
+): SelectorTerm[] {
   const given = getTerms(other)
   if (field === 'namespaceSelector') given.push({ key: NAMESPACE_NAME_LABEL, operator: 'Exists' })
-  return getTerms(selector)
-    .filter((term) => {
-      const opposite = { ...term, operator: OPPOSITES[term.operator] }
-      return contradiction({ matchExpressions: [...given, opposite] }) === undefined
-    })
-    .map(termText)
+  return getTerms(selector).filter((term) => {
+    const opposite = { ...term, operator: OPPOSITES[term.operator] }
+    return contradiction({ matchExpressions: [...given, opposite] }) === undefined
+  })
 }
 
 function getTerms({ matchLabels = {}, matchExpressions = [] }: LabelSelector): SelectorTerm[] {
@@ -166,7 +164,8 @@ function getTerms({ matchLabels = {}, matchExpressions = [] }: LabelSelector): S
   return [...labels, ...matchExpressions]
 }
 
-function termText({ key, operator, values = [] }: SelectorTerm): string {
+/** A term in kubectl's syntax. */
+export function termText({ key, operator, values = [] }: SelectorTerm): string {
   if (operator === 'Exists') return key
   if (operator === 'DoesNotExist') return `!${key}`
   return `${key} ${operator.toLowerCase()} (${values.join(',')})`

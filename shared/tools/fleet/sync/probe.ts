@@ -187,7 +187,7 @@ async function expectAnswer(probe: Probe, options: ProbeOptions): Promise<boolea
       const failure = await sendPod(pod, probe, options)
       if (failure === undefined) return true
       const text = `a dry-run Pod in namespace ${stringAt(pod, 'metadata', 'namespace')} ${failure.text}`
-      const isNotAllowed = failure.text.includes(NOT_ALLOWED)
+      const { isNotAllowed } = failure
       found = isNotAllowed ? (found ?? text) : text
       if (!failure.mayBeNamespace || (!isNotAllowed && ++refusals === MAX_REFUSALS)) break
     }
@@ -206,7 +206,7 @@ async function sendPod(
   pod: JsonObject,
   { group, stored }: Probe,
   { client, hash }: ProbeOptions,
-): Promise<{ text: string; mayBeNamespace?: boolean } | undefined> {
+): Promise<{ text: string; mayBeNamespace?: boolean; isNotAllowed?: boolean } | undefined> {
   const { warnings, refusal } = await createAsDryRun(pod, client)
   const isOurFailure = stored
     .flatMap(getWebhooks)
@@ -223,6 +223,7 @@ async function sendPod(
     return {
       text: `was refused before it reached them: ${refusal}; let ${PROBE_POD} pass in one namespace`,
       mayBeNamespace: true,
+      isNotAllowed: refusal.includes(NOT_ALLOWED),
     }
   return {
     text: 'was admitted without an answer from the functions, so the API server cannot reach them and fails open: see its log, or run `countersign doctor`',
