@@ -16,6 +16,11 @@ export type TypeName = string
 /** A parse, check or planning (`program`) error with its source position. */
 export interface Issue {
   phase: 'parse' | 'check' | 'program'
+  /**
+   * `limit`: the source is too long or too deep. `undeclared`: a name is unknown. `follow-up`: it is
+   * about a type that another issue left unknown. `result-type`: the result has the wrong type.
+   */
+  kind?: 'limit' | 'undeclared' | 'follow-up' | 'result-type' | undefined
   message: string
   /** UTF-16 offset of the first character. */
   offset: number

@@ -39,12 +39,14 @@ export function compile(
   const errors =
     checked.errors.length > 0 ? checked.errors : validated(checked, places, environment)
   if (errors.length > 0) {
-    const issues = errors.map(({ offset, message }) => issueAt('check', source, offset, message))
+    const issues = errors.map(({ offset, message, kind }) =>
+      issueAt('check', source, offset, message, kind),
+    )
     return { ok: false, issues: sortIssues(issues) }
   }
   const refused = resultError(checked.type, environment, options.allowedTypes)
   if (refused !== undefined) {
-    return { ok: false, issues: [issueAt('check', source, 0, refused)] }
+    return { ok: false, issues: [issueAt('check', source, 0, refused, 'result-type')] }
   }
   const type = printType(checked.type)
   return {

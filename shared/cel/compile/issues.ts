@@ -13,6 +13,7 @@ export function issueAt(
   source: string,
   offset: number,
   message: string,
+  kind?: Issue['kind'],
 ): Issue {
   const at = Math.min(Math.max(offset, 0), source.length)
   let line = 1
@@ -21,7 +22,14 @@ export function issueAt(
     line++
     lineStart = i + 1
   }
-  return { phase, message, offset: at, line, column: runeCount(source.slice(lineStart, at)) + 1 }
+  return {
+    phase,
+    kind,
+    message,
+    offset: at,
+    line,
+    column: runeCount(source.slice(lineStart, at)) + 1,
+  }
 }
 
 /** Issues in source order, without duplicates. */

@@ -169,8 +169,7 @@ async function compileOne(
   const allowedTypes = ALLOWED_TYPES[role]
   const result = compile(source, environment, allowedTypes === undefined ? {} : { allowedTypes })
   if (!result.ok) {
-    // Issues that mention the error type are consequences of another issue.
-    const primary = result.issues.filter(({ message }) => !message.includes('!error!'))
+    const primary = result.issues.filter(({ kind }) => kind !== 'follow-up')
     for (const issue of primary.length > 0 ? primary : result.issues) {
       addIssue(issue, path, source, errors)
     }
@@ -212,7 +211,7 @@ const CODES: Readonly<Record<Issue['phase'], PolicyError['code']>> = {
 
 function addIssue(issue: Issue, path: Path, source: string, errors: Diagnostics): void {
   const { name, of } = nameAt(source, issue.offset)
-  const isUndeclared = issue.message.startsWith('undeclared reference')
+  const isUndeclared = issue.kind === 'undeclared'
   const reason = isUndeclared ? UNSUPPORTED_NAMES.get(name) : undefined
   // `resource.get(…)`: the error is `resource`, which has its own issue.
   if (isUndeclared && of !== undefined && UNSUPPORTED_NAMES.has(of)) return

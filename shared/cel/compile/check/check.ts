@@ -9,6 +9,7 @@ import type {
   StructNode,
 } from '../../ast.ts'
 import type { Places } from '../../tree.ts'
+import type { Issue } from '../../types.ts'
 import type { Environment } from '../environment.ts'
 import type { CheckedFunction, OverloadSignature } from '../signatures.ts'
 import {
@@ -34,7 +35,7 @@ import {
 import { instantiate, mostGeneral, Substitution, TypeLimit } from './infer.ts'
 
 /** A type error at a UTF-16 offset. */
-export interface CheckError {
+export interface CheckError extends Pick<Issue, 'kind'> {
   offset: number
   message: string
 }
@@ -123,18 +124,19 @@ class Checker {
     return this.#types[node.id] ?? ERROR
   }
 
-  #addError(node: Node, message: string): void {
-    this.errors.push({ offset: this.#places.of(node), message })
+  #addError(node: Node, message: string, named: readonly Type[] = []): void {
+    this.errors.push(createError(this.#places.of(node), message, named))
   }
 
   #undeclared(node: Node, name: string): void {
     const { container } = this.#environment
-    this.#addError(node, `undeclared reference to '${name}' (in container '${container}')`)
+    const message = `undeclared reference to '${name}' (in container '${container}')`
+    this.errors.push({ offset: this.#places.of(node), message, kind: 'undeclared' })
   }
 
   #mismatch(node: Node, expected: Type, found: Type): void {
     const types = `expected type '${printType(expected)}' but found '${printType(found)}'`
-    this.#addError(node, types)
+    this.#addError(node, types, [expected, found])
   }
 
   // --- names
@@ -231,7 +233,9 @@ class Checker {
       case 'error':
         return DYN
       default:
-        this.#addError(node, `type '${printType(target)}' does not support field selection`)
+        this.#addError(node, `type '${printType(target)}' does not support field selection`, [
+          target,
+        ])
         return DYN
     }
   }
@@ -297,7 +301,11 @@ class Checker {
     if (type === undefined) {
       const closed = argTypes.map((arg) => this.#substitution.apply(arg, true))
       const applied = signatureText(closed, node.target !== undefined)
-      this.#addError(node, `found no matching overload for '${fn.name}' applied to '${applied}'`)
+      this.#addError(
+        node,
+        `found no matching overload for '${fn.name}' applied to '${applied}'`,
+        closed,
+      )
       return this.#typed(node, ERROR)
     }
     node.overloads = overloads
@@ -396,25 +404,25 @@ class Checker {
   #messageType(node: Node, declared: Type): Type {
     if (declared.kind === 'error') return ERROR
     if (declared.kind !== 'type') {
-      this.#addError(node, `'${printType(declared)}' is not a type`)
+      this.#addError(node, `'${printType(declared)}' is not a type`, [declared])
       return ERROR
     }
     const target = declared.params[0] ?? ERROR
     if (target.kind === 'struct') return target
-    this.#addError(node, `'${printType(target)}' is not a message type`)
+    this.#addError(node, `'${printType(target)}' is not a message type`, [target])
     return ERROR
   }
 
   #structField(message: Type, field: StructNode['fields'][number]): void {
     field.value = this.check(field.value)
-    const report = (text: string) =>
-      this.errors.push({ offset: this.#places.ofField(field), message: text })
+    const report = (text: string, named: readonly Type[] = []) =>
+      this.errors.push(createError(this.#places.ofField(field), text, named))
     const expected =
       message.kind === 'struct' ? this.#declaredField(message.name, field.name, report) : ERROR
     const type = this.#entryType(field.value, field.optional ?? false)
     if (this.#substitution.assignable(expected, type)) return
     const types = `'${printType(expected)}' but provided type is '${printType(type)}'`
-    report(`expected type of field '${field.name}' is ${types}`)
+    report(`expected type of field '${field.name}' is ${types}`, [expected, type])
   }
 
   // --- folds
@@ -460,6 +468,7 @@ class Checker {
         this.#addError(
           node.range,
           `expression of type '${printType(range)}' cannot be range of a comprehension (must be list, map, or dynamic)`,
+          [range],
         )
         return [ERROR, ERROR]
     }
@@ -503,4 +512,13 @@ function dottedName(node: Node): string | undefined {
 function signatureText(types: readonly Type[], member: boolean): string {
   const names = types.map(printType)
   return member ? `${names[0]}.(${names.slice(1).join(', ')})` : `(${names.join(', ')})`
+}
+
+/** `named` are the types that the message names. */
+function createError(offset: number, message: string, named: readonly Type[]): CheckError {
+  return { offset, message, kind: named.some(hasErrorType) ? 'follow-up' : undefined }
+}
+
+function hasErrorType({ kind, params }: Type): boolean {
+  return kind === 'error' || params.some(hasErrorType)
 }

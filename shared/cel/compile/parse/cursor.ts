@@ -99,9 +99,9 @@ export class Cursor {
   }
 
   /** Adds an issue; past the hundredth throws Abort. */
-  report(offset: number, message: string): void {
+  report(offset: number, message: string, kind?: Issue['kind']): void {
     if (this.issues.length >= MAX_REPORTED_ISSUES) throw new Abort()
-    this.issues.push(issueAt('parse', this.#source, offset, message))
+    this.issues.push(issueAt('parse', this.#source, offset, message, kind))
   }
 
   /**
@@ -139,7 +139,7 @@ export class Cursor {
   }
 
   tooDeep(offset: number): never {
-    this.report(offset, `expression recursion limit exceeded: ${CEL_MAX_RECURSION}`)
+    this.report(offset, `expression recursion limit exceeded: ${CEL_MAX_RECURSION}`, 'limit')
     throw new Abort()
   }
 

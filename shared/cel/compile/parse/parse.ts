@@ -50,7 +50,7 @@ function sizeIssue(source: string): Issue | undefined {
   const end = Array.from(source.slice(0, 2 * CEL_MAX_EXPRESSION_CHARS))
     .slice(0, CEL_MAX_EXPRESSION_CHARS)
     .join('').length
-  return issueAt('parse', source, end, message)
+  return issueAt('parse', source, end, message, 'limit')
 }
 
 /** Reserved words: not allowed as identifiers, but allowed as field names. */

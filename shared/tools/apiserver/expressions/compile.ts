@@ -112,9 +112,10 @@ export function getPlanner(minor: number): ReturnType<typeof createReleasePlanne
 }
 
 function issuesText(text: string, issues: readonly Issue[]): string {
-  const first = issues[0]?.message ?? ''
-  if (first.startsWith('must evaluate to ')) return first
+  const [first] = issues
+  if (first?.kind === 'result-type') return first.message
   // cel-go gives no place for the limits of its parser.
-  const isLimit = /^expression (recursion limit|code point size)/.test(first)
-  return `compilation failed: ${isLimit ? `ERROR: <input>:-1:0: ${first}` : formatIssues(text, issues)}`
+  const listed =
+    first?.kind === 'limit' ? `ERROR: <input>:-1:0: ${first.message}` : formatIssues(text, issues)
+  return `compilation failed: ${listed}`
 }

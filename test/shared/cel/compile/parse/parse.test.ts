@@ -261,6 +261,7 @@ describe('limits', () => {
     expect(result.ok ? [] : result.issues).toEqual([
       {
         phase: 'parse',
+        kind: 'limit',
         message: 'expression recursion limit exceeded: 250',
         offset: 250,
         line: 1,
