@@ -202,7 +202,7 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
     severity: applied.severity && cut(applied.severity),
     status,
     action: getAction(applied, phase, mode),
-    message: message === 'success' ? undefined : cut(message),
+    message: status === 'pass' && !applied.isExempt ? undefined : cut(message),
     validationIndex: applied.validationIndex,
     properties: boundedProperties(applied.auditAnnotations),
     images: getImages(applied),
