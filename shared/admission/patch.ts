@@ -1,5 +1,5 @@
 import { toBase64, utf8 } from '../bytes.ts'
-import { unreachable } from '../errors.ts'
+import { AdmissionError, unreachable } from '../errors.ts'
 import {
   copyJson,
   getOwn,
@@ -41,8 +41,19 @@ export function applyPatch(
   const budget: CopyBudget = { limit: options.maxCopyBytes ?? MAX_PATCH_COPY_BYTES, used: 0 }
   const draft = new Draft(document)
   for (const operation of patch) applyOperation(draft, operation, budget)
-  if (Array.isArray(draft.root)) throw patchInvalid('the patched document is not an object')
+  if (Array.isArray(draft.root))
+    throw new PatchFailure('not-an-object', 'the patched document is not an object')
   return draft.root
+}
+
+/** `PATCH_INVALID` for the two failures that a mutating policy treats unlike the others. */
+export class PatchFailure extends AdmissionError {
+  readonly kind: 'test-failed' | 'not-an-object'
+
+  constructor(kind: PatchFailure['kind'], message: string) {
+    super('PATCH_INVALID', message)
+    this.kind = kind
+  }
 }
 
 interface CopyBudget {
@@ -149,7 +160,7 @@ function test(draft: Draft, path: string, expected: JsonValue): void {
   const found =
     target === undefined ? draft.root : valueAt(target, `error in test for path: '${path}'`)
   if (!isJsonEqual(found ?? null, expected))
-    throw patchInvalid(`testing value ${path} failed: test failed`)
+    throw new PatchFailure('test-failed', `testing value ${path} failed: test failed`)
 }
 
 function move(draft: Draft, from: string, path: string): void {

@@ -1,5 +1,6 @@
 import { JsonDouble } from '../json.ts'
 import { runeCount } from './code-points.ts'
+import type { CelFault } from './fault.ts'
 
 /**
  * A CEL value. Plain JSON is a CEL value as it is, so nothing is copied on the way in:
@@ -36,10 +37,12 @@ export abstract class CelObject {
 /** An evaluation error. `&&`, `||`, `?:` and macros decide whether it becomes the result. */
 export class CelError {
   readonly message: string
+  readonly fault: CelFault | undefined
   /** The arguments of a call that no overload takes. */
   declare operands?: readonly CelValue[]
-  constructor(message: string) {
+  constructor(message: string, fault?: CelFault) {
     this.message = message
+    this.fault = fault
   }
 }
 

@@ -12,7 +12,7 @@ import type { Exemption, PartialExemption } from '../policy/exemption.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import type { RequestView } from '../policy/request-view.ts'
-import { isImagePolicy } from '../policy/types.ts'
+import { type EvaluationError, isImagePolicy } from '../policy/types.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { describeUncovered } from './host-calls/call-parts.ts'
 import { describeInconclusive } from './host-calls/inconclusive.ts'
@@ -31,7 +31,7 @@ export interface Reason {
 }
 
 /** The result of one policy for one request. */
-export interface Finding {
+export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   prepared: PreparedPolicy
   /** `skip`, or `pass` with `exempt`, when an exception covers the whole policy. */
   status: 'pass' | 'fail' | 'error' | 'skip'
@@ -41,6 +41,8 @@ export interface Finding {
   images: readonly string[]
   /** The position of the validation that ended a ValidatingPolicy. */
   validationIndex?: number
+  /** The validation that failed has no message of its own. */
+  hasDefaultMessage?: true
   /** The image that failed the policy, if a single one did. */
   image?: string
   /** The policy failed because that image has no digest. */
@@ -112,16 +114,20 @@ export function applyConditions(
       if (found !== undefined) findings.push(found)
       else applied.push(prepared)
       if (exemption?.status === 'partial') exemptions.set(prepared, exemption)
-    } else if (result.status === 'error') findings.push(finding(prepared, 'error', result.message))
+    } else if (result.status === 'error') findings.push(errorFinding(prepared, result))
     else if (result.status === 'failed-open') {
-      findings.push({ ...finding(prepared, 'pass', result.message), failedOpen: true })
+      findings.push({
+        ...finding(prepared, 'pass', result.message),
+        fault: result.fault,
+        failedOpen: true,
+      })
     }
   }
   return { policies: applied, exemptions, findings }
 }
 
 function exemptFinding(prepared: PreparedPolicy, exemption: Exemption): Finding | undefined {
-  if (exemption.status === 'error') return finding(prepared, 'error', exemption.message)
+  if (exemption.status === 'error') return errorFinding(prepared, exemption)
   if (exemption.status !== 'skipped') return undefined
   const { result, message, exceptions } = exemption
   return { ...finding(prepared, result, message), exceptions, exempt: true }
@@ -233,9 +239,9 @@ function toFinding(
   callCache: CallCache,
 ): Finding {
   if (result.status === 'error') {
-    return isImagePolicy(prepared.policy)
-      ? failed(prepared, result.message, view, callCache)
-      : { ...finding(prepared, 'error', result.message), ...result }
+    if (!isImagePolicy(prepared.policy)) return errorFinding(prepared, result)
+    const { message, stage, fault } = result
+    return { ...failed(prepared, message, view, callCache), stage, fault }
   }
   const learned = learnedOf(prepared, result.images, callCache)
   return { prepared, ...result, learned, reasons: reasonsOf(learned) }
@@ -278,6 +284,10 @@ function reasonOf(settled: Settled, image: string): string | undefined {
     default:
       return unreachable(settled)
   }
+}
+
+function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
+  return { ...finding(prepared, 'error', error.message), ...error }
 }
 
 function finding(prepared: PreparedPolicy, status: Finding['status'], message: string): Finding {

@@ -70,7 +70,7 @@ async function decideReview(
     .map((finding) =>
       failClosedOnImages(finding, needs.of(finding.prepared.policy, call.exceptions)),
     )
-  return toDecision(all, resolver, 'unused')
+  return toDecision(all, resolver, { status: 'unused' })
 }
 
 /**

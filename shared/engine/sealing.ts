@@ -94,7 +94,7 @@ export async function sealFindings(
       for (const each of evaluated)
         records.set(
           recordKey(each.prepared.policy, options.policies),
-          record({ ...each, status: 'error', message: NO_SEALING_KEY }),
+          record({ ...each, status: 'error', message: NO_SEALING_KEY, stage: undefined }),
         )
     }
     return { annotations: { outcomes: formatOutcomes(records) }, error }

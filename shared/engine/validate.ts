@@ -88,7 +88,7 @@ async function validateOthers(
 ): Promise<EngineDecision> {
   const { judgeValidating } = await loadValidating()
   const findings = [...(await judgeValidating(view, run)), ...custom]
-  return toDecision(excuseMirrorPod(findings, view), run.resolver, 'unused')
+  return toDecision(excuseMirrorPod(findings, view), run.resolver, { status: 'unused' })
 }
 
 /** A stale webhook may be the only one that sends the request, so it gets the policies of every kind. */
@@ -108,7 +108,7 @@ async function validateStale(
 async function judgeTemplate(pod: RequestView, run: EngineRun): Promise<readonly Finding[]> {
   if (!isImageScope(run.call.scope)) return (await loadValidating()).judgeValidating(pod, run)
   const matched = { ...(await matchPolicies(pod, run)), needsSeal: false }
-  const evaluation = await evaluatePolicies(matched, pod, emptySeal('unused'), run)
+  const evaluation = await evaluatePolicies(matched, pod, emptySeal({ status: 'unused' }), run)
   return matched.isNew ? evaluation.findings : excuseOldFailures(evaluation, run)
 }
 
@@ -138,7 +138,7 @@ async function openSeal(
   { request }: RequestView,
   { call, instance, resolver }: EngineRun,
 ): Promise<IncomingSeal> {
-  if (policies.length === 0) return emptySeal('unused')
+  if (policies.length === 0) return emptySeal({ status: 'unused' })
   const seal = await openIncomingSeal(request, call, instance.options)
   resolver.noteUnresponsive(seal.opened)
   return seal

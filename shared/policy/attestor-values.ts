@@ -1,3 +1,4 @@
+import { nestFaults } from '../cel/fault.ts'
 import type { Activation, Frame } from '../cel/run/frame.ts'
 import type { Program } from '../cel/run/program.ts'
 import { CelError } from '../cel/values.ts'
@@ -48,8 +49,9 @@ function evaluate({ name, texts }: PlannedAttestor, activation: Activation, fram
     const error = outcome.kind === 'error' ? outcome.message : errorOf(value)
     if (typeof value === 'string' && error === undefined) found.push(value)
     else {
+      const message = `failed to convert ${gives} in compiled attestor: ${name}, error: ${error}`
       errors.push(
-        new CelError(`failed to convert ${gives} in compiled attestor: ${name}, error: ${error}`),
+        new CelError(message, outcome.kind === 'error' ? nestFaults([outcome]) : undefined),
       )
     }
   }

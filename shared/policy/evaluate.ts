@@ -1,4 +1,5 @@
 import { isMirrorPod } from '../admission/patchable.ts'
+import { type Faulted, nestFaults } from '../cel/fault.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import { Variables } from '../cel/run/variables.ts'
 import type { Budget, Host } from '../cel/types.ts'
@@ -10,7 +11,7 @@ import { getImages, hasDigest, matchesImage } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import { type RequestView, runsImages } from './request-view.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
-import { isImagePolicy, type PlannedExpression } from './types.ts'
+import { type EvaluationError, isImagePolicy, type PlannedExpression } from './types.ts'
 import { isNewImage } from './update/new-images.ts'
 
 /** The result of a policy's namespace selector and match conditions. */
@@ -18,8 +19,8 @@ export type ConditionsResult =
   | { status: 'matched' }
   | { status: 'unmatched'; condition: string }
   /** The conditions failed and failurePolicy is Ignore: the policy is skipped, with a warning. */
-  | { status: 'failed-open'; message: string }
-  | { status: 'error'; message: string }
+  | ({ status: 'failed-open'; message: string } & Faulted)
+  | EvaluationError
 
 /**
  * Checks the namespace selector against the namespace's labels. If they cannot be read, that is an
@@ -42,17 +43,18 @@ export function matchConditions(
     ? view.activation
     : { exceptions: exemption?.variable ?? NO_EXCEPTIONS, ...view.activation }
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
-  const errors: string[] = []
+  const errors: (Faulted & { message: string })[] = []
   for (const { name, program } of prepared.matchConditions) {
     const result = program.evaluate(activation, { host, budget })
-    if (result.kind === 'error') errors.push(`match condition ${name}: ${result.message}`)
+    if (result.kind === 'error')
+      errors.push({ message: `match condition ${name}: ${result.message}`, fault: result.fault })
     else if (result.value !== true) return { status: 'unmatched', condition: name }
   }
   if (errors.length === 0) return { status: 'matched' }
-  const message = `${isImages ? IMAGE_ERROR : CONTEXT_ERROR}: ${errors.join('; ')}`
-  return failsOpen(prepared.policy)
-    ? { status: 'failed-open', message }
-    : { status: 'error', message }
+  const texts = errors.map((each) => each.message).join('; ')
+  const message = `${isImages ? IMAGE_ERROR : CONTEXT_ERROR}: ${texts}`
+  const status = failsOpen(prepared.policy) ? 'failed-open' : 'error'
+  return { status, message, fault: nestFaults(errors) }
 }
 
 const NO_LOOKUPS: Host = ({ name }) => ({ kind: 'error', message: `${name} was not looked up` })
@@ -75,14 +77,18 @@ export function selectsNamespace(
     state.status === 'unknown'
       ? state.message
       : `namespace ${JSON.stringify(request.namespace)} does not exist`
-  return { status: 'error', message: `failed to execute matching: ${reason}` }
+  return {
+    status: 'error',
+    message: `failed to execute matching: ${reason}`,
+    stage: 'namespaceSelector',
+  }
 }
 
 /** The result of a policy whose match conditions hold. */
 export type EvaluationResult =
   /** Host calls were made whose answers are not known yet: settle them and evaluate again. */
   | { status: 'pending' }
-  | { status: 'error'; message: string; validationIndex?: number }
+  | (EvaluationError & { validationIndex?: number })
   | {
       status: 'pass' | 'fail'
       message: string
@@ -91,6 +97,8 @@ export type EvaluationResult =
       images: readonly string[]
       /** The position of the validation that failed a ValidatingPolicy. */
       validationIndex?: number
+      /** That validation has no message of its own. */
+      hasDefaultMessage?: true
       /** The image that failed the policy, if a single one did. */
       image?: string
       /** The policy failed because that image has no digest. */
@@ -113,7 +121,7 @@ export function evaluate(
 ): EvaluationResult {
   if (!isImagePolicy(prepared.policy)) return evaluateValidating(prepared, view, host, exemption)
   const matched = getImages(prepared, view)
-  if (matched.status === 'error') return failure(matched.message)
+  if (matched.status === 'error') return failure(matched)
   const images = exemption === undefined ? matched : exemption.judge(matched, host)
   if (images.status === 'pending') return images
   const isChecked = prepared.policy.verifyDigest && runsImages(view) && !isMirrorPod(view.request)
@@ -126,12 +134,18 @@ export function evaluate(
   )
   const verdict = run.validations()
   if (verdict.status === 'pending') return verdict
-  if (verdict.status === 'error') return failure(verdict.message)
+  if (verdict.status === 'error') return failure(verdict)
   const annotations = run.auditAnnotations()
-  if (annotations.status === 'error') return failure(annotations.message)
+  if (annotations.status === 'error') return failure(annotations)
   if (annotations.status === 'pending') return annotations
-  const { status, message } = verdict
-  const result = { status, message, auditAnnotations: annotations.values, images: images.all }
+  const { status, message, hasDefaultMessage } = verdict
+  const result = {
+    status,
+    message,
+    auditAnnotations: annotations.values,
+    images: images.all,
+    ...(hasDefaultMessage && { hasDefaultMessage }),
+  }
   return images.exempted ? { ...result, exempted: images.exempted } : result
 }
 
@@ -152,8 +166,8 @@ function evaluateValidating(
   if (annotations.status === 'done') return { ...verdict, auditAnnotations: annotations.values }
   const { validationIndex } = verdict
   return validationIndex === undefined
-    ? { status: 'error', message: `${CONTEXT_ERROR}: ${annotations.message}` }
-    : { status: 'error', message: `error: ${annotations.message}`, validationIndex }
+    ? { ...annotations, message: `${CONTEXT_ERROR}: ${annotations.message}` }
+    : { ...annotations, message: `error: ${annotations.message}`, validationIndex }
 }
 
 /** How Kyverno begins an error of an image policy, and one of a ValidatingPolicy outside its validations. */
@@ -197,7 +211,7 @@ function missingDigest(
     const known = hasDigest(view, image)
     if (known === true) continue
     if (known !== false) {
-      return failure(`failed to parse image reference ${image}: ${known.message}`)
+      return failure({ message: `failed to parse image reference ${image}: ${known.message}` })
     }
     const message = `image ${image} does not have a digest`
     return { status: 'fail', message, auditAnnotations: {}, images, image, isUnpinned: true }
@@ -247,7 +261,12 @@ class Run {
       }
       if (pending) break
       if (result.kind === 'error')
-        return { status: 'error', message: result.message, validationIndex: index }
+        return {
+          status: 'error',
+          message: result.message,
+          fault: result.fault,
+          validationIndex: index,
+        }
       return this.#failed(index, validation, budget)
     }
     if (pending) return { status: 'pending' }
@@ -263,10 +282,11 @@ class Run {
     if (message === undefined) return { status: 'pending' }
     return {
       status: 'fail',
-      message: message === '' ? `CEL expression validation failed at index ${index}` : message,
+      message: message === '' ? describeFailedValidation(index) : message,
       auditAnnotations: {},
       images: [],
       validationIndex: index,
+      ...(message === '' && { hasDefaultMessage: true }),
     }
   }
 
@@ -290,7 +310,7 @@ class Run {
   /** Computed whether the policy passed or failed; empty text and null are left out. */
   auditAnnotations():
     | { status: 'pending' }
-    | { status: 'error'; message: string }
+    | EvaluationError
     | { status: 'done'; values: Record<string, string> } {
     const budget: Budget = { limit: CEL_POLICY_COST, spent: 0 }
     const values: Record<string, string> = {}
@@ -301,13 +321,15 @@ class Run {
         return {
           status: 'error',
           message: `failed to evaluate auditAnnotation '${key}': ${result.message}`,
+          stage: 'auditAnnotations',
+          fault: result.fault,
         }
       }
       if (typeof result.value === 'string') {
         if (result.value !== '') values[key] = result.value
       } else if (result.value !== null) {
         const message = `failed to convert auditAnnotation '${key}' expression: the value is not a string`
-        return { status: 'error', message }
+        return { status: 'error', message, stage: 'auditAnnotations' }
       }
     }
     return { status: 'done', values }
@@ -318,7 +340,12 @@ class Run {
   }
 }
 
+/** Kyverno's text for a failed validation that has no message. */
+export function describeFailedValidation(index: number): string {
+  return `CEL expression validation failed at index ${index}`
+}
+
 /** Kyverno's text for a policy that could not be evaluated to the end. */
-function failure(reason: string): { status: 'error'; message: string } {
-  return { status: 'error', message: `${IMAGE_ERROR}: ${reason}` }
+function failure({ message, stage, fault }: Omit<EvaluationError, 'status'>): EvaluationError {
+  return { status: 'error', message: `${IMAGE_ERROR}: ${message}`, stage, fault }
 }

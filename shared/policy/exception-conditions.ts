@@ -1,3 +1,4 @@
+import type { Faulted } from '../cel/fault.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import type { Budget } from '../cel/types.ts'
 import { getPodTemplate } from '../image/extract.ts'
@@ -14,7 +15,11 @@ export interface PreparedCondition {
 }
 
 /** Whether an exception's conditions hold, or their error. */
-export type ExceptionMatch = boolean | { error: string }
+export type ExceptionMatch = boolean | ConditionError
+
+export interface ConditionError extends Faulted {
+  error: string
+}
 
 type Policy = Pick<CompiledPolicy, 'autogen' | 'matchConstraints'>
 
@@ -60,13 +65,14 @@ function evaluateConditions(
   activation: Activation,
 ): ExceptionMatch {
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
-  let error: string | undefined
+  let first: ConditionError | undefined
   for (const { name, program } of conditions) {
     const result = program.evaluate(activation, { budget })
-    if (result.kind === 'error') error ??= `match condition ${name}: ${result.message}`
+    if (result.kind === 'error')
+      first ??= { error: `match condition ${name}: ${result.message}`, fault: result.fault }
     else if (result.value !== true) return false
   }
-  return error === undefined ? true : { error }
+  return first ?? true
 }
 
 /** The variables of a workload's request, in which `spec` also has the fields of the Pod template. */

@@ -1,9 +1,11 @@
+import { nestFaults } from '../cel/fault.ts'
 import type { Host } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { parseReference } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
 import { failsOpen } from './decide.ts'
 import {
+  type ConditionError,
   isAskedBesidePods,
   matchException,
   type PreparedCondition,
@@ -14,6 +16,7 @@ import type { RequestView } from './request-view.ts'
 import {
   type CompiledException,
   type CompiledPolicy,
+  type EvaluationError,
   type ImagesResult,
   isImagePolicy,
   type PlannedExpression,
@@ -26,7 +29,7 @@ export type Exemption =
   | { status: 'skipped'; exceptions: readonly string[]; message: string; result: 'skip' | 'pass' }
   | PartialExemption
   /** An exception of a ValidatingPolicy could not be evaluated, which is an error of the policy. */
-  | { status: 'error'; message: string }
+  | EvaluationError
 
 /** Exceptions that exempt single images or allow values; the policy is still evaluated. */
 export interface PartialExemption {
@@ -88,11 +91,11 @@ export function prepareExceptions(
     about(view, now, enabled) {
       const valid = all.filter((each) => (enabled?.has(each.name) ?? true) && !isExpired(each, now))
       const applying: Prepared[] = []
-      const errors = new Map<string, string>()
+      const errors = new Map<string, ConditionError>()
       for (const exception of valid) {
         const match = matchException(exception.conditions, policy, view)
         if (match === true) applying.push(exception)
-        else if (match !== false) errors.set(exception.name, match.error)
+        else if (match !== false) errors.set(exception.name, match)
       }
       if (applying.length + errors.size === 0) return { status: 'none' }
       if (isImagePolicy(policy)) return applyToImages({ applying, errors })
@@ -108,7 +111,7 @@ export function prepareExceptions(
 interface Matches {
   applying: readonly Prepared[]
   /** The errors of the exceptions that could not be evaluated, by their names. */
-  errors: ReadonlyMap<string, string>
+  errors: ReadonlyMap<string, ConditionError>
 }
 
 /**
@@ -127,8 +130,12 @@ function applyToValidating({ applying, errors }: Matches, ignoresErrors: boolean
     return { status: 'skipped', exceptions, message, result }
   }
   if (errors.size > 0 && !ignoresErrors) {
-    const texts = [...errors].map(([name, error]) => `exception ${name}: ${error}`)
-    return { status: 'error', message: `failed to load context: ${texts.join('; ')}` }
+    const texts = [...errors].map(([name, { error }]) => `exception ${name}: ${error}`)
+    return {
+      status: 'error',
+      message: `failed to load context: ${texts.join('; ')}`,
+      fault: nestFaults([...errors.values()]),
+    }
   }
   // Only the expressions know what `images` exempts here.
   return { ...partial({ applying, errors }), withValues: exceptions }
@@ -166,7 +173,7 @@ function skipped(total: readonly Prepared[]): Exemption {
 }
 
 function partial({ applying, errors }: Matches): PartialExemption {
-  const unjudged = new Set([...errors].map(([name, error]) => notApplied(name, error)))
+  const unjudged = new Set([...errors].map(([name, { error }]) => notApplied(name, error)))
   const merged = (field: 'images' | 'allowedValues') => [
     ...new Set(applying.flatMap((exception) => exception[field] ?? [])),
   ]

@@ -64,7 +64,8 @@ function collect(prepared: PreparedPolicy, view: RequestView): ImagesResult {
   for (const { name, program } of prepared.extractors) {
     const result = program.evaluate(view.activation, { budget })
     if (result.kind === 'error') {
-      return { status: 'error', message: `failed to evaluate images.${name}: ${result.message}` }
+      const message = `failed to evaluate images.${name}: ${result.message}`
+      return { status: 'error', message, fault: result.fault }
     }
     if (!isStrings(result.value)) {
       return { status: 'error', message: `images.${name} is not a list of strings` }

@@ -48,7 +48,12 @@ export function createSecretFilter(policy: CompiledPolicy): WithholdSecrets {
           return value !== undefined && mayQuote(sources.ofValue) ? { ...result, value } : result
         if (result.code === 'cost' || !mayQuote(sources.ofError)) return result
         const message = calls?.safeErrors.find((each) => result.message.includes(each))
-        return { ...result, message: message ?? describeWithheld(checked), operands: undefined }
+        return {
+          ...result,
+          message: message ?? describeWithheld(checked),
+          fault: undefined,
+          operands: undefined,
+        }
       },
     }
   }

@@ -1,3 +1,4 @@
+import type { Faulted } from '../cel/fault.ts'
 import type { Program } from '../cel/run/program.ts'
 import type { CheckedExpression } from '../cel/types.ts'
 import type { CredentialNames } from '../registry/types.ts'
@@ -267,7 +268,15 @@ export type ImagesResult =
       /** Exempt image → name of its exception. These are in neither `map` nor `all`. */
       exempted?: ReadonlyMap<string, string>
     }
-  | { status: 'error'; message: string }
+  | EvaluationError
+
+/** An error that ends the evaluation of a policy. */
+export interface EvaluationError extends Faulted {
+  status: 'error'
+  message: string
+  /** Absent for a step that no caller tells from the others. */
+  stage?: 'namespaceSelector' | 'auditAnnotations' | undefined
+}
 
 /**
  * Ends a webhook URL's hashes. The API server takes only DNS subdomains in the path of a

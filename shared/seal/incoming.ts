@@ -6,7 +6,7 @@ import { openSeal } from './seal.ts'
 import type { KeyRing, Opened, OutcomeRecord, Outcomes } from './types.ts'
 
 /** How the request's seal was used, for the log line. */
-export type SealUse = 'open' | 'absent' | 'unused' | `refused: ${string}` | `unavailable: ${string}`
+export type SealUse = { status: 'open' | 'unused' } | Exclude<Opened, { status: 'open' }>
 
 /** The facts that the seal on a request's object proves. */
 export interface IncomingSeal {
@@ -39,14 +39,14 @@ export async function openIncomingSeal(
 ): Promise<IncomingSeal> {
   const text = getAnnotation(request.object, SEAL_ANNOTATION)
   if (keyRing === undefined || text === undefined) {
-    return emptySeal(text === undefined ? 'absent' : 'unused')
+    return emptySeal({ status: text === undefined ? 'absent' : 'unused' })
   }
   const opened = await openSeal(text, sealContext(request, cluster), keyRing, now(), signal)
-  if (opened.status !== 'open') return emptySeal(describeUse(opened))
+  if (opened.status !== 'open') return emptySeal(opened)
   const { outcomes, issuedAt, expiresAt } = opened
   return {
     facts: FactSet.of(outcomes),
-    use: 'open',
+    use: { status: 'open' },
     opened: {
       text,
       issuedAt,
@@ -65,8 +65,4 @@ export async function openIncomingSeal(
 export function dropIfAging(seal: IncomingSeal, now: number, lifetimeMs: number): IncomingSeal {
   const left = (seal.opened?.expiresAt ?? now) - now
   return left >= lifetimeMs / 2 ? seal : { ...emptySeal(seal.use), records: seal.records }
-}
-
-function describeUse(opened: Exclude<Opened, { status: 'open' }>): SealUse {
-  return opened.status === 'absent' ? 'absent' : `${opened.status}: ${opened.reason}`
 }

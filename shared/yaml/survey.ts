@@ -10,10 +10,14 @@ const MAX_DOCUMENT_TOKENS = 300_000
 export interface TextError {
   message: string
   offset: number
+  kind?: 'template' | undefined
 }
 
-export const UNRENDERED_TEMPLATE =
-  'this is a template, not YAML: render it first, for a chart by piping in the output of `helm template`'
+export const UNRENDERED_TEMPLATE = {
+  kind: 'template',
+  message:
+    'this is a template, not YAML: render it first, for a chart by piping in the output of `helm template`',
+} as const
 export const TAB_INDENTATION = 'tabs are not allowed as indentation: use spaces'
 const UNCLOSED = 'this quote is not closed, or the lines after it are not indented enough'
 
@@ -31,7 +35,6 @@ export interface LexedToken {
 
 /** Tokens that Go rejects or reads differently, and the library accepts or explains badly. */
 const REFUSALS: Readonly<Record<string, [(token: LexedToken) => boolean, string]>> = {
-  'flow-map-start': [({ after }) => after === '{', UNRENDERED_TEMPLATE],
   'directive-line': [() => true, 'kubectl cannot read % directives: remove this line'],
   'byte-order-mark': [() => true, 'a byte order mark is only allowed at the start of a file'],
   anchor: [
@@ -77,6 +80,7 @@ export function survey(text: string): number[] | TextError {
     else if (hasEnded && /[^ \t\n]/.test(source)) {
       return { message: 'kubectl ignores what follows "...": put --- before it', offset }
     }
+    if (type === 'flow-map-start' && token.after === '{') return { ...UNRENDERED_TEMPLATE, offset }
     if (isUnclosed(token)) return { message: UNCLOSED, offset }
     const refusal = REFUSALS[type ?? '']
     if (refusal?.[0](token)) return { message: refusal[1], offset }

@@ -47,7 +47,7 @@ function syntaxError({ code, message, pos }: YAMLError, text: string): TextError
   const offset = Math.min(pos[0], text.trimEnd().length)
   const start = text.lastIndexOf('\n', offset - 1) + 1
   const line = text.slice(start, text.indexOf('\n', offset))
-  if (HELM_ACTION.test(line)) return { message: UNRENDERED_TEMPLATE, offset }
+  if (HELM_ACTION.test(line)) return { ...UNRENDERED_TEMPLATE, offset }
   const lookalike = findLookalikes(text).find((each) => each.offset >= start)
   if (lookalike !== undefined && lookalike.offset < start + line.length) {
     return { message: lookalike.message, offset: lookalike.offset }

@@ -4,6 +4,7 @@ import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { type Line, readLines } from '#cli/common/lines.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { formatIssues } from '#shared/cel/compile/compile.ts'
+import { hasFault } from '#shared/cel/fault.ts'
 import { formatValue } from '#shared/cel/library/value-text.ts'
 import type { Issue, Profile } from '#shared/cel/types.ts'
 import { type AdmissionError, toAdmissionError } from '#shared/errors.ts'
@@ -210,14 +211,10 @@ function formatResult(io: Io, expression: string, answer: CelEvaluation): string
   return `${lines.join('\n')}\n`
 }
 
-function resultText(
-  io: Io,
-  expression: string,
-  { record, issues, variables }: CelEvaluation,
-): string {
+function resultText(io: Io, expression: string, { record, issues, fault }: CelEvaluation): string {
   if (record.value !== undefined) return io.colors.bold(formatValue(record.value))
   // The variable's own errors are already printed above.
-  const named = variables.some(({ error }) => record.error?.endsWith(error))
+  const named = hasFault(fault, 'uncompiled')
   const error = named ? 'a variable it uses cannot be compiled' : (record.error ?? '')
   return describeFailingField(io, expression, error, issues)
 }

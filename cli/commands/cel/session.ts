@@ -2,6 +2,7 @@ import { Cache } from '#shared/cache.ts'
 import { compile, compileUnchecked, formatIssues } from '#shared/cel/compile/compile.ts'
 import { compose } from '#shared/cel/compile/composition.ts'
 import type { Environment } from '#shared/cel/compile/environment.ts'
+import type { Faulted } from '#shared/cel/fault.ts'
 import { KYVERNO_CONTEXT_VALUES } from '#shared/cel/library/kyverno-context.ts'
 import { type TaggedValue, toTagged } from '#shared/cel/library/tagged.ts'
 import { loadRegex } from '#shared/cel/regex/load.ts'
@@ -49,7 +50,7 @@ export interface CelRecord {
 }
 
 /** A record with its compile issues in structured form. */
-export interface CelEvaluation {
+export interface CelEvaluation extends Faulted {
   record: CelRecord
   issues: readonly Issue[]
   /** Policy variables that failed to compile. */
@@ -239,7 +240,8 @@ function toEvaluation(
   outcome: RunResult,
   varCost: { varCost?: number },
 ): CelEvaluation {
-  return { record: toRecord(type, outcome, varCost), issues: [], variables: [] }
+  const fault = outcome.kind === 'error' ? outcome.fault : undefined
+  return { record: toRecord(type, outcome, varCost), issues: [], variables: [], fault }
 }
 
 function toRecord(type: TypeName, outcome: RunResult, varCost: { varCost?: number }): CelRecord {

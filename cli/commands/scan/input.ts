@@ -1,6 +1,6 @@
 import path from 'node:path'
 import { refuseInterrupted } from '#cli/common/errors.ts'
-import { MANIFEST_NAME, readInput } from '#cli/common/input.ts'
+import { MANIFEST_NAME, readInput, STDIN } from '#cli/common/input.ts'
 import { getLibraryPaths } from '#cli/common/library/source.ts'
 import type { DiskWatch } from '#cli/common/watch.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
@@ -67,6 +67,8 @@ export async function readScanInput(
     old: flags.old && found.old,
     libraries: libraries.files,
     baseline: await io.killable(() => getBaseline(job)),
+    adviseOnStray: (file) =>
+      file === STDIN ? undefined : `leave such files out with --exclude or in ${IGNORE_FILE}`,
     isForBaseline: flags.writeBaseline !== undefined,
     minor,
     errors: omissions.errors(),

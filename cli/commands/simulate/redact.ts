@@ -62,10 +62,13 @@ function redactObject(object: JsonObject, mask: Mask): JsonObject {
 }
 
 function redactStep(step: TraceStep, mask: Mask, readsSecret: boolean): TraceStep {
-  const { reason, warnings, changes, expressions, call } = step
+  const { reason, mismatch, warnings, changes, expressions, call } = step
   return {
     ...step,
     reason: IN_OWN_WORDS.includes(step.outcome) ? mask.ownText(reason) : mask.text(reason),
+    ...(mismatch?.kind === 'assumed-namespace' && {
+      mismatch: { ...mismatch, needs: mask.ownText(mismatch.needs) },
+    }),
     ...(warnings && { warnings: warnings.map(mask.text) }),
     ...(changes && { changes: changes.map((change) => redactChange(change, mask)) }),
     ...(expressions && {

@@ -1,3 +1,4 @@
+import { noSuchOverload } from '../run/frame.ts'
 import { type Guard, instance, type Library, overload, string } from '../run/implementation.ts'
 import { CelError, type CelResult, Opaque } from '../values.ts'
 import { getPrefix, Ip, parseIp } from './ip.ts'
@@ -59,7 +60,7 @@ export function parseCidr(text: string): Cidr | CelError {
 
 function containsIpText(network: Cidr, text: string): CelResult {
   const ip = parseIp(text)
-  return ip instanceof CelError ? new CelError('no such overload') : network.contains(ip)
+  return ip instanceof CelError ? noSuchOverload() : network.contains(ip)
 }
 
 function containsCidr(network: Cidr, other: Cidr): boolean {

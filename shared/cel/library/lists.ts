@@ -1,6 +1,6 @@
 import { add } from '../run/arithmetic.ts'
 import { compare, equals } from '../run/equality.ts'
-import { countWork } from '../run/frame.ts'
+import { countWork, noSuchOverload } from '../run/frame.ts'
 import {
   any,
   bool,
@@ -63,7 +63,7 @@ function isOrdered(value: CelValue): boolean {
 function isSorted(values: CelValue[]): CelResult {
   let previous: CelValue | undefined
   for (const value of values) {
-    if (!isOrdered(value)) return new CelError('no such overload')
+    if (!isOrdered(value)) return noSuchOverload()
     if (previous !== undefined && isGreater(previous, value)) return false
     previous = value
   }
@@ -85,7 +85,7 @@ function sum(zero: CelValue) {
 /** `min` or `max`; the first element wins a tie. */
 function extreme(name: 'min' | 'max') {
   return (values: CelValue[]): CelResult => {
-    if (!values.every(isOrdered)) return new CelError('no such overload')
+    if (!values.every(isOrdered)) return noSuchOverload()
     let best: CelValue | undefined
     for (const value of values) {
       const wins =

@@ -78,17 +78,25 @@ export function dns1035Label(text: string): string[] {
 
 const QUALIFIED_EXAMPLES = ['MyName', 'my.name', '123-abc']
 
-export function qualifiedName(text: string): string[] {
+/** The words in which releases of Kubernetes differ. */
+export interface LabelWords {
+  key: string
+  unit: 'bytes' | 'characters'
+}
+
+const CEL_WORDS: LabelWords = { key: 'a valid label key', unit: 'bytes' }
+
+export function qualifiedName(text: string, words = CEL_WORDS): string[] {
   const parts = text.split('/')
   const name = parts.at(-1) ?? ''
   if (parts.length > 2) {
-    const message = `a valid label key ${MESSAGES.qualified}`
+    const message = `${words.key} ${MESSAGES.qualified}`
     return [
       `${mismatch(message, QUALIFIED, ...QUALIFIED_EXAMPLES)} with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')`,
     ]
   }
   const prefix = parts.length === 2 ? parts[0] : undefined
-  return [...prefixErrors(prefix), ...nameErrors(name).map((error) => `name part ${error}`)]
+  return [...prefixErrors(prefix), ...nameErrors(name, words).map((error) => `name part ${error}`)]
 }
 
 function prefixErrors(prefix: string | undefined): string[] {
@@ -97,14 +105,14 @@ function prefixErrors(prefix: string | undefined): string[] {
   return errors.map((error) => `prefix part ${error}`)
 }
 
-function nameErrors(name: string): string[] {
-  const errors = name === '' ? ['must be non-empty'] : tooLong(name, 63, 'bytes')
+function nameErrors(name: string, { unit }: LabelWords): string[] {
+  const errors = name === '' ? ['must be non-empty'] : tooLong(name, 63, unit)
   if (matches(QUALIFIED, name)) return errors
   return [...errors, mismatch(MESSAGES.qualified, QUALIFIED, ...QUALIFIED_EXAMPLES)]
 }
 
-export function labelValue(text: string): string[] {
-  const errors = tooLong(text, 63, 'bytes')
+export function labelValue(text: string, { unit } = CEL_WORDS): string[] {
+  const errors = tooLong(text, 63, unit)
   if (matches(LABEL_VALUE, text)) return errors
   return [...errors, mismatch(MESSAGES.labelValue, LABEL_VALUE, 'MyValue', 'my_value', '12345')]
 }

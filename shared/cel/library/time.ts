@@ -24,7 +24,10 @@ const UNITS: Readonly<Record<string, bigint>> = {
 
 /** `duration("1h30m")` as Go's ParseDuration reads it. */
 export function parseDuration(text: string): CelResult {
-  const invalid = new CelError(`time: invalid duration ${JSON.stringify(text)}`)
+  const invalid = new CelError(`time: invalid duration ${JSON.stringify(text)}`, {
+    kind: 'conversion',
+    type: 'Duration',
+  })
   const sign = text.startsWith('-') ? -1n : 1n
   let rest = text.replace(/^[+-]/, '')
   if (rest === '0') return new Duration(0n)
@@ -71,7 +74,10 @@ const RFC3339 =
 
 /** `timestamp("2006-01-02T15:04:05Z")`: RFC 3339. Fraction digits after the ninth are ignored. */
 export function parseTimestamp(text: string): CelResult {
-  const invalid = new CelError(`cannot parse ${JSON.stringify(text)} as RFC 3339`)
+  const invalid = new CelError(`cannot parse ${JSON.stringify(text)} as RFC 3339`, {
+    kind: 'conversion',
+    type: 'Timestamp',
+  })
   const parts = RFC3339.exec(text)
   if (parts === null) return invalid
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = parts

@@ -1,9 +1,10 @@
+import { notIterable } from '../run/fold.ts'
+import { noSuchOverload } from '../run/frame.ts'
 import type { RunResult } from '../run/program.ts'
 import { typeName } from '../values.ts'
 
-type Failure = Pick<Extract<RunResult, { kind: 'error' }>, 'message' | 'operands'>
+type Failure = Pick<Extract<RunResult, { kind: 'error' }>, 'message' | 'fault' | 'operands'>
 
-const NO_OVERLOAD = 'no such overload'
 const NUMBERS = ['int', 'uint', 'double']
 /** These types handle every operator themselves, even those that they do not support. */
 const RECEIVERS = ['string', 'google.protobuf.Timestamp', 'google.protobuf.Duration']
@@ -29,20 +30,30 @@ const UNNAMED: ReadonlySet<string> = new Set(
   '!_ @in or orValue contains startsWith endsWith matches find findAll'.split(' '),
 )
 
-const SCALAR_RANGE =
-  /^(got '|unsupported comprehension range type: )(string|u?int|double|bool|bytes|null)(?:_type)?/
+/** Go's names for the types of scalars. */
+const GO_TYPES: ReadonlyMap<string, string> = new Map([
+  ['string', 'types.String'],
+  ['int', 'types.Int'],
+  ['uint', 'types.Uint'],
+  ['double', 'types.Double'],
+  ['bool', 'types.Bool'],
+  ['bytes', 'types.Bytes'],
+  ['null_type', 'types.Null'],
+])
 
 /** An evaluation error as the API server words it, which often tells less than the engine's own. */
 export function serverWording(failure: Failure): string {
-  const { message } = failure
-  if (message.startsWith(`${NO_OVERLOAD}: `)) return overloadWording(failure)
-  if (message.startsWith('time: invalid duration ')) return notConverted('Duration')
-  if (/^cannot parse ".*" as RFC 3339$/s.test(message)) return notConverted('Timestamp')
-  return message.replace(
-    SCALAR_RANGE,
-    (_, start: string, type: string) =>
-      `${start}types.${type.charAt(0).toUpperCase()}${type.slice(1)}`,
-  )
+  const { message, fault } = failure
+  switch (fault?.kind) {
+    case 'overload':
+      return fault.name ? overloadWording(failure, fault.name) : message
+    case 'conversion':
+      return `type conversion error from 'string' to 'google.protobuf.${fault.type}'`
+    case 'range':
+      return notIterable(GO_TYPES.get(fault.type) ?? fault.type, fault.variables).message
+    default:
+      return message
+  }
 }
 
 /** An evaluation error with the types that a call met: `no such overload: _>_(string, int)`. */
@@ -50,15 +61,12 @@ export function withOperandTypes({ message, operands = [] }: Failure): string {
   return operands.length === 0 ? message : `${message}(${operands.map(typeName).join(', ')})`
 }
 
-function overloadWording(failure: Failure): string {
-  const name = failure.message.slice(`${NO_OVERLOAD}: `.length)
-  if (UNNAMED.has(name)) return NO_OVERLOAD
+function overloadWording(failure: Failure, name: string): string {
+  if (UNNAMED.has(name)) return noSuchOverload().message
   const types = OPERAND_TYPES[name]
   if (types === undefined) return withOperandTypes(failure)
   const first = typeName(failure.operands?.[0] ?? null)
-  return types.includes(first) || RECEIVERS.includes(first) ? NO_OVERLOAD : failure.message
-}
-
-function notConverted(type: string): string {
-  return `type conversion error from 'string' to 'google.protobuf.${type}'`
+  return types.includes(first) || RECEIVERS.includes(first)
+    ? noSuchOverload().message
+    : failure.message
 }

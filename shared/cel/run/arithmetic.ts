@@ -164,7 +164,7 @@ export function relation(fn: string, holds: (order: number) => boolean) {
   return (a: CelValue, b: CelValue): CelResult => {
     const order = compare(a, b)
     if (!(order instanceof CelError)) return holds(order)
-    return order.message === 'no such overload' ? noSuchOverload(fn, a, b) : order
+    return order.fault?.kind === 'overload' ? noSuchOverload(fn, a, b) : order
   }
 }
 

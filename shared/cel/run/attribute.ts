@@ -9,6 +9,7 @@ import {
 } from '../values.ts'
 import { type Apply, type FieldPath, fieldPath } from './field-path.ts'
 import type { Frame, Step } from './frame.ts'
+import { noSuchOverload } from './frame.ts'
 import { qualify, qualifyIfPresent, testPresence } from './qualify.ts'
 
 /**
@@ -183,7 +184,7 @@ function conditional(root: Extract<Root, { kind: 'conditional' }>): Step {
     const chosen = condition(frame)
     if (chosen === true) return truthy(frame)
     if (chosen === false) return falsy(frame)
-    return chosen instanceof CelError ? chosen : new CelError('no such overload')
+    return chosen instanceof CelError ? chosen : noSuchOverload()
   }
 }
 

@@ -20,7 +20,7 @@ import {
   TypeValue,
   Uint,
 } from '../values.ts'
-import { countWork } from './frame.ts'
+import { countWork, noSuchOverload } from './frame.ts'
 
 /** Work units for comparing one element of a list or map. */
 const PART_WORK = 50
@@ -47,7 +47,7 @@ export function equals(a: CelValue, b: CelValue): boolean {
 export function equalResult(a: CelValue, b: CelValue): boolean | CelError {
   if (!(a instanceof Opaque) || b === null) return equals(a, b)
   if (b instanceof Opaque && a.type === b.type && b.comparable) return a.equals(b)
-  return new CelError('no such overload')
+  return noSuchOverload()
 }
 
 function equalLists(a: CelList, b: CelList): boolean {
@@ -145,5 +145,5 @@ export function compare(a: CelValue, b: CelValue): number | CelError {
   if (a instanceof Timestamp && b instanceof Timestamp) return order(a.ns, b.ns)
   if (a instanceof Duration && b instanceof Duration) return order(a.ns, b.ns)
   if (a instanceof Uint8Array && b instanceof Uint8Array) return compareBytes(a, b)
-  return new CelError('no such overload')
+  return noSuchOverload()
 }

@@ -58,14 +58,21 @@ export function iterate(
   const { locals } = frame
   if (second !== undefined) return iterateTwo(frame, first, second, range, body)
   const elements = isList(range) ? range : isMap(range) ? getKeys(frame, range) : undefined
-  if (elements === undefined) {
-    return new CelError(`got '${typeName(range)}', expected iterable type`)
-  }
+  if (elements === undefined) return notIterable(typeName(range), 1)
   for (const element of elements) {
     locals[first] = element
     if (!body()) break
   }
   return undefined
+}
+
+/** cel-go's error for a comprehension over a value that is neither a list nor a map. */
+export function notIterable(type: string, variables: 1 | 2): CelError {
+  const message =
+    variables === 1
+      ? `got '${type}', expected iterable type`
+      : `unsupported comprehension range type: ${type}`
+  return new CelError(message, { kind: 'range', type, variables })
 }
 
 function* keysOfMap(map: CelMap): Generator<CelValue> {
@@ -94,9 +101,7 @@ function iterateTwo(
 ): CelError | undefined {
   const list = isList(range) ? numbered(range) : undefined
   const entries = list ?? (isMap(range) ? getEntries(frame, range) : undefined)
-  if (entries === undefined) {
-    return new CelError(`unsupported comprehension range type: ${typeName(range)}`)
-  }
+  if (entries === undefined) return notIterable(typeName(range), 2)
   const { locals } = frame
   for (const [key, value] of entries) {
     locals[first] = key

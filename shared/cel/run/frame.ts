@@ -179,7 +179,10 @@ export class Frame {
 
 /** The error of a call whose arguments no overload takes. */
 export function noSuchOverload(name?: string, ...operands: CelValue[]): CelError {
-  const error = new CelError(`no such overload${name ? `: ${name}` : ''}`)
+  const error = new CelError(`no such overload${name ? `: ${name}` : ''}`, {
+    kind: 'overload',
+    name,
+  })
   error.operands = operands
   return error
 }

@@ -18,6 +18,7 @@ export type RunResult =
       message: string
       code: 'evaluation' | 'cost' | 'pending'
       cost: number
+      fault?: CelError['fault']
       operands?: CelError['operands']
     }
 
@@ -66,6 +67,7 @@ export class Program {
         message: value.message,
         code,
         cost: frame.cost,
+        fault: value.fault,
         operands: value.operands,
       }
     } catch (thrown) {
@@ -83,7 +85,8 @@ export class Program {
  */
 function stopped(thrown: unknown, cost: number): RunResult {
   if (thrown instanceof Stop) {
-    return { kind: 'error', message: thrown.message, code: thrown.code, cost }
+    const fault = thrown instanceof BudgetStop ? ({ kind: 'budget' } as const) : undefined
+    return { kind: 'error', message: thrown.message, code: thrown.code, cost, fault }
   }
   const text = thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : String(thrown)
   return { kind: 'error', message: `internal error: ${text}`, code: 'evaluation', cost }

@@ -62,9 +62,9 @@ function unsetField(type: string, field: CelValue): CelValue {
 
 /** cel-go's error for a missing key or index. */
 export function missing(object: CelValue, key: CelValue): CelError {
-  return new CelError(
-    isList(object) ? `index out of bounds: ${debugText(key)}` : `no such key: ${debugText(key)}`,
-  )
+  return isList(object)
+    ? new CelError(`index out of bounds: ${debugText(key)}`)
+    : new CelError(`no such key: ${debugText(key)}`, { kind: 'missing-key' })
 }
 
 /** A key as a list index, possibly out of bounds; an error if it cannot be an index. */

@@ -1,3 +1,4 @@
+import { type Faulted, nestFaults } from '../fault.ts'
 import { CelError, type CelResult, type CelValue } from '../values.ts'
 import type { Activation, Frame } from './frame.ts'
 import type { Program } from './program.ts'
@@ -44,13 +45,15 @@ export class Variables extends LazyMap {
 
   #evaluate({ name, program }: NamedProgram, parent: Frame): Memo {
     if ('error' in program) {
-      const result = failed(name, 'compile', program.error)
+      const result = failed(name, 'compile', {
+        message: program.error,
+        fault: { kind: 'uncompiled' },
+      })
       return this.#keep(name, { result, pending: false })
     }
     const outcome = program.evaluateFor(parent, this.#activation)
     this.cost += outcome.cost
-    const result =
-      outcome.kind === 'value' ? outcome.value : failed(name, 'evaluate', outcome.message)
+    const result = outcome.kind === 'value' ? outcome.value : failed(name, 'evaluate', outcome)
     return this.#keep(name, { result, pending: outcome.pending })
   }
 
@@ -60,8 +63,13 @@ export class Variables extends LazyMap {
   }
 }
 
-function failed(name: string, what: 'compile' | 'evaluate', message: string): CelError {
-  return new CelError(`composited variable "${name}" fails to ${what}: ${message}`)
+function failed(
+  name: string,
+  what: 'compile' | 'evaluate',
+  cause: Faulted & { message: string },
+): CelError {
+  const message = `composited variable "${name}" fails to ${what}: ${cause.message}`
+  return new CelError(message, nestFaults([cause]))
 }
 
 const RESERVED =

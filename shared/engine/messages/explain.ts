@@ -100,7 +100,7 @@ async function whyUnsealed({
   instance: { options },
   call,
 }: Circumstances): Promise<string | undefined> {
-  if (use.startsWith('unavailable')) return `the key service is ${use}`
+  if (use.status === 'unavailable') return `the key service is unavailable: ${use.reason}`
   if (!getAnnotation(request.object, OUTCOMES_ANNOTATION)?.includes(NO_SEALING_KEY))
     return undefined
   try {
@@ -129,7 +129,7 @@ async function whyUnpinned(
     }
   }
   const isUnsealed =
-    /^(absent|unavailable)/.test(seal.use) &&
+    (seal.use.status === 'absent' || seal.use.status === 'unavailable') &&
     getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined
   if (!isUnsealed && !request.subResource) return finding
   try {

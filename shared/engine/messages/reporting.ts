@@ -32,10 +32,10 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
 }
 
 /** The rule name that Kyverno reports for such a finding. */
-export function getRuleName({ prepared, status, message, exempt }: Finding): string {
+export function getRuleName({ prepared, status, stage, exempt }: Finding): string {
   if (exempt) return 'exception'
   if (status !== 'error') return prepared.policy.name
-  return message.startsWith('failed to execute matching: ') ? 'match' : 'evaluation'
+  return stage === 'namespaceSelector' ? 'match' : 'evaluation'
 }
 
 function exemptedText(
@@ -140,7 +140,7 @@ export function toRecord(
       .map(({ image, reason, ...whose }) => ({ image: cut(image), ...whose, reason: cut(reason) })),
     ...omitted('imagesOmitted', images.size),
     ...omitted('reasonsOmitted', reasons.length),
-    seal,
+    seal: 'reason' in seal ? `${seal.status}: ${seal.reason}` : seal.status,
     calls: resolver.calls,
   }
 }

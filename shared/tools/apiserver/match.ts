@@ -14,6 +14,7 @@ import type { LabelSelector } from '../../policy/types.ts'
 import type { ServedResource } from './catalog.ts'
 import type { ChainContext, RequestAttributes } from './context.ts'
 import { notFound, resourceText } from './status.ts'
+import type { TraceStep } from './trace.ts'
 
 type NamedRule = AdmissionRule & { resourceNames: readonly string[] }
 
@@ -30,7 +31,9 @@ export interface MatchCriteria {
 /** `resource` is the version that the rule names, which is not always the request's. */
 export type RequestMatch =
   | { isMatch: true; resource: ServedResource }
-  | { isMatch: false; reason: string }
+  | ({ isMatch: false } & Unmatched)
+
+export type Unmatched = Pick<TraceStep, 'reason' | 'mismatch'>
 
 export const NAMESPACES = { group: '', resource: 'namespaces' }
 
@@ -68,13 +71,13 @@ export function matchRequest(
   const find = (list: readonly NamedRule[]) => matchedBy(list, request, isEquivalent ? others : [])
   const resource = rules === undefined ? request.resource : find(rules)
   if (resource === undefined) {
-    return { isMatch: false, reason: whyNoRule(rules ?? [], request, others) }
+    return { isMatch: false, ...whyNoRule(rules ?? [], request, others) }
   }
   if (find(excluded)) return { isMatch: false, reason: 'excludeResourceRules cover the request' }
-  const reason =
-    objectMismatch(criteria.objectSelector, request) ??
-    namespaceMismatch(criteria.namespaceSelector, request, context)
-  return reason === undefined ? { isMatch: true, resource } : { isMatch: false, reason }
+  const reason = objectMismatch(criteria.objectSelector, request)
+  if (reason !== undefined) return { isMatch: false, reason }
+  const unmatched = namespaceMismatch(criteria.namespaceSelector, request, context)
+  return unmatched === undefined ? { isMatch: true, resource } : { isMatch: false, ...unmatched }
 }
 
 /** An exact match in any rule comes before any conversion. */
@@ -113,17 +116,17 @@ function whyNoRule(
   rules: readonly NamedRule[],
   request: RequestAttributes,
   others: readonly ServedResource[],
-): string {
+): Unmatched {
   const { gvr, subresource } = request.resource
   const none = `no rule covers ${request.operation} ${resourceText(gvr, subresource)}`
   if (matchedBy(rules, request, others))
-    return `${none} in ${gvr.version}, and matchPolicy is Exact`
+    return { reason: `${none} in ${gvr.version}, and matchPolicy is Exact` }
   for (const [index, rule] of rules.entries()) {
     const field = getMismatch(rule, request, request.resource)
     if (field === undefined || field === 'resources') continue
-    return `${none}: rule ${index} has ${field} ${JSON.stringify(rule[field])}`
+    return { reason: `${none}: rule ${index} has ${field} ${JSON.stringify(rule[field])}` }
   }
-  return none
+  return { reason: none, mismatch: { kind: 'resource' } }
 }
 
 /** The new or the old object has to match. The options of a CONNECT have no metadata, and never do. */
@@ -135,7 +138,7 @@ function objectMismatch(selector: LabelSelector, request: RequestAttributes): st
     if (object === null) continue
     const unmet = unmetTerm(selector, labelsIn(object), 'the object')
     if (unmet === undefined) return undefined
-    first ??= unmet
+    first ??= unmet.text
   }
   return `objectSelector needs ${first}`
 }
@@ -144,7 +147,7 @@ function namespaceMismatch(
   selector: LabelSelector,
   { resource, namespace: name, object }: RequestAttributes,
   context: ChainContext,
-): string | undefined {
+): Unmatched | undefined {
   const isNamespace = resource.gvr.resource === NAMESPACES.resource
   if (selectsAll(selector) || (name === '' && !isNamespace)) return undefined
   if (!context.cluster.isComplete && !isNamespace) {
@@ -154,17 +157,28 @@ function namespaceMismatch(
       { [NAMESPACE_NAME_LABEL]: name },
       `namespace ${name}`,
     )
-    if (unmet || !asksLabels(selector)) return unmet && `namespaceSelector needs ${unmet}`
+    if (unmet || !asksLabels(selector))
+      return unmet && { reason: `namespaceSelector needs ${unmet.text}` }
   }
   const written = isNamespace && resource.subresource === '' ? object : null
   const namespace = written ?? context.namespace(name)
   if (namespace === undefined) throw notFound(NAMESPACES, name)
   const unmet = unmetTerm(selector, labelsIn(namespace), `namespace ${name}`)
-  return unmet && `namespaceSelector needs ${unmet}`
+  if (unmet === undefined) return undefined
+  const reason = `namespaceSelector needs ${unmet.text}`
+  const { isComplete, get } = context.cluster
+  const isAssumed = written === null && !isComplete && get(NAMESPACES, '', name) === undefined
+  if (!isAssumed || unmet.hasLabel) return { reason }
+  const needs = `namespaceSelector needs ${unmet.needed}`
+  return { reason, mismatch: { kind: 'assumed-namespace', needs } }
 }
 
 /** Returns the first term that does not match, and the label's actual value. */
-function unmetTerm(selector: LabelSelector, labels: Labels, holder: string): string | undefined {
+function unmetTerm(
+  selector: LabelSelector,
+  labels: Labels,
+  holder: string,
+): { text: string; needed: string; hasLabel: boolean } | undefined {
   const equalities = Object.entries(selector.matchLabels ?? {}).map(([key, value]) => ({
     key,
     operator: 'In' as const,
@@ -180,6 +194,7 @@ function unmetTerm(selector: LabelSelector, labels: Labels, holder: string): str
     Exists: `a label ${key}`,
     DoesNotExist: `no label ${key}`,
   }[operator]
-  const found = Object.hasOwn(labels, key) ? `${key}=${labels[key]}` : 'no such label'
-  return `${needed}, and ${holder} has ${found}`
+  const hasLabel = Object.hasOwn(labels, key)
+  const found = hasLabel ? `${key}=${labels[key]}` : 'no such label'
+  return { text: `${needed}, and ${holder} has ${found}`, needed, hasLabel }
 }

@@ -23,3 +23,8 @@ export interface InputError {
   message: string
   place?: InputPlace | undefined
 }
+
+/** An error in reading a text. Its `kind` is for the reader, and is no part of any output. */
+export interface ReadError extends InputError {
+  kind?: 'template' | 'not-an-object' | undefined
+}

@@ -1,4 +1,5 @@
 import type { GroupVersionKind, GroupVersionResource } from '../../admission/types.ts'
+import { objectsAt, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 
 /** `metav1.Status` of a refused request. */
@@ -38,6 +39,12 @@ export function internalError(cause: string): StatusError {
     message: `Internal error occurred: ${cause}`,
     details: { causes: [{ message: cause }] },
   })
+}
+
+/** The cause of an internal error, and the message of any other. */
+export function getCause({ reason, details, message }: ServerStatus): string {
+  const [cause] = reason === 'InternalError' ? objectsAt(details, 'causes') : []
+  return stringAt(cause, 'message') || message
 }
 
 export function tooLargeToStore(): StatusError {
@@ -97,6 +104,8 @@ export interface FieldError {
   /** The value as the API server prints it, quotes included. */
   value?: string
   detail?: string
+  /** The value of a custom resource has another type than its schema. */
+  isWrongType?: true
   /** Where in a CEL expression the error is. */
   offset?: number
 }

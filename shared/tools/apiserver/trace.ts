@@ -1,3 +1,4 @@
+import type { CelFault } from '../../cel/fault.ts'
 import type { JsonValue } from '../../json.ts'
 import type { InputPlace } from './source.ts'
 import type { HookCall, HookReply } from './webhook-client.ts'
@@ -48,6 +49,12 @@ export interface ExpressionTrace {
   place?: InputPlace | undefined
 }
 
+export type Mismatch =
+  /** No rule names the resource at all. */
+  | { kind: 'resource' }
+  /** A namespace that was not given is assumed to lack a label. `needs` says what asks for it. */
+  | { kind: 'assumed-namespace'; needs: string }
+
 /** What one plugin, policy or webhook did with the request, or why it did nothing. */
 export interface TraceStep {
   stage: TraceStage
@@ -64,6 +71,10 @@ export interface TraceStep {
   outcome: StepOutcome
   /** Why, in one sentence. */
   reason: string
+  /** Why it was skipped, where an output treats that in a way of its own. */
+  mismatch?: Mismatch | undefined
+  /** Why an expression of a mutating policy failed. Not for display. */
+  fault?: CelFault | undefined
   /** Simulated time since the request began. Only calls take time. */
   startMs: number
   ms: number

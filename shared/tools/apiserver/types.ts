@@ -3,7 +3,7 @@ import type { JsonObject, JsonValue } from '../../json.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 import type { AdmissionPlugin, ClusterState, RequestAttributes } from './context.ts'
 import type { InputError, InputObject } from './source.ts'
-import type { ServerStatus } from './status.ts'
+import type { FieldError, ServerStatus } from './status.ts'
 import type { TraceStage, TraceStep } from './trace.ts'
 import type { WebhookClient } from './webhook-client.ts'
 
@@ -54,7 +54,7 @@ export interface ChainObserver {
   /** The object is valid, and this is the request that validating admission gets. */
   validating(request: RequestAttributes): void
   /** True for an error of validation that the request is to go on with. */
-  excuses?(path: string, message: string): boolean
+  excuses?(error: FieldError): boolean
   /** A field that the API server refuses. */
   invalid(path: string, message: string): void
   assumed(text: string, stage: TraceStage): void

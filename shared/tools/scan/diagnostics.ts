@@ -1,4 +1,5 @@
-import type { InputError, InputPlace } from '../apiserver/source.ts'
+import type { InputError, InputPlace, ReadError } from '../apiserver/source.ts'
+import type { ScanInput } from './input.ts'
 import type { ScanNotice } from './report.ts'
 
 /** The most errors, or notices of one type, that a report lists. The rest are counted. */
@@ -9,11 +10,15 @@ class Listed {
   readonly #kept = new Map<string, InputError>()
   #more = 0
 
-  add({ message, place }: InputError): void {
+  add({ message, place }: InputError, advice?: string): void {
     const key = place ? `${place.file}:${place.line} ${message}` : message
     if (this.#kept.has(key)) return
     if (this.#kept.size === MAX_DIAGNOSTICS) this.#more++
-    else this.#kept.set(key, { message, ...(place && { place }) })
+    else
+      this.#kept.set(key, {
+        message: advice ? `${message}; ${advice}` : message,
+        ...(place && { place }),
+      })
   }
 
   get all(): InputError[] {
@@ -26,9 +31,21 @@ class Listed {
 export class ScanDiagnostics {
   readonly #errors = new Listed()
   readonly #notices = new Map<ScanNotice['type'], Listed>()
+  #adviseOnStray: ScanInput['adviseOnStray']
+
+  constructor(adviseOnStray?: ScanInput['adviseOnStray']) {
+    this.#adviseOnStray = adviseOnStray
+  }
 
   addError(message: string, place?: InputPlace): void {
     this.#errors.add({ message, place })
+  }
+
+  addReadError(error: ReadError): void {
+    const isStray = error.kind === 'not-an-object'
+    const advice = isStray ? this.#adviseOnStray?.(error.place?.file) : undefined
+    if (advice !== undefined) this.#adviseOnStray = undefined
+    this.#errors.add(error, advice)
   }
 
   notice(type: ScanNotice['type'], message: string, place?: InputPlace): void {

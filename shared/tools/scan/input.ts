@@ -87,6 +87,8 @@ export interface ScanInput {
   isForBaseline?: boolean | undefined
   isStrict?: boolean | undefined
   failsOnWarnings?: boolean | undefined
+  /** Returns the advice for a file that holds no Kubernetes object. Only the first such error gets it. */
+  adviseOnStray?: ((file: string | undefined) => string | undefined) | undefined
   /** Errors from gathering the input. The report includes them. */
   errors?: readonly InputError[] | undefined
   notices?: readonly ScanNotice[] | undefined

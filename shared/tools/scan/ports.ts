@@ -1,10 +1,13 @@
+import type { Faulted } from '../../cel/fault.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ChainContext, RequestAttributes } from '../apiserver/context.ts'
 import type { InputError, InputObject } from '../apiserver/source.ts'
 import type { FailingField, ScanFinding, ScanNotice, ScanPolicy } from './report.ts'
 
 /** A finding whose fields have no location in the file yet. */
-export interface UnplacedFinding extends Omit<ScanFinding, 'place' | 'fields' | 'via' | 'waiver'> {
+export interface UnplacedFinding
+  extends Omit<ScanFinding, 'place' | 'fields' | 'via' | 'waiver'>,
+    Faulted {
   fields: readonly FailingField[]
 }
 

@@ -70,6 +70,18 @@ export interface SkippedPolicy {
   reason: string
 }
 
+const UNMET_CONDITION = 'match condition '
+
+/** The reason of a policy that is skipped because one of its match conditions is false. */
+export function describeUnmetCondition(name: string): string {
+  return `${UNMET_CONDITION}${name} is false`
+}
+
+/** A report may have been stored as JSON, in which only the start of the reason tells this. */
+export function hasUnmetCondition({ reason }: SkippedPolicy): boolean {
+  return reason.startsWith(UNMET_CONDITION)
+}
+
 /** A kustomization or a chart. What it renders is one apply. */
 export interface RenderSource {
   type: 'kustomization' | 'chart'

@@ -3,7 +3,7 @@ import { OLDEST_MINOR } from '../../cel/compile/profiles.ts'
 import type { Diagnostic } from '../../errors.ts'
 import { parseJson } from '../../json.ts'
 import { checkWebhookConfiguration } from '../apiserver/configuration/webhooks.ts'
-import { checkUrl } from '../apiserver/kinds/validation/client-config.ts'
+import { checkUrl, describeUnparsedUrl } from '../apiserver/kinds/validation/client-config.ts'
 import { ObjectField } from '../apiserver/kinds/validation/field.ts'
 import { checkObjectMeta } from '../apiserver/kinds/validation/metadata.ts'
 import { dnsSubdomainErrors } from '../apiserver/kinds/validation/names.ts'
@@ -64,5 +64,6 @@ export function findUrlErrors(url: string): string[] {
 /** The API server's text, but without what it quotes of a URL or path: that holds the cluster's token. */
 function causeWithoutToken(error: FieldError): string {
   if (!/clientConfig\.(url|service\.path)$/.test(error.path)) return causeText(error)
-  return `${error.type}: ${error.detail?.replace(/: parse .*;/s, ';')}`
+  // The API server reports a URL that it cannot parse as missing.
+  return `${error.type}: ${error.type === 'Required value' ? describeUnparsedUrl() : error.detail}`
 }

@@ -1,6 +1,5 @@
 import { writeFile } from 'node:fs/promises'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
-import { STDIN } from '#cli/common/input.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
 import { printError } from '#cli/common/output.ts'
 import { packageVersion } from '#cli/common/package.ts'
@@ -8,10 +7,8 @@ import { fileReason } from '#cli/files/file-reason.ts'
 import { isStream, statIfThere } from '#cli/files/paths.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { KIB } from '#shared/limits/units.ts'
-import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { type ReportSettings, renderReport } from '#shared/tools/scan/reports/formats.ts'
 import type { ScanDelivery, ScanJob } from '../job.ts'
-import { IGNORE_FILE } from '../sources/exclusions.ts'
 
 /** Each write is a system call, so small chunks are joined up to what a pipe holds. */
 const BATCH_CHARS = 64 * KIB
@@ -19,7 +16,7 @@ const BATCH_CHARS = 64 * KIB
 /** Writes every report. Standard output comes last, because its reader may close it at any time. */
 export async function deliver(job: ScanJob, outcome: ScanDelivery): Promise<ExitCode> {
   const { io, flags, targets } = job
-  const report = withHint(outcome.report)
+  const { report } = outcome
   const settings: ReportSettings = {
     files: outcome.input.files,
     version: packageVersion(),
@@ -44,19 +41,6 @@ export async function deliver(job: ScanJob, outcome: ScanDelivery): Promise<Exit
   await printChunks(io, printed, outcome.diff ? io.err : io.out)
   if (outcome.diff) await printChunks(io, outcome.diff)
   return exitCode
-}
-
-/** Adds one hint on how to exclude files that are not manifests. */
-function withHint(report: ScanReport): ScanReport {
-  const stray = report.faults.find(
-    ({ message, place }) => message.startsWith('not a Kubernetes object') && place?.file !== STDIN,
-  )
-  if (stray === undefined) return report
-  const message = `${stray.message}; leave such files out with --exclude or in ${IGNORE_FILE}`
-  return {
-    ...report,
-    faults: report.faults.map((each) => (each === stray ? { ...stray, message } : each)),
-  }
 }
 
 /** Prints chunks, and waits for backpressure. */

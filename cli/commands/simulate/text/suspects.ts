@@ -52,14 +52,9 @@ export function writeSuspects(printer: Printer, simulations: readonly Simulation
  * Finds the steps that were skipped only because a missing Namespace is assumed to have no labels.
  */
 export function findSkippedByAssumption(simulations: readonly Simulation[]): TraceStep[] {
-  const steps = simulations.flatMap(({ request: { namespace }, result }) => {
-    const isGuessed = result.assumptions.some((text) =>
-      text.startsWith(`namespace ${namespace} exists`),
-    )
-    const lacksLabel = ({ outcome, reason }: TraceStep) =>
-      outcome === 'skipped' && reason.includes(`namespace ${namespace} has no such label`)
-    return isGuessed ? result.steps.filter(lacksLabel) : []
-  })
+  const steps = simulations.flatMap(({ result }) =>
+    result.steps.filter(({ mismatch }) => mismatch?.kind === 'assumed-namespace'),
+  )
   return [...new Map(steps.map((step) => [keyOf(step), step])).values()]
 }
 
@@ -67,9 +62,9 @@ export function writeGuesses(printer: Printer, simulations: readonly Simulation[
   const steps = findSkippedByAssumption(simulations)
   if (steps.length === 0) return
   printer.heading('May also apply', '(add the output of kubectl get namespaces -o yaml to know)')
-  printer.list(steps, MAX_SUSPECTS, '  ', ({ name, place, reason }) => {
+  printer.list(steps, MAX_SUSPECTS, '  ', ({ name, place, mismatch }) => {
     printer.row(['  ', ['yellow', name]], formatPlace(place))
-    printer.paragraph('    ', reason.replace(/, and namespace .*/, ''), 'dim')
+    if (mismatch?.kind === 'assumed-namespace') printer.paragraph('    ', mismatch.needs, 'dim')
   })
 }
 

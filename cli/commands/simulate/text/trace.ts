@@ -71,8 +71,7 @@ interface Fold {
 
 /** Most webhooks of a cluster cover other resources. They are folded first, so near misses stay. */
 function findFolds(steps: readonly TraceStep[]): Fold[] {
-  const isUnrelated = ({ outcome, reason }: TraceStep) =>
-    outcome === 'skipped' && /^no rule covers \S+ \S+$/.test(reason)
+  const isUnrelated = ({ mismatch }: TraceStep) => mismatch?.kind === 'resource'
   const unrelated = steps.length > MAX_ALIKE ? steps.filter(isUnrelated) : []
   const others = steps.filter((step) => !isUnrelated(step))
   const surplus = [...new Set(others.map(({ outcome }) => outcome))].map((outcome) => {

@@ -1,3 +1,4 @@
+import { type Faulted, nestFaults } from '../../../cel/fault.ts'
 import { CelError } from '../../../cel/values.ts'
 import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
@@ -14,7 +15,7 @@ import { createActivation, type ExpressionInput } from './activation.ts'
 import { type AdmissionExpression, compileExpression, getAdmissionEnvironment } from './compile.ts'
 import { createPlaceLookup, Evaluator } from './evaluate.ts'
 
-export interface ConditionsVerdict {
+export interface ConditionsVerdict extends Faulted {
   outcome: 'match' | 'no-match' | 'error'
   /** The name of the condition that is false, or the API server's error. */
   message: string
@@ -100,5 +101,6 @@ function getVerdict(
   if (unmet !== undefined) return { outcome: 'no-match', message: unmet }
   const errors = results.filter((result) => result instanceof CelError)
   if (errors.length === 0) return MATCH
-  return { outcome: 'error', message: aggregate(errors.map(({ message }) => message)) }
+  const message = aggregate(errors.map((each) => each.message))
+  return { outcome: 'error', message, fault: nestFaults(errors) }
 }

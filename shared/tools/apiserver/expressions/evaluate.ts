@@ -129,14 +129,13 @@ export class Evaluator {
 
 /** A variable that exhausts the budget is stopped before its cost is booked. */
 function isOutOfBudget(result: RunResult, budget: Budget): boolean {
-  return (
-    budget.spent > budget.limit || (result.kind === 'error' && result.message === BUDGET_MESSAGE)
-  )
+  return budget.spent > budget.limit || (result.kind === 'error' && result.fault?.kind === 'budget')
 }
 
 function getResult({ source }: AdmissionExpression, result: RunResult): CelResult {
   if (result.kind === 'value') return result.value
-  return new CelError(`expression '${source}' resulted in error: ${serverWording(result)}`)
+  const message = `expression '${source}' resulted in error: ${serverWording(result)}`
+  return new CelError(message, result.fault)
 }
 
 /** An expression's value in the trace, characters: two lines of a terminal. */

@@ -7,7 +7,7 @@ import { parsePart } from '../../../yaml/document.ts'
 import type { TextPart } from '../../../yaml/parts.ts'
 import type { SourceNode } from '../../../yaml/source-node.ts'
 import { splitDocuments } from '../../../yaml/split.ts'
-import type { InputError } from '../source.ts'
+import type { InputError, ReadError } from '../source.ts'
 
 /** The most values in one input file. With its location, each takes up to 300 bytes. */
 const MAX_INPUT_VALUES = 1_000_000
@@ -38,14 +38,15 @@ function* eachDocument(file: string, text: string): Generator<WrittenValue | Inp
   }
 }
 
-export function readPart(file: string, part: TextPart): WrittenValue | InputError[] {
+export function readPart(file: string, part: TextPart): WrittenValue | ReadError[] {
   const parsed = parsePart(part)
   const source = new Source(parsed.text, part)
   if ('value' in parsed) {
     return { value: parsed.value, source, getRoot: parsed.getRoot, comments: parsed.comments }
   }
-  return parsed.errors.map(({ message, offset }) => ({
+  return parsed.errors.map(({ message, offset, kind }) => ({
     message,
+    kind,
     place: { file, ...source.place(offset) },
   }))
 }
@@ -56,7 +57,7 @@ export function readPart(file: string, part: TextPart): WrittenValue | InputErro
 export function keepAll<Value extends WrittenValue>(
   file: string,
   text: string,
-  read: Iterable<Value | InputError>,
+  read: Iterable<Value | ReadError>,
 ): { values: Value[]; errors: InputError[] } {
   const message = 'too much for one file: split it, or leave out what admission does not read'
   const refused = { values: [], errors: [{ message, place: { file, line: 1, column: 1 } }] }
@@ -69,7 +70,7 @@ export function keepAll<Value extends WrittenValue>(
       values.push(each)
       count += countValues(each.value)
       if (count > MAX_INPUT_VALUES) return refused
-    } else if (errors.push(each) === MAX_ERRORS) break
+    } else if (errors.push({ message: each.message, place: each.place }) === MAX_ERRORS) break
   }
   return { values, errors }
 }

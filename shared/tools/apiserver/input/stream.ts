@@ -2,8 +2,7 @@ import { stringAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject } from '../../../json.ts'
 import { MAX_ERRORS } from '../../../limits/review.ts'
 import { splitDocuments } from '../../../yaml/split.ts'
-import { UNRENDERED_TEMPLATE } from '../../../yaml/survey.ts'
-import type { InputError } from '../source.ts'
+import type { ReadError } from '../source.ts'
 import { readPart, type WrittenValue } from './documents.ts'
 import { isList, type OpenList, openParsedList, openUnparsedList } from './lists.ts'
 
@@ -13,7 +12,7 @@ export interface WrittenObject extends WrittenValue {
   around: readonly WrittenValue[]
 }
 
-type Reading = Generator<WrittenObject | InputError>
+type Reading = Generator<WrittenObject | ReadError>
 
 /** The objects and errors of a YAML or JSON text, one at a time, with Lists expanded. Never throws. */
 export function* eachObject(file: string, text: string): Reading {
@@ -27,7 +26,7 @@ export function* eachObject(file: string, text: string): Reading {
       }
       // Other errors in a template may disappear once it is rendered.
       if (isTemplate) continue
-      isTemplate = each.message === UNRENDERED_TEMPLATE
+      isTemplate = each.kind === 'template'
     }
     yield each
   }
@@ -84,11 +83,11 @@ function asObject(
   file: string,
   { value, source, getRoot, comments }: WrittenValue,
   around: readonly WrittenValue[],
-): WrittenObject | InputError {
+): WrittenObject | ReadError {
   const missing = ['apiVersion', 'kind'].filter((field) => stringAt(value, field) === '')
   if (!isJsonObject(value) || missing.length > 0) {
     const message = `not a Kubernetes object: ${missing.join(' and ')} not set`
-    return { message, place: { file, ...source.placeOf(getRoot(), []) } }
+    return { message, kind: 'not-an-object', place: { file, ...source.placeOf(getRoot(), []) } }
   }
   if (!Object.hasOwn(value, 'items')) return { value, source, getRoot, comments, around }
   return {

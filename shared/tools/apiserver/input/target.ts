@@ -65,20 +65,27 @@ export function getInVersion(
   return catalog.convert(held, servedAs(held, catalog).kind, resource.kind)
 }
 
-export const IF_CUSTOM = 'if it is a custom resource, add its CustomResourceDefinition'
-export const IF_BUILT_IN = 'check the spelling, and whether this version is still served'
+/** The cluster does not serve the kind of an object. */
+export class UnknownKind extends Unsendable {
+  constructor(object: JsonObject, mayBeCustom: boolean) {
+    const [apiVersion, kind] = [stringAt(object, 'apiVersion'), stringAt(object, 'kind')]
+    const advice = mayBeCustom
+      ? 'if it is a custom resource, add its CustomResourceDefinition'
+      : 'check the spelling, and whether this version is still served'
+    super(
+      'kind',
+      `no matches for kind ${JSON.stringify(kind)} in version ${JSON.stringify(apiVersion)}: ${advice}`,
+    )
+  }
+}
 
-/** Throws `Unsendable`. */
+/** Throws `UnknownKind`. */
 export function servedAs(object: JsonObject, catalog: Catalog): ServedResource {
-  const [apiVersion, kind] = [stringAt(object, 'apiVersion'), stringAt(object, 'kind')]
-  const resource = catalog.resourceOf(apiVersion, kind)
+  const apiVersion = stringAt(object, 'apiVersion')
+  const resource = catalog.resourceOf(apiVersion, stringAt(object, 'kind'))
   if (resource !== undefined) return resource
   // The group of a CRD always has a dot.
-  const advice = apiVersion.includes('.') ? IF_CUSTOM : IF_BUILT_IN
-  throw new Unsendable(
-    'kind',
-    `no matches for kind ${JSON.stringify(kind)} in version ${JSON.stringify(apiVersion)}: ${advice}`,
-  )
+  throw new UnknownKind(object, apiVersion.includes('.'))
 }
 
 /** Throws `Unsendable`, like kubectl, if the object's namespace differs from the given one. */

@@ -1,4 +1,6 @@
+import { PatchFailure } from '../../../admission/patch.ts'
 import { patchInvalid, unescapePointer } from '../../../admission/pointer.ts'
+import type { Faulted } from '../../../cel/fault.ts'
 import { CelError, type CelValue } from '../../../cel/values.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { fieldAt, stringAt } from '../../../json/fields.ts'
@@ -37,13 +39,13 @@ export function mutate(
   input: ExpressionInput,
   evaluator: Evaluator,
   context: ChainContext,
-): Patched | { error: string; note?: string } {
+): Patched | (Faulted & { error: string; note?: string }) {
   const { cluster } = context
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
   const shown = shownInput(input, context)
   const results = evaluator.group([mutation], createActivation(shown, true), budget)
   const value = results instanceof CelError ? results : (results[0] ?? null)
-  if (value instanceof CelError) return { error: value.message }
+  if (value instanceof CelError) return { error: value.message, fault: value.fault }
   try {
     const patched =
       mutation.patchType === 'JSONPatch'
@@ -98,11 +100,12 @@ function withJsonPatch(
     if (thrown instanceof DecodeError) throw internalError(thrown.message)
     if (!(thrown instanceof AdmissionError)) throw thrown
     const { message } = thrown
-    if (/^testing value .*: test failed$/s.test(message)) {
+    const kind = thrown instanceof PatchFailure ? thrown.kind : undefined
+    if (kind === 'test-failed') {
       return { object: live, note: `the patch was dropped, because ${message}` }
     }
     // The API server notices this only when it decodes the result.
-    if (message === 'the patched document is not an object') throw internalError(message)
+    if (kind === 'not-an-object') throw internalError(message)
     throw patchInvalid(`JSON Patch: ${message}`, thrown)
   }
 }

@@ -29,7 +29,7 @@ import {
 const stage = 'mutating-policy'
 const ANY_MUTATION = 'a mutation'
 
-type Ending = Pick<StepReport, 'outcome' | 'reason' | 'changes'>
+type Ending = Pick<StepReport, 'outcome' | 'reason' | 'changes' | 'fault'>
 
 const CHANGED: Ending = { outcome: 'changed', reason: 'it changed the object' }
 const UNCHANGED: Ending = { outcome: 'passed', reason: 'it changed nothing' }
@@ -59,9 +59,9 @@ export function mutatingPolicies(
     const pass = new MutatingPass(request, context, reinvocation)
     for (const selection of selections) {
       if (selection.status === 'run') continue
-      const { label, status, reason, error } = selection
+      const { label, status, reason, mismatch, error } = selection
       if (error !== undefined) pass.deny(label, error, 'Forbidden')
-      context.report({ stage, outcome: status, reason, ...label })
+      context.report({ stage, outcome: status, reason, mismatch, ...label })
     }
     for (const selection of selections) if (selection.status === 'run') pass.run(selection)
     return pass.finish()
@@ -152,13 +152,13 @@ class MutatingPass {
     const { label, policy, matched } = invocation
     const input = this.#inputOf(invocation)
     // Conditions run first, so their errors apply in the second round even without reinvocation.
-    const { outcome, message } = policy.programs.conditions.evaluateWith(
+    const { outcome, message, fault } = policy.programs.conditions.evaluateWith(
       evaluator,
       shownInput(input, this.#context),
     )
     if (outcome === 'no-match')
       return { outcome: 'skipped', reason: `match condition ${message} is false` }
-    if (outcome === 'error') return this.#fail(invocation, 'matchConditions', message)
+    if (outcome === 'error') return { ...this.#fail(invocation, 'matchConditions', message), fault }
     const id = `${label.name} ${label.parent} ${label.param}`
     const skipReason = this.#reinvocation.skipReason(id)
     if (skipReason !== undefined) return { outcome: 'skipped', reason: skipReason }
@@ -185,15 +185,19 @@ class MutatingPass {
     for (const mutation of invocation.policy.programs.mutations) {
       const result = mutate(mutation, { ...input, request }, evaluator, this.#context)
       if (result.note) notes.push(`${mutation.name}: ${result.note}`)
-      if ('error' in result) failures.push(this.#fail(invocation, mutation.name, result.error))
+      if ('error' in result)
+        failures.push({
+          ...this.#fail(invocation, mutation.name, result.error),
+          fault: result.fault,
+        })
       else {
         request = { ...request, object: result.object }
         this.#copies.set(input.matched.kind, result.object)
       }
     }
     const changes = findChanges(input.request.object, request.object)
-    const { outcome, reason } = failures[0] ?? (changes.length > 0 ? CHANGED : UNCHANGED)
-    return { outcome, reason: [reason, ...notes].join('; '), changes }
+    const ending = failures[0] ?? (changes.length > 0 ? CHANGED : UNCHANGED)
+    return { ...ending, reason: [ending.reason, ...notes].join('; '), changes }
   }
 
   #fail({ label, policy }: PolicyInvocation, where: string, error: string): Ending {

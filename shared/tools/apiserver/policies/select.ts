@@ -2,9 +2,9 @@ import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
-import { type MatchCriteria, matchRequest, type RequestMatch } from '../match.ts'
+import { type MatchCriteria, matchRequest, type RequestMatch, type Unmatched } from '../match.ts'
 import { resourceText, StatusError } from '../status.ts'
-import type { StepReport } from '../trace.ts'
+import type { Mismatch, StepReport } from '../trace.ts'
 import type { BoundPolicies, BoundPolicy, PolicyBinding } from './bind.ts'
 import { findParams } from './params.ts'
 
@@ -21,10 +21,9 @@ export interface PolicyInvocation {
 }
 
 /** A policy or binding that is not evaluated. It refuses the request if it has an `error`. */
-interface Settled {
+interface Settled extends Unmatched {
   status: 'skipped' | 'ignored' | 'failed'
   label: StepLabel
-  reason: string
   error?: string
 }
 
@@ -78,7 +77,7 @@ function selectPolicy(
     return skipPolicy(policy, 'no binding names this policy, so it has no effect')
   const match = tryMatch(policy.criteria, request, context)
   if (match instanceof StatusError) return [misconfigured(policy, { name, place }, match.message)]
-  if (!match.isMatch) return skipPolicy(policy, match.reason)
+  if (!match.isMatch) return skipPolicy(policy, match.reason, match.mismatch)
   if (paramKind !== undefined && paramKind.resource === undefined) {
     if (!context.cluster.isComplete) {
       context.assume(
@@ -101,7 +100,7 @@ function selectBinding(
   const label = bindingLabel(binding)
   const match = binding.criteria && tryMatch(binding.criteria, request, context)
   if (match instanceof StatusError) return [misconfigured(policy, label, match.message)]
-  if (match?.isMatch === false) return [skipped(label, `in the binding, ${match.reason}`)]
+  if (match?.isMatch === false) return [skipBinding(label, match)]
   const run = (params: JsonObject | null): PolicyInvocation => ({
     status: 'run',
     label: policyLabel(policy, binding, params),
@@ -148,10 +147,18 @@ export function underFailurePolicy({ ignoresErrors }: BoundPolicy, error: string
   return `${error} (failurePolicy: ${ignoresErrors ? 'Ignore' : 'Fail'})`
 }
 
-function skipPolicy(policy: BoundPolicy, reason: string): Settled[] {
+function skipPolicy(policy: BoundPolicy, reason: string, mismatch?: Mismatch): Settled[] {
   const { name, place, bindings } = policy
-  if (bindings.length === 0) return [skipped({ name, place }, reason)]
-  return bindings.map((binding) => skipped(policyLabel(policy, binding, null), reason))
+  if (bindings.length === 0) return [skipped({ name, place }, reason, mismatch)]
+  return bindings.map((binding) => skipped(policyLabel(policy, binding, null), reason, mismatch))
+}
+
+/** The policy itself covers the resource, so a binding that does not is a near miss. */
+function skipBinding(label: StepLabel, { reason, mismatch }: Unmatched): Settled {
+  const inBinding = (text: string) => `in the binding, ${text}`
+  return mismatch?.kind === 'assumed-namespace'
+    ? skipped(label, inBinding(reason), { ...mismatch, needs: inBinding(mismatch.needs) })
+    : skipped(label, inBinding(reason))
 }
 
 function skipOrphan(binding: PolicyBinding, context: ChainContext): Settled {
@@ -164,8 +171,8 @@ function skipOrphan(binding: PolicyBinding, context: ChainContext): Settled {
   return skipped(bindingLabel(binding), `${missing}, so the binding has no effect`)
 }
 
-function skipped(label: StepLabel, reason: string): Settled {
-  return { status: 'skipped', label, reason }
+function skipped(label: StepLabel, reason: string, mismatch?: Mismatch): Settled {
+  return { status: 'skipped', label, reason, mismatch }
 }
 
 /** For a step whose cause is to be found in the binding. */

@@ -1,4 +1,5 @@
 import { utf8 } from '../../../bytes.ts'
+import type { Faulted } from '../../../cel/fault.ts'
 import { trim } from '../../../cel/library/strings.ts'
 import type { Activation } from '../../../cel/run/frame.ts'
 import { CelError, type CelResult } from '../../../cel/values.ts'
@@ -10,7 +11,7 @@ import type { BoundPolicy, PolicyBinding } from './bind.ts'
 import type { PolicyPrograms } from './compile.ts'
 
 /** A validation that is false, or an error on the way. */
-export interface PolicyFailure {
+export interface PolicyFailure extends Faulted {
   /** An error in an audit annotation denies whatever the binding's actions are. */
   type: 'false' | 'error' | 'annotation-error'
   /** For the trace: `validations[1]`, or a whole group such as `matchConditions`. */
@@ -35,12 +36,13 @@ export function validate(
   input: ExpressionInput,
   evaluator: Evaluator,
 ): PolicyFindings {
-  const { outcome, message } = programs.conditions.evaluateWith(evaluator, input)
-  if (outcome === 'no-match') return { unmet: message, failures: [], annotations: [] }
-  if (outcome === 'error') return aborted('matchConditions', message)
+  const conditions = programs.conditions.evaluateWith(evaluator, input)
+  if (conditions.outcome === 'no-match')
+    return { unmet: conditions.message, failures: [], annotations: [] }
+  if (conditions.outcome === 'error') return aborted('matchConditions', conditions)
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
   const results = evaluator.group(programs.validations, createActivation(input, true), budget)
-  if (results instanceof CelError) return aborted('validations', results.message)
+  if (results instanceof CelError) return aborted('validations', results)
   // Messages are evaluated for validations that hold too, on what is left of their budget.
   const activation = createActivation(input, false)
   const messages = evaluator.group(programs.messages, activation, budget)
@@ -65,9 +67,11 @@ function getFailures(
   const failures: PolicyFailure[] = []
   for (const [index, { name, message, messageIndex, reason }] of validations.entries()) {
     const result = results[index]
-    if (result instanceof CelError) failures.push(errorIn(name, result.message, index))
+    if (result instanceof CelError) failures.push(errorIn(name, result, index))
     else if (messages instanceof CelError) {
-      failures.push(errorIn(name, `failed messageExpression: ${messages.message}`, index))
+      failures.push(
+        errorIn(name, { message: `failed messageExpression: ${messages.message}` }, index),
+      )
     } else if (result !== true) {
       const computed = messageIndex === undefined ? '' : usableMessage(messages[messageIndex])
       failures.push({ type: 'false', name, index, message: computed || message, reason })
@@ -92,12 +96,12 @@ function withAnnotations(
 ): PolicyFindings {
   const budget = { limit: CEL_POLICY_COST, spent: 0 }
   const results = evaluator.group(programs.annotations, activation, budget)
-  if (results instanceof CelError) return aborted('auditAnnotations', results.message)
+  if (results instanceof CelError) return aborted('auditAnnotations', results)
   const annotations: PolicyFindings['annotations'] = []
   for (const [index, { name, key }] of programs.annotations.entries()) {
     const result = results[index]
     if (result instanceof CelError) {
-      failures.push({ ...errorIn(name, result.message), type: 'annotation-error' })
+      failures.push({ ...errorIn(name, result), type: 'annotation-error' })
     } else if (typeof result === 'string' && trim(result) !== '') {
       annotations.push([key, trim(result)])
     }
@@ -105,10 +109,12 @@ function withAnnotations(
   return { failures, annotations }
 }
 
-function aborted(group: string, message: string): PolicyFindings {
-  return { failures: [errorIn(group, message)], annotations: [] }
+type Cause = Pick<PolicyFailure, 'message' | 'fault'>
+
+function aborted(group: string, cause: Cause): PolicyFindings {
+  return { failures: [errorIn(group, cause)], annotations: [] }
 }
 
-function errorIn(name: string, message: string, index = 0): PolicyFailure {
-  return { type: 'error', name, index, message, reason: 'Invalid' }
+function errorIn(name: string, { message, fault }: Cause, index = 0): PolicyFailure {
+  return { type: 'error', name, index, message, fault, reason: 'Invalid' }
 }

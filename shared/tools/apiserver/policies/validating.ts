@@ -86,9 +86,9 @@ export function validatingPolicies(
     for (const selection of selectPolicies(bound, request, context)) {
       if (selection.status === 'run') pass.run(selection)
       else {
-        const { label, status, reason, error } = selection
+        const { label, status, reason, mismatch, error } = selection
         const note = error === undefined ? '' : pass.deny(label, error, 'Invalid')
-        context.report({ stage, outcome: status, reason: reason + note, ...label })
+        context.report({ stage, outcome: status, reason: reason + note, mismatch, ...label })
       }
     }
     pass.finish()

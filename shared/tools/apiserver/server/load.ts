@@ -10,7 +10,7 @@ import { mutatingPolicies } from '../policies/mutating.ts'
 import { validatingPolicies } from '../policies/validating.ts'
 import type { InputError, InputObject, InputPlace } from '../source.ts'
 import {
-  fieldErrorText,
+  type FieldError,
   invalid,
   notFound,
   plainError,
@@ -48,11 +48,13 @@ import { asStored, pastContext, toCreateRequest } from './stored.ts'
 import { update } from './update.ts'
 import { objectErrors } from './validation.ts'
 
-/** Settings that v1beta1 allowed, which an old cluster may still have. */
-const LEGACY = [
-  /^webhooks\[\d+\]\.(name: Duplicate value|sideEffects: Unsupported value: "(Some|Unknown)")/,
-  /^spec\.(preserveUnknownFields|validation|versions\[\d+\]\.schema)\b/,
-]
+/** True for settings that v1beta1 allowed, which an old cluster may still have. */
+function isLegacy({ path, type, value }: FieldError): boolean {
+  if (/^webhooks\[\d+\]\.name$/.test(path)) return type === 'Duplicate value'
+  if (/^webhooks\[\d+\]\.sideEffects$/.test(path))
+    return type === 'Unsupported value' && (value === '"Some"' || value === '"Unknown"')
+  return /^spec\.(preserveUnknownFields|validation|versions\[\d+\]\.schema)\b/.test(path)
+}
 
 export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
   const { chain, errors } = await loadUsable(options)
@@ -101,7 +103,7 @@ function configurationErrors(
 ): InputError[] {
   if (!CONFIGURING_GROUPS.includes(resource.gvr.group)) return []
   return objectErrors(toCreateRequest(object, resource), context)
-    .filter((error) => !(isDumped && LEGACY.some((each) => each.test(fieldErrorText(error)))))
+    .filter((error) => !(isDumped && isLegacy(error)))
     .map((error) => ({
       message: invalid(resource.kind.gvk, getName(object), [error]).message,
       place: locate?.(error.path, error.offset),

@@ -28,9 +28,7 @@ export async function prepareAndValidate(
 
   run.begin('object-validation', 'validation')
   const prepared = { ...mutated, object }
-  const errors = objectErrors(prepared, run).filter(
-    (error) => !run.observer?.excuses?.(error.path, fieldErrorText(error)),
-  )
+  const errors = objectErrors(prepared, run).filter((error) => !run.observer?.excuses?.(error))
   const [first] = errors
   if (first !== undefined) {
     for (const error of errors) run.observer?.invalid(error.path, fieldErrorText(error))

@@ -3,7 +3,7 @@ import { findChanges } from '../changes.ts'
 import type { RequestAttributes } from '../context.ts'
 import { convertBack } from '../patched.ts'
 import { Reinvocation } from '../reinvocation.ts'
-import { internalError, StatusError } from '../status.ts'
+import { getCause, internalError, StatusError } from '../status.ts'
 import type { StepReport } from '../trace.ts'
 import { callHook, recordResponse } from './call.ts'
 import type { Hook, HookContext } from './hook.ts'
@@ -114,7 +114,7 @@ export class MutatingWebhooks {
       }
     } catch (refusal) {
       if (!(refusal instanceof StatusError)) throw refusal
-      const cause = refusal.message.replace('Internal error occurred: ', '')
+      const cause = getCause(refusal.status)
       const reason = `its patch cannot be applied, and failurePolicy does not apply: ${cause}`
       return { isMutated, refusal, step: { outcome: 'failed', reason } }
     }

@@ -1,6 +1,7 @@
 import { ADMISSION_GROUP } from '../api-version.ts'
 import type { ServedResource } from '../catalog.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
+import type { RequestMatch } from '../match.ts'
 import { matchRequest } from '../match.ts'
 import { convertRequest } from '../review.ts'
 import { forbidden, StatusError } from '../status.ts'
@@ -23,7 +24,8 @@ export function selectHook(
 ): HookInvocation | undefined {
   const match = matchHook(hook, request, context)
   if (!match.isMatch) {
-    context.report({ ...hook.step, outcome: 'skipped', reason: match.reason })
+    const { reason, mismatch } = match
+    context.report({ ...hook.step, outcome: 'skipped', reason, mismatch })
     return undefined
   }
   const matched = match.resource
@@ -45,7 +47,7 @@ export function selectHook(
   throw forbidden(request.resource.gvr, request.name, result.message)
 }
 
-function matchHook(hook: Hook, request: RequestAttributes, context: ChainContext) {
+function matchHook(hook: Hook, request: RequestAttributes, context: ChainContext): RequestMatch {
   // Otherwise a broken webhook could prevent its own repair.
   if (request.resource.gvr.group === ADMISSION_GROUP) {
     const reason = 'webhooks are never called for admission configurations'

@@ -80,7 +80,7 @@ export class FieldEvaluator {
     const result = term.program.evaluate(this.#activation, this.#options)
     if (result.kind === 'value') return result.value
     if (result.code === 'cost') this.spend(MAX_ATTRIBUTION_COST)
-    return new CelError(result.message)
+    return new CelError(result.message, result.fault)
   }
 
   /** Returns undefined if the term has the expected value, or if the budget is spent. */

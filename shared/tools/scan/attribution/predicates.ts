@@ -1,3 +1,4 @@
+import { hasFault } from '../../../cel/fault.ts'
 import { BINARY } from '../../../cel/run/call.ts'
 import { equals } from '../../../cel/run/equality.ts'
 import { CelError, type CelResult, isMap, Optional } from '../../../cel/values.ts'
@@ -69,7 +70,7 @@ export function attributeValue(
 }
 
 export function lacksKey(result: CelResult): boolean {
-  return result instanceof CelError && result.message.includes('no such key')
+  return result instanceof CelError && hasFault(result.fault, 'missing-key')
 }
 
 /** Attributes a failure to the items that are in a computed list. */

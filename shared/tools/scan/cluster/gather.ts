@@ -32,7 +32,7 @@ export function listObjects(
   for (const file of files) {
     for (const each of readManifests(file)) {
       if ('object' in each) objects.push(each.input)
-      else diagnostics.addError(each.message, each.place)
+      else diagnostics.addReadError(each)
     }
   }
   return objects

@@ -1,6 +1,7 @@
 import { evaluateAll, type Finding } from '../../../engine/evaluation.ts'
 import { parseAttestors } from '../../../engine/host-calls/call-parts.ts'
 import { withoutDigests } from '../../../engine/messages/reporting.ts'
+import { describeFailedValidation } from '../../../policy/evaluate.ts'
 import type { PartialExemption } from '../../../policy/exemption.ts'
 import { hasDigest } from '../../../policy/images.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
@@ -50,7 +51,18 @@ export function toChecks(check: string, { value, unknownReasons }: Watched<Findi
   if (open.length > 0) return toUnknownChecks(check, open)
   return value.status === 'pass'
     ? []
-    : [{ check, status: 'failed', message: value.message, images: [] }]
+    : [{ check, status: 'failed', message: value.message, fault: value.fault, images: [] }]
+}
+
+/**
+ * The message of a validation that was evaluated alone. The engine's default message has an index
+ * into the validations that it was given.
+ */
+export function getValidationMessage(
+  { message, hasDefaultMessage }: Finding,
+  index: number,
+): string {
+  return hasDefaultMessage ? describeFailedValidation(index) : message
 }
 
 /** One check for each distinct cause. */
@@ -155,11 +167,7 @@ async function validationChecks(
   ]
   const isOpen = unknownReasons.length > 0 && mayCompareDigests(source, exam.view, given)
   const certain = isOpen ? images.filter((image) => !exam.callCache.unresolved.has(image)) : images
-  // The engine's default message has an index into the validations that it was given.
-  const message = failed.message.replace(
-    /(?<=^CEL expression validation failed at index )0$/,
-    `${index}`,
-  )
+  const message = getValidationMessage(result.value, index)
   const found = { ...failed, message: message + formatReasons(result, certain), images: certain }
   if (!isOpen) return [found]
   return certain.length === 0

@@ -11,6 +11,7 @@ import type { PreparedPolicy } from '../../../policy/prepare.ts'
 import { matchesNamespace } from '../../../policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy } from '../../../policy/types.ts'
 import { bringsImages } from '../../../policy/update/new-images.ts'
+import { describeUnmetCondition } from '../report.ts'
 import {
   type AppliedImagePolicy,
   type Examination,
@@ -100,7 +101,7 @@ async function getChecks(
 ): Promise<ImageCheck[]> {
   const { value: finding } = policy.result
   const whole = toChecks(
-    finding.message.includes('auditAnnotation') ? 'auditAnnotations' : 'validations',
+    finding.stage === 'auditAnnotations' ? 'auditAnnotations' : 'validations',
     policy.result,
   )
   const single = whole.length === 0 ? [] : await runAllChecks(policy, exam)
@@ -168,7 +169,7 @@ export async function matchPolicy(
   const isUpToExceptions =
     prepared.exceptions && !isImagePolicy(prepared.policy) && (unknownReason ?? found)
   const unmet = isUpToExceptions ? undefined : await falseCondition(prepared, exam)
-  if (unmet !== undefined) return { skipped: `match condition ${unmet} is false` }
+  if (unmet !== undefined) return { skipped: describeUnmetCondition(unmet) }
   const { namespaceSelector } = prepared.policy.matchConstraints
   if (
     view.namespace.state.status === 'unknown' &&
@@ -179,7 +180,9 @@ export async function matchPolicy(
   if (unknownReason !== undefined) return getOutcome('unknown', unknownReason.message)
   if (found === undefined) return { skipped: 'its namespaceSelector does not match' }
   if (found.exempt) return found.status === 'pass' ? { checks: [] } : { skipped: found.message }
-  return getOutcome(found.failedOpen ? 'tolerated' : 'failed', found.message)
+  const { failedOpen, message, fault } = found
+  const status = failedOpen ? 'tolerated' : 'failed'
+  return { checks: [{ check: 'matchConditions', status, message, fault, images: [] }] }
 }
 
 export function findUndecidedSelector(namespace: string | undefined): ImageOutcome {

@@ -133,12 +133,13 @@ function createReporter({ key, name, input, isDeployed }: ReportedPolicy, settin
     const { outcome, request } = found
     if ('skipped' in outcome) return [{ verdict: 'skip', policy, reason: outcome.skipped }]
     if (outcome.checks.length === 0) return passed
-    return outcome.checks.map(({ status, check, message, images, fields }) => ({
+    return outcome.checks.map(({ status, check, message, fault, images, fields }) => ({
       verdict: getVerdict(status, found.policy, settings),
       policy,
       check,
       checkPlace: locate(check),
       message: withoutStandIns(message),
+      fault,
       fields: fields ?? findImageFields(images, request),
     }))
   }

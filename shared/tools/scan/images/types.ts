@@ -1,3 +1,4 @@
+import type { Faulted } from '../../../cel/fault.ts'
 import type { HttpClient } from '../../../cluster/types.ts'
 import type { Live } from '../../../engine/host-calls/types.ts'
 import type { EngineRun } from '../../../engine/instance.ts'
@@ -44,7 +45,7 @@ export interface ScanRun extends EngineRun {
 export type UnresolvedImages = ReadonlyMap<string, string>
 
 /** The result of one check that did not pass. */
-export interface ImageCheck {
+export interface ImageCheck extends Faulted {
   /** A path in the policy's spec. */
   check: string
   /** `tolerated`: reported, but never denied. */

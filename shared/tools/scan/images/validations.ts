@@ -1,5 +1,4 @@
 import { planWith } from '../../../cel/run/plan/planner.ts'
-import type { Finding } from '../../../engine/evaluation.ts'
 import { createPass } from '../../../engine/host-calls/call-cache.ts'
 import { loadRuntime, type PreparedPolicy, planOptions } from '../../../policy/prepare.ts'
 import { createView } from '../../../policy/request-view.ts'
@@ -10,9 +9,14 @@ import {
   createAttributedPolicy,
 } from '../attribution/fields.ts'
 import type { FailingField } from '../report.ts'
-import { type AppliedImagePolicy, type Examination, evaluateChecks, toChecks } from './checks.ts'
+import {
+  type AppliedImagePolicy,
+  type Examination,
+  evaluateChecks,
+  getValidationMessage,
+  toChecks,
+} from './checks.ts'
 import type { ImageCheck } from './types.ts'
-import type { Watched } from './unknown.ts'
 
 const attributed = new WeakMap<PreparedPolicy, AttributedPolicy>()
 
@@ -44,18 +48,13 @@ export async function checkValidations(
       // A validation may rely on the ones before it, and then fails with an error that no cluster gives.
       else if (result.value.status === 'fail' || checks.length === 0) {
         const fields = await findFields(applied, validation, exam, kind)
-        checks.push({ ...check, message: getMessage(result, index), fields })
+        checks.push({ ...check, message: getValidationMessage(result.value, index), fields })
       }
     }
   }
   if (checks.length > 0) return checks
   // The cost limit and the audit annotations can fail a policy although no single validation does.
   return toChecks(prepared.auditAnnotations.length > 0 ? 'auditAnnotations' : 'validations', whole)
-}
-
-/** The engine's default message has an index into the validations that it was given. */
-function getMessage({ value }: Watched<Finding>, index: number): string {
-  return value.message.replace(/(?<=^CEL expression validation failed at index )0$/, `${index}`)
 }
 
 async function findFields(

@@ -1,10 +1,8 @@
+import { hasFault } from '../../../cel/fault.ts'
 import type { FollowedFinding } from './verdicts.ts'
 import { ObjectVerdicts } from './verdicts.ts'
 
 const GIVE_DEFINITION = 'give its CustomResourceDefinition'
-
-/** An expression that reads a field without testing for it may count on the CRD's default. */
-const MISSING_FIELD = /\bno such key: /
 
 /**
  * Combines the verdicts on a custom resource under each CRD that it may have. A finding that does
@@ -25,9 +23,10 @@ export function combineVerdicts(all: readonly ObjectVerdicts[]): ObjectVerdicts 
           (one) => keyOf(one) === keyOf(each) && one.finding.verdict === finding.verdict,
         ),
       )
+      // An expression that reads a field without testing for it may count on the CRD's default.
       const lacks = !isCommon
         ? 'scope or plural'
-        : MISSING_FIELD.test(finding.message) && 'defaults'
+        : hasFault(finding.fault, 'missing-key') && 'defaults'
       if (lacks && finding.verdict !== 'unknown') {
         const message = `it depends on the ${lacks} of this kind (${GIVE_DEFINITION}): ${finding.message}`
         const fields = finding.fields.map(({ path }) => ({ path }))

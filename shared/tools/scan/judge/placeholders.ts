@@ -1,5 +1,6 @@
 import type { JsonObject } from '../../../json.ts'
 import { splitFieldPath } from '../../apiserver/input/objects.ts'
+import { type FieldError, fieldErrorText } from '../../apiserver/status.ts'
 import { formatField } from '../names.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
 import { type FluxSubstitution, listVariables } from '../read/flux.ts'
@@ -65,12 +66,13 @@ export class Placeholders {
   }
 
   /** Finds the placeholder that may have caused an error of the API server's validation. */
-  findCause(field: string, message: string, object: JsonObject): Placeholder | undefined {
-    const path = splitFieldPath(field, object)
+  findCause(error: FieldError, object: JsonObject): Placeholder | undefined {
+    const path = splitFieldPath(error.path, object)
+    const quoted = this.#findQuoted(fieldErrorText(error))
     // An error that quotes the key of a map is about the key.
-    const isAboutKey = message.includes(`Invalid value: ${JSON.stringify(path.at(-1))}`)
-    if (isAboutKey || field === '') return this.#findQuoted(message)
-    return this.#findQuoted(message) ?? this.#all.find((each) => mayCause(each, path, message))
+    const isAboutKey = error.type === 'Invalid value' && error.value === JSON.stringify(path.at(-1))
+    if (isAboutKey || error.path === '') return quoted
+    return quoted ?? this.#all.find((each) => mayCause(each, path, error))
   }
 
   /** Makes a refusal unknown if a placeholder may have caused it, and adds what cannot be validated. */
@@ -142,12 +144,12 @@ function isReadByPlugins({ path }: Placeholder): boolean {
 function mayCause(
   { path, isReplaced, isKey }: Placeholder,
   field: FieldSteps,
-  message: string,
+  { type }: FieldError,
 ): boolean {
   if (isKey) return false
   if (startsWith(path, field) || startsWith(field, path)) return true
   const [parent, key] = [path.slice(0, -1), String(path.at(-1))]
-  if (key === 'name' && path.length > 2) return message.includes(': Not found: ')
+  if (key === 'name' && path.length > 2) return type === 'Not found'
   if (DISCRIMINATOR.test(key)) return parent.length > 0 && startsWith(field, parent)
   if (!isReplaced) return false
   if (path.at(-3) === 'resources') return startsWith(field, path.slice(0, -2))

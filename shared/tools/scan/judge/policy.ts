@@ -17,6 +17,7 @@ import { convertRequest } from '../../apiserver/review.ts'
 import { findFailingFields } from '../attribution/fields.ts'
 import { toWrittenFields } from '../attribution/written.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
+import { describeUnmetCondition } from '../report.ts'
 import type { TrackingContext } from './context.ts'
 import { createFinding } from './context.ts'
 import { describeUnknownNamespace, guessNamespace } from './guesses.ts'
@@ -95,7 +96,7 @@ export class PolicyJudge {
   ): PolicyJudgement[] {
     const { policy } = invocation
     if (unmet !== undefined)
-      return [{ verdict: 'skip', policy: policy.name, reason: `match condition ${unmet} is false` }]
+      return [{ verdict: 'skip', policy: policy.name, reason: describeUnmetCondition(unmet) }]
     if (failures.length === 0) return [{ verdict: 'pass', policy: policy.name }]
     return failures.map((failure) => {
       if (isCounted(failure, policy)) return this.#finding(invocation, failure, input)
@@ -118,6 +119,7 @@ export class PolicyJudge {
       name,
       message,
     )
+    finding.fault = failure.fault
     const validation = programs.validations[index]
     const isValidation = validation?.name === name
     finding.checkPlace = places(isValidation ? validation.path : `spec.${name}`)

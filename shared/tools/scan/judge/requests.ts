@@ -5,13 +5,7 @@ import { type Catalog, DecodeError, type ServedResource } from '../../apiserver/
 import { describeTooLarge } from '../../apiserver/input/client-side.ts'
 import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { createRequest } from '../../apiserver/input/request.ts'
-import {
-  getNamespace,
-  IF_BUILT_IN,
-  IF_CUSTOM,
-  servedAs,
-  Unsendable,
-} from '../../apiserver/input/target.ts'
+import { getNamespace, servedAs, UnknownKind, Unsendable } from '../../apiserver/input/target.ts'
 import { userNamed } from '../../apiserver/input/user.ts'
 import { hasLastApplied, withLastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { InputObject } from '../../apiserver/source.ts'
@@ -71,7 +65,7 @@ export class ScanClient {
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
       const isKind = hasPath && thrown.path === 'kind'
       this.#diagnostics.addError(
-        isKind ? this.#explainKind(object, thrown.message) : thrown.message,
+        isKind ? this.#explainKind(object, thrown) : thrown.message,
         input.locate?.(hasPath ? thrown.path : ''),
       )
       return undefined
@@ -87,11 +81,11 @@ export class ScanClient {
   }
 
   /** Only a custom kind can be skipped without a built-in one, and only together with its group. */
-  #explainKind(object: JsonObject, message: string): string {
+  #explainKind(object: JsonObject, error: Error): string {
     const { group, kind } = getGroupVersionKind(object)
-    return mayBeCustom(object, this.#catalog)
-      ? `${message}, or leave it out with --skip-kind ${kind}.${group}`
-      : message.replace(IF_CUSTOM, IF_BUILT_IN)
+    if (mayBeCustom(object, this.#catalog))
+      return `${error.message}, or leave it out with --skip-kind ${kind}.${group}`
+    return (error instanceof UnknownKind ? new UnknownKind(object, false) : error).message
   }
 
   #request(manifest: JsonObject, isFromHelm: boolean, assumed: Catalog | undefined): ScanRequest {

@@ -28,7 +28,7 @@ const UNBUILT_KUSTOMIZATION =
 /** Checks every manifest of the files. Bad input is part of the report, and is never thrown. */
 export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<ScanReport> {
   const { now } = ports
-  const diagnostics = new ScanDiagnostics()
+  const diagnostics = new ScanDiagnostics(input.adviseOnStray)
   diagnostics.take(input)
   const cluster = await loadCluster(input, ports, diagnostics)
   const suppressions = await getSuppressions(input, cluster, now)
@@ -158,7 +158,7 @@ function* getManifests(input: ScanInput, diagnostics: ScanDiagnostics) {
   for (const [files, file] of input.files.entries()) {
     const isFromHelm = /^# Source: /m.test(file.text)
     for (const each of readManifests(file)) {
-      if (!('object' in each)) diagnostics.addError(each.message, each.place)
+      if (!('object' in each)) diagnostics.addReadError(each)
       else if (isOfKinds(each.input, input.skipKinds))
         skipped.set(getKind(each.input), (skipped.get(getKind(each.input)) ?? 0) + 1)
       else if (stringAt(each.object, 'apiVersion').startsWith('kustomize.config.k8s.io/'))

@@ -95,8 +95,8 @@ export class ScanServer {
       validating(request) {
         served.seen = request
       },
-      excuses(path, message) {
-        const cause = placeholders?.findCause(path, message, written)
+      excuses(error) {
+        const cause = placeholders?.findCause(error, written)
         if (cause) excused.push(cause)
         return cause !== undefined
       },
@@ -208,6 +208,6 @@ function findObjections({
 }: ChainResult): UnplacedFinding[] {
   const findings = warnings.map((text) => createFinding(SERVER_LABEL, 'warn', 'warning', text))
   if (verdict === 'admitted') return findings
-  const stage = steps[refusedAt ?? -1]?.name ?? 'request'
-  return [createFinding(SERVER_LABEL, 'fail', stage, status.message), ...findings]
+  const { name = 'request', fault } = steps[refusedAt ?? -1] ?? {}
+  return [{ ...createFinding(SERVER_LABEL, 'fail', name, status.message), fault }, ...findings]
 }

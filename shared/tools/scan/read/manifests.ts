@@ -4,7 +4,7 @@ import { descend, getChild, type SourceNode } from '../../../yaml/source-node.ts
 import type { WrittenValue } from '../../apiserver/input/documents.ts'
 import { toInputObject } from '../../apiserver/input/objects.ts'
 import { eachObject, eachObjectOfKinds } from '../../apiserver/input/stream.ts'
-import type { InputError } from '../../apiserver/source.ts'
+import type { ReadError } from '../../apiserver/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
 import { placeInFile } from '../rendered.ts'
 import type { FieldSteps, ScanRegion } from '../report.ts'
@@ -20,7 +20,7 @@ const HELM_SOURCE = /# Source: ((?:[^\s/]+\/)?(?:templates|charts|crds)\/.*\S)/y
 export function* readManifests(
   { name, text, rendered }: ScanFile,
   kinds?: ReadonlySet<string>,
-): Iterable<ScanManifest | InputError> {
+): Iterable<ScanManifest | ReadError> {
   let around: readonly WrittenValue[] = []
   let shared: ScanManifest['directives'] = []
   let template: string | undefined

@@ -57,6 +57,7 @@ describe('variables', () => {
       kind: 'error',
       code: 'evaluation',
       message: 'composited variable "bad" fails to evaluate: no such key: missing',
+      fault: { kind: 'nested', causes: [{ kind: 'missing-key' }] },
       cost: 3,
     })
   })

@@ -87,7 +87,7 @@ describe('imagesOf', () => {
     expect(await images(spec, 'a:1')).toMatchObject({ status: 'ok', all: ['mine'] })
   })
 
-  test.each<{ name: string; spec: object; message: RegExp }>([
+  test.each<{ name: string; spec: object; message: RegExp; fault?: object }>([
     {
       name: 'a reference that cannot be matched',
       spec: refs({ expression: 'parseImageReference(ref).tag() == "x"' }),
@@ -97,6 +97,7 @@ describe('imagesOf', () => {
       name: 'an extractor that fails',
       spec: { images: [{ name: 'x', expression: 'object.nothing' }] },
       message: /^failed to evaluate images\.x: no such key: nothing$/,
+      fault: { kind: 'missing-key' },
     },
     {
       name: 'an extractor that is no list',
@@ -108,9 +109,10 @@ describe('imagesOf', () => {
       spec: { images: [{ name: 'x', expression: '[object.spec]' }] },
       message: /^images\.x is not a list of strings$/,
     },
-  ])('$name is an error', async ({ spec, message }) => {
+  ])('$name is an error', async ({ spec, message, fault }) => {
     expect(await images(spec, 'A B')).toEqual({
       status: 'error',
+      fault,
       message: expect.stringMatching(message),
     })
   })

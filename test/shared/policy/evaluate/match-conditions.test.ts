@@ -34,6 +34,7 @@ describe('matchConditions', () => {
       is: {
         status: 'error',
         message: 'failed to evaluate policy: match condition broken: no such key: nothing',
+        fault: { kind: 'nested', causes: [{ kind: 'missing-key' }] },
       },
     },
     {
@@ -43,6 +44,7 @@ describe('matchConditions', () => {
         status: 'error',
         message:
           'failed to evaluate policy: match condition broken: no such key: nothing; match condition other: no such key: nobody',
+        fault: { kind: 'nested', causes: [{ kind: 'missing-key' }, { kind: 'missing-key' }] },
       },
     },
     {
@@ -52,6 +54,7 @@ describe('matchConditions', () => {
       is: {
         status: 'failed-open',
         message: 'failed to evaluate policy: match condition broken: no such key: nothing',
+        fault: { kind: 'nested', causes: [{ kind: 'missing-key' }] },
       },
     },
     {

@@ -82,6 +82,7 @@ describe('validations', () => {
     expect(await run({ validations }, { object })).toEqual({
       status: 'error',
       message: expect.stringContaining('running out of cost budget'),
+      fault: { kind: 'budget' },
     })
     expect(CEL_PER_CALL_COST).toBe(1_000_000)
   })
@@ -92,6 +93,7 @@ describe('validations', () => {
     expect(await run({ variables, validations: [{ expression: 'variables.bad == 1' }] })).toEqual({
       status: 'error',
       message: expect.stringContaining('no such key: nothing'),
+      fault: { kind: 'nested', causes: [{ kind: 'missing-key' }] },
     })
   })
 

@@ -94,9 +94,10 @@ describe('the variables of an expression', () => {
       name: 'an object that is not there',
       expression: 'object.spec.x == 1',
       message: /^failed to evaluate policy: no such key: x$/,
+      fault: { kind: 'missing-key' },
     },
-  ])('$name is an error', async ({ expression, message }) => {
+  ])('$name is an error', async ({ expression, message, fault }) => {
     const result = await run({ validations: [{ expression }] })
-    expect(result).toEqual({ status: 'error', message: expect.stringMatching(message) })
+    expect(result).toEqual({ status: 'error', message: expect.stringMatching(message), fault })
   })
 })

@@ -111,6 +111,101 @@ describe('a custom resource without its CRD', () => {
     expect(report).toMatchObject({ faults: [], objects: [{ verdict }] })
   })
 
+  const MISSING = 'object.spec.interval > 0'
+  const failing = (message: object) => ({ validations: [{ expression: 'false', ...message }] })
+  const KINDS = [
+    ['ValidatingAdmissionPolicy', policy],
+    ['ValidatingPolicy', validatingPolicy],
+  ] as const
+  describe.each(KINDS)('under a %s', (_, create) => {
+    test.each([
+      ['fails if the message says "no such key: "', failing({ message: 'no such key: owner' })],
+      [
+        'fails if only the messageExpression reads a missing field',
+        failing({ messageExpression: 'string(object.spec.interval)' }),
+      ],
+      [
+        'fails if another error quotes "no such key: "',
+        {
+          validations: [
+            { expression: "object.spec.size > int(duration(object.kind + 'no such key: '))" },
+          ],
+        },
+      ],
+    ])('%s', async (_, spec) => {
+      const policies = [create('p', 'true', { ...naming('widgets'), ...spec })]
+      const report = await scanned(yamlOf(custom('Widget')), policies)
+      expect(report).toMatchObject({ exitCode: 1, faults: [], objects: [{ verdict: 'fail' }] })
+    })
+
+    test.each([
+      ['a validation', MISSING, {}],
+      ['a variable', 'variables.isSet', { variables: [{ name: 'isSet', expression: MISSING }] }],
+      ['a match condition', 'true', { matchConditions: [{ name: 'c', expression: MISSING }] }],
+      [
+        'an audit annotation',
+        'true',
+        { auditAnnotations: [{ key: 'k', valueExpression: 'string(object.spec.interval)' }] },
+      ],
+    ])('is unknown if %s reads a missing field', async (_, check, spec) => {
+      const policies = [create('p', check, { ...naming('widgets'), ...spec })]
+      const report = await scanned(yamlOf(custom('Widget')), policies)
+      expect(report).toMatchObject({ exitCode: 2, faults: [], objects: [{ verdict: 'unknown' }] })
+    })
+  })
+
+  const mutations = (expression: string) => [{ patchType: 'JSONPatch', jsonPatch: { expression } }]
+  const mutating = (spec: object) => [
+    GOOD,
+    {
+      apiVersion: 'admissionregistration.k8s.io/v1beta1',
+      kind: 'MutatingAdmissionPolicy',
+      metadata: { name: 'm' },
+      spec: { ...naming('widgets'), reinvocationPolicy: 'Never', ...spec },
+    },
+    {
+      apiVersion: 'admissionregistration.k8s.io/v1beta1',
+      kind: 'MutatingAdmissionPolicyBinding',
+      metadata: { name: 'm' },
+      spec: { policyName: 'm' },
+    },
+  ]
+  const imagePolicy = (images: string) => ({
+    ...validatingPolicy('p', 'true', {
+      ...naming('widgets'),
+      images: [{ name: 'own', expression: images }],
+      attestors: [],
+    }),
+    kind: 'ImageValidatingPolicy',
+  })
+  const exception = {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: { name: 'e' },
+    spec: {
+      policyRefs: [{ kind: 'ValidatingPolicy', name: 'p' }],
+      matchConditions: [{ name: 'c', expression: MISSING }],
+    },
+  }
+  test.each([
+    [
+      'a mutation',
+      mutating({
+        mutations: mutations(
+          "[JSONPatch{op: 'add', path: '/spec/a', value: object.spec.interval}]",
+        ),
+      }),
+    ],
+    ['the images of an image policy', [imagePolicy('[string(object.spec.image)]')]],
+    ['an exception', [validatingPolicy('p', 'true', naming('widgets')), exception]],
+  ])('is unknown if a missing field is read by %s', async (_, policies) => {
+    const report = await scanned(yamlOf(custom('Widget')), policies)
+    expect(report).toMatchObject({ exitCode: 2, faults: [] })
+    expect(report.objects[0]?.findings).toMatchObject([
+      { verdict: 'unknown', message: expect.stringContaining('depends on the defaults') },
+    ])
+  })
+
   test('is compared with its old version', async () => {
     const old = [
       { name: 'old.yaml', text: yamlOf(custom('Widget', IN_SHOP, 'example.com/v1beta1')) },

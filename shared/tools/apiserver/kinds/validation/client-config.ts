@@ -15,10 +15,15 @@ export function checkClientConfig(config: ObjectField): void {
   else checkService(service)
 }
 
+/** The detail of a URL that cannot be parsed. The parser's `error` quotes the URL. */
+export function describeUnparsedUrl(error?: string): string {
+  return `url must be a valid URL${error === undefined ? '' : `: ${error}`}; ${FORMAT}`
+}
+
 export function checkUrl(url: ObjectField): void {
   const parts = urlParts(url.text)
   if (typeof parts === 'string') {
-    url.missing(`url must be a valid URL: ${parts}; ${FORMAT}`)
+    url.missing(describeUnparsedUrl(parts))
     return
   }
   const { scheme, host, userinfo, fragment, query } = parts

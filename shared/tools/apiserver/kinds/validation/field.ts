@@ -130,10 +130,21 @@ export class ObjectField {
     return isJsonEqual(this.value, other.value)
   }
 
-  report(type: FieldError['type'], detail?: string, shown?: JsonValue): void {
+  report(
+    type: FieldError['type'],
+    detail?: string,
+    shown?: JsonValue,
+    marks?: Pick<FieldError, 'isWrongType'>,
+  ): void {
     if (this.errors.length >= MAX_FIELD_ERRORS) return
     const value = shown === undefined ? {} : { value: printed(shown) }
-    this.errors.push({ path: this.path || '<nil>', type, ...value, ...(detail && { detail }) })
+    this.errors.push({
+      path: this.path || '<nil>',
+      type,
+      ...value,
+      ...(detail && { detail }),
+      ...marks,
+    })
   }
 
   /** Adds errors that were collected apart. */

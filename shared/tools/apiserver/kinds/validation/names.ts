@@ -1,25 +1,28 @@
-import { dns1035Label, labelValue, qualifiedName } from '../../../../cel/library/named-formats.ts'
+import {
+  dns1035Label,
+  type LabelWords,
+  labelValue,
+  qualifiedName,
+} from '../../../../cel/library/named-formats.ts'
 
 export {
   dns1123Label as dnsLabelErrors,
   dns1123Subdomain as dnsSubdomainErrors,
 } from '../../../../cel/library/named-formats.ts'
 
+/** CEL's formats have the wording of a later Kubernetes than the built-in types. */
+const OLDER_WORDS: LabelWords = { key: 'a qualified name', unit: 'characters' }
+
 /** What is wrong with a label key, or any other `prefix/name`. */
 export function qualifiedNameErrors(text: string): string[] {
-  return qualifiedName(text).map(inOlderWords)
+  return qualifiedName(text, OLDER_WORDS)
 }
 
 export function labelValueErrors(text: string): string[] {
-  return labelValue(text).map(inOlderWords)
+  return labelValue(text, OLDER_WORDS)
 }
 
 export function kindErrors(kind: string): string[] {
   const errors = dns1035Label(kind.toLowerCase()).join(',')
   return errors ? [`may have mixed case, but should otherwise match: ${errors}`] : []
-}
-
-/** CEL's formats have the wording of a later Kubernetes than the built-in types. */
-function inOlderWords(message: string): string {
-  return message.replace('a valid label key', 'a qualified name').replace(/bytes$/, 'characters')
 }

@@ -1,5 +1,10 @@
 import { counted } from '../../../apiserver/display/numbers.ts'
-import { type ScanReport, type VerdictCounts, WORST_FIRST } from '../../report.ts'
+import {
+  hasUnmetCondition,
+  type ScanReport,
+  type VerdictCounts,
+  WORST_FIRST,
+} from '../../report.ts'
 import { listUnrendered } from './unrendered.ts'
 
 /** The results of a policy that has a control id. */
@@ -60,8 +65,8 @@ export function getWeight({ severity = '' }: Pick<ControlSummary, 'severity'>): 
 /** A match condition, such as one for a missing param, says more than a kind that does not match. */
 function findSkipReason({ objects }: ScanReport, name: string): string {
   for (const { skipped } of objects) {
-    const reason = skipped.find(({ policy }) => policy === name)?.reason
-    if (reason?.startsWith('match condition ')) return reason
+    const skip = skipped.find(({ policy }) => policy === name)
+    if (skip && hasUnmetCondition(skip)) return skip.reason
   }
   return NO_OBJECT
 }

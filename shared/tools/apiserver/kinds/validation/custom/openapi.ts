@@ -67,10 +67,9 @@ function should(field: ObjectField, what: string, shown = field.value): void {
   field.invalid(`${field.path} in body should ${what}`, shown)
 }
 
-export const WRONG_TYPE = 'in body must be of type'
-
 function wrongType(field: ObjectField, expected: string, found: string): void {
-  field.invalid(`${field.path} ${WRONG_TYPE} ${expected}: ${quoted(found)}`, found)
+  const detail = `${field.path} in body must be of type ${expected}: ${quoted(found)}`
+  field.report('Invalid value', detail, found, { isWrongType: true })
 }
 
 function checkType({ field, schema }: SchemaNode): void {

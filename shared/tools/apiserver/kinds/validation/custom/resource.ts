@@ -18,7 +18,7 @@ import {
   type SchemaNode,
   visitNodes,
 } from './node.ts'
-import { checkOpenApi, checkOpenApiAlone, WRONG_TYPE } from './openapi.ts'
+import { checkOpenApi, checkOpenApiAlone } from './openapi.ts'
 import { RuleRun } from './rules.ts'
 import { isFormatModelled } from './strings.ts'
 
@@ -58,10 +58,10 @@ function checkStatus(root: SchemaNode): void {
 }
 
 /** Rules rely on types and sizes, so they do not run if those are wrong. */
-function isBlocking({ type, detail = '' }: FieldError): boolean {
+function isBlocking({ type, isWrongType }: FieldError): boolean {
   return (
     ['Required value', 'Unsupported value', 'Too long', 'Too many'].includes(type) ||
-    detail.includes(WRONG_TYPE)
+    isWrongType === true
   )
 }
 

@@ -1,4 +1,5 @@
-import { type Activation, BUDGET_MESSAGE } from '../../../../../cel/run/frame.ts'
+import type { Activation } from '../../../../../cel/run/frame.ts'
+import type { RunResult } from '../../../../../cel/run/program.ts'
 import type { Budget } from '../../../../../cel/types.ts'
 import { Optional } from '../../../../../cel/values.ts'
 import { stringAt } from '../../../../../json/fields.ts'
@@ -79,11 +80,14 @@ export class RuleRun {
   }
 }
 
-function errorText({ message, code }: { message: string; code: string }, rule: string): string {
-  if (message === BUDGET_MESSAGE) return message
+function errorText(
+  { message, code, fault }: Extract<RunResult, { kind: 'error' }>,
+  rule: string,
+): string {
+  if (fault?.kind === 'budget') return message
   if (code === 'cost')
     return `'${message}': no further validation rules will be run due to call cost exceeds limit for rule: ${rule}`
-  if (!message.startsWith('no such overload')) return `${message} evaluating rule: ${rule}`
+  if (fault?.kind !== 'overload') return `${message} evaluating rule: ${rule}`
   return `'${message}': call arguments did not match a supported operator, function or macro signature for rule: ${rule}`
 }
 

@@ -1,0 +1,37 @@
+/**
+ * What went wrong in an evaluation, for the errors that some caller treats in a way of its own. A
+ * fault holds no value that the expression has read.
+ */
+export type CelFault =
+  /** A map or an object lacks the key that was read. */
+  | { kind: 'missing-key' }
+  /** No overload takes the arguments. `name` is the function, where cel-go names it. */
+  | { kind: 'overload'; name?: string | undefined }
+  /** A string is no valid value of this type. */
+  | { kind: 'conversion'; type: 'Duration' | 'Timestamp' }
+  /** A comprehension with this many variables cannot iterate over a value of this type. */
+  | { kind: 'range'; type: string; variables: 1 | 2 }
+  /** The budget that a group of expressions shares is spent. */
+  | { kind: 'budget' }
+  /** A policy variable was read that could not be compiled. */
+  | { kind: 'uncompiled' }
+  /** The error reports other errors, such as that of a variable. */
+  | { kind: 'nested'; causes: readonly CelFault[] }
+
+/** An error, or a result made of one. */
+export interface Faulted {
+  fault?: CelFault | undefined
+}
+
+/** Returns the fault of an error that reports these errors. */
+export function nestFaults(errors: readonly Faulted[]): CelFault | undefined {
+  const causes = errors.flatMap(({ fault }) => fault ?? [])
+  return causes.length === 0 ? undefined : { kind: 'nested', causes }
+}
+
+/** True if the fault, or one that is nested in it, is of this kind. */
+export function hasFault(fault: CelFault | undefined, kind: CelFault['kind']): boolean {
+  return fault?.kind === 'nested'
+    ? fault.causes.some((cause) => hasFault(cause, kind))
+    : fault?.kind === kind
+}
