@@ -1,6 +1,16 @@
+import type { AdmissionError } from '../errors.ts'
+
+/** The host's answer to a call that failed. */
+export interface HostError {
+  kind: 'error'
+  message: string
+  /** The errors that the message reports. */
+  causes?: readonly AdmissionError[]
+}
+
 /**
- * What went wrong in an evaluation, for the errors that some caller treats in a way of its own. A
- * fault holds no value that the expression has read.
+ * What went wrong in an evaluation, for the errors that some caller treats in a way of its own. Only
+ * the message of a host's error can hold a value that the expression has read.
  */
 export type CelFault =
   /** A map or an object lacks the key that was read. */
@@ -15,6 +25,8 @@ export type CelFault =
   | { kind: 'budget' }
   /** A policy variable was read that could not be compiled. */
   | { kind: 'uncompiled' }
+  /** The host answered a call with an error. */
+  | { kind: 'host'; answer: HostError }
   /** The error reports other errors, such as that of a variable. */
   | { kind: 'nested'; causes: readonly CelFault[] }
 
@@ -34,4 +46,10 @@ export function hasFault(fault: CelFault | undefined, kind: CelFault['kind']): b
   return fault?.kind === 'nested'
     ? fault.causes.some((cause) => hasFault(cause, kind))
     : fault?.kind === kind
+}
+
+/** The errors of the host that a fault reports, the nested ones too. */
+export function listHostErrors(fault: CelFault | undefined): HostError[] {
+  if (fault?.kind === 'nested') return fault.causes.flatMap(listHostErrors)
+  return fault?.kind === 'host' ? [fault.answer] : []
 }

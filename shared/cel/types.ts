@@ -1,5 +1,6 @@
 import type { JsonValue } from '../json.ts'
 import type { Node } from './ast.ts'
+import type { HostError } from './fault.ts'
 
 /**
  * The types shared by the stages of CEL: source → parse → check → plan → evaluate. A checked
@@ -57,10 +58,7 @@ export interface HostCall {
   args: readonly JsonValue[]
 }
 
-export type HostAnswer =
-  | { kind: 'value'; value: JsonValue }
-  | { kind: 'error'; message: string }
-  | { kind: 'pending' }
+export type HostAnswer = { kind: 'value'; value: JsonValue } | HostError | { kind: 'pending' }
 
 export type Host = (call: HostCall) => HostAnswer
 

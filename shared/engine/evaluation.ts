@@ -1,3 +1,4 @@
+import { listHostErrors } from '../cel/fault.ts'
 import type { Host } from '../cel/types.ts'
 import { type AdmissionError, unreachable } from '../errors.ts'
 import { MAX_SETTLE_ROUNDS } from '../limits/cel.ts'
@@ -15,7 +16,7 @@ import type { RequestView } from '../policy/request-view.ts'
 import { type EvaluationError, isImagePolicy } from '../policy/types.ts'
 import { type CallCache, createPass } from './host-calls/call-cache.ts'
 import { describeUncovered } from './host-calls/call-parts.ts'
-import { describeInconclusive } from './host-calls/inconclusive.ts'
+import { toHostError } from './host-calls/inconclusive.ts'
 import type { Lookups } from './host-calls/lookups.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { Learned, Settled } from './host-calls/settled.ts'
@@ -57,6 +58,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   exempted?: ReadonlyMap<string, string>
   /** Why exceptions that might have applied could not be judged; never empty. */
   unjudged?: readonly string[]
+  /** The errors of outside calls that the message of an error reports. */
+  causes?: readonly AdmissionError[]
   /** The verifications made for the images. */
   learned?: readonly Learned[]
   /** Also set on a pass, which `required` may still turn into a failure. */
@@ -185,8 +188,14 @@ function evaluateOnce(
   const high = evaluate(prepared, view, hostOf(prepared, callCache, withThem), exemption)
   if (high.status === 'pending') return undefined
   if (high.status === low.status) return certain()
-  const message = `failed to evaluate policy: could not verify ${describeInconclusive([...without.seen, ...withThem.seen])}`
-  const found = failed(prepared, message, view, callCache)
+  const answer = toHostError([...without.seen, ...withThem.seen])
+  const message = `failed to evaluate policy: ${answer.message}`
+  const found = failed(
+    prepared,
+    { status: 'error', message, fault: { kind: 'host', answer } },
+    view,
+    callCache,
+  )
   return {
     ...found,
     images: low.status === 'fail' ? low.images : [],
@@ -208,18 +217,18 @@ function withExceptions(found: Finding, exemption: PartialExemption | undefined)
 /** An error finding. If an outage caused it, the message starts with the service that is down. */
 function failed(
   prepared: PreparedPolicy,
-  message: string,
+  result: EvaluationError,
   view: RequestView,
   callCache: CallCache,
 ): Finding {
   const images = getImages(prepared, view)
   const learned = learnedOf(prepared, images.status === 'ok' ? images.all : [], callCache)
+  const found = errorFinding(prepared, result)
   const outages = learned.map(({ query, settled }) => {
     const error = unreadOf(settled)
-    return error && message.includes(error.message) ? outage(error, query.image) : ''
+    return error && found.causes?.includes(error) ? outage(error, query.image) : ''
   })
-  const text = `${[...new Set(outages)].join('')}${message}`
-  return { ...finding(prepared, 'error', text), learned }
+  return { ...found, message: `${[...new Set(outages)].join('')}${result.message}`, learned }
 }
 
 /** The error that prevented a verification, or the reading of a verified attestation's payload. */
@@ -239,9 +248,9 @@ function toFinding(
   callCache: CallCache,
 ): Finding {
   if (result.status === 'error') {
-    if (!isImagePolicy(prepared.policy)) return errorFinding(prepared, result)
-    const { message, stage, fault } = result
-    return { ...failed(prepared, message, view, callCache), stage, fault }
+    return isImagePolicy(prepared.policy)
+      ? failed(prepared, result, view, callCache)
+      : errorFinding(prepared, result)
   }
   const learned = learnedOf(prepared, result.images, callCache)
   return { prepared, ...result, learned, reasons: reasonsOf(learned) }
@@ -287,7 +296,8 @@ function reasonOf(settled: Settled, image: string): string | undefined {
 }
 
 function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
-  return { ...finding(prepared, 'error', error.message), ...error }
+  const causes = listHostErrors(error.fault).flatMap((each) => each.causes ?? [])
+  return { ...finding(prepared, 'error', error.message), ...error, causes }
 }
 
 function finding(prepared: PreparedPolicy, status: Finding['status'], message: string): Finding {

@@ -39,6 +39,7 @@ export interface PinningFailure {
   policy: CompiledPolicy
   /** The outage prefix and Kyverno's `mutateDigest` message, listing each image and its error. */
   message: string
+  causes: readonly AdmissionError[]
 }
 
 /** Drops the policies that leave a ReplicaSet without replicas to the judgement of its Pods. */
@@ -140,7 +141,11 @@ function byPolicy(
     if (failure === undefined) continue
     for (const policy of policies) all.set(policy, [...(all.get(policy) ?? []), failure])
   }
-  return [...all].map(([policy, each]) => ({ policy, message: describeUnpinned(each) }))
+  return [...all].map(([policy, each]) => ({
+    policy,
+    message: describeUnpinned(each),
+    causes: each.map(({ error }) => error),
+  }))
 }
 
 /**

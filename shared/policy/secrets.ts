@@ -1,5 +1,6 @@
 import type { Node } from '../cel/ast.ts'
 import { type Chain, findAllChains } from '../cel/chains.ts'
+import { type HostError, listHostErrors } from '../cel/fault.ts'
 import type { Activation } from '../cel/run/frame.ts'
 import type { CheckedExpression, Host, HostCall } from '../cel/types.ts'
 import { truncate } from '../truncate.ts'
@@ -47,11 +48,11 @@ export function createSecretFilter(policy: CompiledPolicy): WithholdSecrets {
         if (result.kind === 'value')
           return value !== undefined && mayQuote(sources.ofValue) ? { ...result, value } : result
         if (result.code === 'cost' || !mayQuote(sources.ofError)) return result
-        const message = calls?.safeErrors.find((each) => result.message.includes(each))
+        const answer = listHostErrors(result.fault).find((each) => calls?.safeErrors.has(each))
         return {
           ...result,
-          message: message ?? describeWithheld(checked),
-          fault: undefined,
+          message: answer?.message ?? describeWithheld(checked),
+          fault: answer && { kind: 'host', answer },
           operands: undefined,
         }
       },
@@ -110,7 +111,7 @@ interface HostCalls {
   host: Host
   hasSecret: boolean
   /** Errors about nothing that came from a Secret, such as a registry's outage. */
-  safeErrors: string[]
+  safeErrors: Set<HostError>
 }
 
 /** The expressions of one evaluation share their host, as they share the values of variables. */
@@ -119,13 +120,13 @@ const watched = new WeakMap<Host, HostCalls>()
 function watch(host: Host, activation: Activation): HostCalls {
   const calls: HostCalls = watched.get(host) ?? {
     hasSecret: false,
-    safeErrors: [],
+    safeErrors: new Set(),
     host: (call) => {
       const answer = host(call)
       if (answer.kind === 'value') calls.hasSecret ||= fetchesSecret(call) && answer.value !== null
       const isExposed = calls.hasSecret || isAboutSecret(activation)
       if (answer.kind === 'error' && (!isExposed || isAboutListedImage(call, activation)))
-        calls.safeErrors.push(answer.message)
+        calls.safeErrors.add(answer)
       return answer
     },
   }

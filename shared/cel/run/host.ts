@@ -8,7 +8,7 @@ export function callHost(frame: Frame, name: string, args: readonly JsonValue[])
   if (host === undefined) return new CelError(`${name}: no host answers here`)
   const answer = host({ name, args })
   if (answer.kind === 'value') return answer.value
-  if (answer.kind === 'error') return new CelError(answer.message)
+  if (answer.kind === 'error') return new CelError(answer.message, { kind: 'host', answer })
   frame.pending = true
   return new CelError(`${name}: the answer is pending`)
 }

@@ -26,7 +26,7 @@ import {
   valueKey,
   verificationKey,
 } from './call-parts.ts'
-import { describeInconclusive, toInconclusive } from './inconclusive.ts'
+import { toHostError, toInconclusive } from './inconclusive.ts'
 import { getPayload, readPayload, unverified } from './payload.ts'
 import {
   type AttestorInputs,
@@ -199,7 +199,7 @@ export class CallCache {
     const unusable = findUnusable(query, found)
     if (unusable !== undefined) return unusable
     const unknown = [...findInconclusive(about, query, found), ...pass.seen]
-    if (unknown.length > 0) return failure(`could not verify ${describeInconclusive(unknown)}`)
+    if (unknown.length > 0) return toHostError(unknown)
     const first = found.findIndex(isGood)
     const [who, good] = [query[first], found[first]]
     if (who === undefined || typeof good !== 'object') return unverified(attestation)
@@ -212,9 +212,7 @@ export class CallCache {
     attestation: Attestation,
   ): HostAnswer {
     if ('unread' in good && good.unread !== undefined) {
-      return failure(
-        `could not verify ${describeInconclusive([toInconclusive(query, good.unread)])}`,
-      )
+      return toHostError([toInconclusive(query, good.unread)])
     }
     const { blob, bytes } = getPayload(good)
     if (blob === undefined) return unverified(attestation)
@@ -231,7 +229,7 @@ export class CallCache {
   #value(question: ValueQuestion, errorPrefix: string): HostAnswer {
     const key = valueKey(question)
     const known = this.#values.get(key)
-    if (known instanceof Error) return failure(errorPrefix + known.message)
+    if (known instanceof Error) return failure(errorPrefix + known.message, [known])
     if (known !== undefined) return { kind: 'value', value: known }
     const needsRegistry = question.kind === 'data' || question.kind === 'tag'
     if (needsRegistry && this.#options.isSealed(question.image)) {
@@ -273,8 +271,7 @@ export class CallCache {
     if (found.some(isUncovered) && !isLenient) return failure(describeUncovered(image))
     const unknown = findInconclusive(about, who, found)
     if (unknown.length === 0) return { kind: 'value', value: count }
-    if (count === 0 || !isLenient)
-      return failure(`could not verify ${describeInconclusive(unknown)}`)
+    if (count === 0 || !isLenient) return toHostError(unknown)
     pass.seen.push(...unknown)
     return { kind: 'value', value: pass.bound === 'low' ? count : count + unknown.length }
   }

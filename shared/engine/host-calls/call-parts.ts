@@ -1,4 +1,5 @@
 import type { HostAnswer } from '../../cel/types.ts'
+import type { AdmissionError } from '../../errors.ts'
 import { type JsonValue, stringifyJson } from '../../json.ts'
 import { MAX_HOST_CALLS } from '../../limits/cel.ts'
 import { TAG_CALL } from '../../policy/image-library.ts'
@@ -23,8 +24,8 @@ export type CallTarget = Omit<VerificationQuery, keyof CallAttestor>
 export type AnswerState = Settled | 'pending' | 'too many'
 
 /** A host answer that becomes a CEL error. */
-export function failure(message: string): HostAnswer {
-  return { kind: 'error', message }
+export function failure(message: string, causes: readonly AdmissionError[] = []): HostAnswer {
+  return { kind: 'error', message, causes }
 }
 
 /** The answer to every call past the limit. */

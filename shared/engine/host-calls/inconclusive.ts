@@ -1,3 +1,4 @@
+import type { HostError } from '../../cel/fault.ts'
 import type { AdmissionError } from '../../errors.ts'
 
 /** A check of a signature or an attestation that could not be finished, and why. */
@@ -19,17 +20,19 @@ export function toInconclusive(
   return { image, attestor, error, ...(attestation === undefined ? {} : { attestation }) }
 }
 
-/** Inconclusive checks for a message: the first few, each once, with their errors. */
-export function describeInconclusive(unknown: readonly Inconclusive[]): string {
-  const lines = new Set(
-    unknown.map(({ image, attestor, attestation, error }) => {
-      const what = attestation === undefined ? '' : `attestation ${attestation}, `
-      return `image ${image}, ${what}attestor ${attestor}: ${error.message}`
-    }),
-  )
-  const shown = [...lines].slice(0, MAX_DESCRIBED)
-  return [
-    ...shown,
-    ...(lines.size > shown.length ? [`${lines.size - shown.length} more`] : []),
-  ].join('; ')
+/** The error for inconclusive checks. It lists the first few, each once, with their errors. */
+export function toHostError(unknown: readonly Inconclusive[]): HostError {
+  const lines = [...new Set(unknown.map(describe))]
+  const shown = lines.slice(0, MAX_DESCRIBED)
+  const more = lines.length > shown.length ? [`${lines.length - shown.length} more`] : []
+  return {
+    kind: 'error',
+    message: `could not verify ${[...shown, ...more].join('; ')}`,
+    causes: unknown.filter((each) => shown.includes(describe(each))).map(({ error }) => error),
+  }
+}
+
+function describe({ image, attestor, attestation, error }: Inconclusive): string {
+  const what = attestation === undefined ? '' : `attestation ${attestation}, `
+  return `image ${image}, ${what}attestor ${attestor}: ${error.message}`
 }

@@ -1,6 +1,11 @@
 import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
-import { toAdmissionError, toPublicError } from '../../errors.ts'
+import {
+  type AdmissionError,
+  hasFailedCall,
+  toAdmissionError,
+  toPublicError,
+} from '../../errors.ts'
 import { getAnnotation, OUTCOMES_ANNOTATION } from '../../seal/annotation.ts'
 import type { IncomingSeal } from '../../seal/incoming.ts'
 import { withRecords } from '../../seal/record.ts'
@@ -19,7 +24,7 @@ export function withPinningFailures(
   return findings.map((finding) => {
     const failure = failures.find(({ policy }) => policy === finding.prepared.policy)
     if (failure === undefined || finding.isUnpinned === undefined) return finding
-    return { ...finding, status: 'error', message: failure.message }
+    return { ...finding, status: 'error', message: failure.message, causes: failure.causes }
   })
 }
 
@@ -37,7 +42,10 @@ export function withFirstOutageMessage(
     if (finding.status !== 'error' || record?.status !== 'error') return finding
     const isSame = opened?.silent?.some(([name]) => {
       const [service = name] = name.split(' ')
-      return finding.message.includes(service) && record.message.includes(service)
+      const [host] = service.split('/')
+      const isCause = (error: AdmissionError) => hasFailedCall(error, (call) => call.host === host)
+      // The outcomes annotation has Kyverno's format, which keeps nothing of an error but its text.
+      return finding.causes?.some(isCause) && record.message.includes(service)
     })
     return isSame ? { ...finding, message: record.message, reasons: [] } : finding
   })

@@ -71,6 +71,48 @@ describe('under onMissing: deny', () => {
   })
 })
 
+describe('the prefix that names a failing registry', () => {
+  const COUNT = 'verifyImageSignatures(images.containers[0], [attestors.release])'
+  const validate = async (spec: string, expression: string, signal?: AbortSignal) => {
+    const validations = `    - expression: '${expression}'`
+    const engine = await world.engine([policyText(world.keys, { spec, validations })])
+    const call = callFor(signal && { signal })
+    return said(await engine.validate(requestFor(podWith([signed.pinned])), call))
+  }
+
+  test.each([
+    { name: 'a validation', spec: '', expression: `${COUNT} > 0` },
+    {
+      name: 'two variables',
+      spec: `  variables: [{name: a, expression: '${COUNT}'}, {name: b, expression: variables.a}]`,
+      expression: 'variables.b > 0',
+    },
+    {
+      name: 'an audit annotation',
+      spec: `  auditAnnotations: [{key: count, valueExpression: 'string(${COUNT})'}]`,
+      expression: 'true',
+    },
+  ])('is given if the error comes through $name', async ({ spec, expression }) => {
+    world.registry.failures.add({ kind: 'down' })
+    expect(await validate(spec, expression)).toContain(
+      `Policy signed error: registry ${world.registry.host} is unavailable: `,
+    )
+  })
+
+  test('is left out if another error ends the policy', async () => {
+    world.registry.failures.add({ kind: 'down' })
+    expect(await validate('', `(${COUNT} > 0 || true) && object.spec.absent == 1`)).toBe(
+      'Policy signed error: failed to evaluate policy: no such key: absent',
+    )
+  })
+
+  test('says that the registry was late if the deadline ends its call', async () => {
+    expect(await validate('', `${COUNT} > 0`, AbortSignal.abort())).toContain(
+      `Policy signed error: registry ${world.registry.host} did not answer in time: `,
+    )
+  })
+})
+
 describe('where no seal carries the reason', () => {
   const sealingWith = (kms: typeof NO_KMS) => ({
     keyRing: kmsKeyRing({
