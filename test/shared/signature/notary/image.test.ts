@@ -349,7 +349,7 @@ test('a very long name in a certificate is truncated in the details', async () =
     ...checks.map((each) => each.detail),
   ])
   expect(told.some((detail) => detail.startsWith('CN=xxx'))).toBe(true)
-  expect(Math.max(...told.map(({ length }) => length))).toBe(MAX_DETAIL_CHARS + 1)
+  expect(Math.max(...told.map(({ length }) => length))).toBe(MAX_DETAIL_CHARS)
 })
 
 describe('createNotaryAttestor', () => {
