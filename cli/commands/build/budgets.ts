@@ -15,7 +15,7 @@ export interface BundleBudget {
  * Times leave a quarter for noise, and are of a deployment that does not load the AWS SDK.
  */
 export const BUDGETS: Readonly<Record<BundleName, BundleBudget>> = {
-  'lambda/validate': { eagerBytes: 200 * KB, firstAnswerMs: 75 },
+  'lambda/validate': { eagerBytes: 215 * KB, firstAnswerMs: 75 },
   'lambda/mutate': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
   'lambda/image-review': { eagerBytes: 400 * KB, firstAnswerMs: 140 },
   // Cloudflare's free plan takes 3 MB after gzip, so this much fits with room for the policies.

@@ -140,7 +140,7 @@ describe('compare', () => {
   test.each<[BundleReport & Timings, string[]]>([
     [fits, []],
     [{ ...fits, loadMs: 999, firstAnswerMs: 75 }, []],
-    [{ ...fits, eagerBytes: 201_000 }, ['201 KB loaded at the start, at most 200 KB']],
+    [{ ...fits, eagerBytes: 216_000 }, ['216 KB loaded at the start, at most 215 KB']],
     [{ ...fits, firstAnswerMs: 75.04 }, ['75.0 ms to the first answer, at most 75 ms']],
     [
       { ...fits, name: 'lambda/mutate', eagerBytes: 400_001, firstAnswerMs: 140 },
