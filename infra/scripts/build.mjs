@@ -3,7 +3,7 @@
 // `--cli` stops after the command line, and needs no devDependencies. `--budgets` goes to `countersign build`.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { chmod, rm } from 'node:fs/promises'
+import { chmod, copyFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
@@ -50,6 +50,8 @@ for (const { source, out } of isCliOnly ? programs.slice(0, 1) : programs) {
 await chmod(path.join(dist, 'cli/countersign.mjs'), 0o755)
 if (isCliOnly) process.exit()
 
+// npm packs no lock file from the root, and ignores a shrinkwrap in a packed file. The Containerfile installs from this copy.
+await copyFile(path.join(root, 'package-lock.json'), path.join(dist, 'cli/package-lock.json'))
 await buildPlayground(path.join(dist, 'cli/playground.json'))
 
 const args = [
