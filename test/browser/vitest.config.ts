@@ -1,3 +1,3 @@
 import { suiteConfig } from '../runner/config.ts'
 
-export default suiteConfig('test/browser')
+export default suiteConfig('test/browser', { globalSetup: ['test/package/pack.mjs'] })

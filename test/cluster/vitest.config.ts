@@ -1,4 +1,5 @@
 import { suiteConfig } from '../runner/config.ts'
+import { startFirst } from '../runner/order.ts'
 
 export default suiteConfig('test/cluster', {
   globalSetup: ['test/cluster/parts/announce.ts'],
@@ -6,7 +7,15 @@ export default suiteConfig('test/cluster', {
   experimental: { viteModuleRunner: true },
   execArgv: [],
   // Each file has a control plane of its own, and spends much of its time waiting for it.
-  maxWorkers: 2,
+  maxWorkers: 3,
+  // The first one sleeps for a minute, which costs nothing while the others work.
+  ...startFirst('test/cluster', [
+    'quiet',
+    'terraform-api',
+    'terraform-urls',
+    'deployed',
+    'scan-validation',
+  ]),
   // Bounds for what hangs, far above what a busy machine takes.
   testTimeout: 600_000,
   hookTimeout: 600_000,

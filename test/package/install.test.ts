@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
-import { copySources, Scratch, scratch } from './scratch.ts'
+import { copyPackedFile, copySources, Scratch, scratch } from './scratch.ts'
 import { expectEveryTargetBuilds, initProject, readPin } from './targets.ts'
 
 const home = scratch()
@@ -37,7 +37,7 @@ let deployment: Scratch
 const dependency = (name: string) => deployment.path(`node_modules/${name}`)
 
 beforeAll(() => {
-  tarball = home.path(home.output('npm', 'pack', '--silent', '--ignore-scripts', ROOT))
+  tarball = home.path(copyPackedFile(home))
   prefix = globally(home, 'install', '--global', tarball)
   deployment = initProject(home, prefix.path('bin/countersign'), 'cloudflare')
   deployment.output('npm', 'install')

@@ -2,7 +2,7 @@ import { execFile, spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll } from 'vitest'
+import { afterAll, inject } from 'vitest'
 import { AWS_ENV, type Result, succeeded } from '#test/cluster/parts/workspace.ts'
 import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
 
@@ -85,8 +85,21 @@ export function copySources(to: Scratch): void {
     if (name && existsSync(path.join(ROOT, name))) cpSync(path.join(ROOT, name), to.path(name))
 }
 
+declare module 'vitest' {
+  interface ProvidedContext {
+    packedFile: string
+  }
+}
+
+/** Copies the file that the suite's global setup made with `npm pack`, and returns its name. */
+export function copyPackedFile(to: Scratch): string {
+  const name = path.basename(inject('packedFile'))
+  cpSync(inject('packedFile'), to.path(name))
+  return name
+}
+
 export function installPackage(project: Scratch): void {
-  const tarball = project.output('npm', 'pack', '--silent', '--ignore-scripts', ROOT)
+  const tarball = copyPackedFile(project)
   project.write({ 'package.json': '{"type": "module"}' }).output('npm', 'install', `./${tarball}`)
 }
 

@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
 import { afterAll, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { serverFile, startServe } from '#test/cluster/parts/serve.ts'
@@ -7,7 +7,9 @@ import { ROOT } from '#test/docs/pages.ts'
 import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { call } from '#test/fakes/served.ts'
 import { forbids, TOKEN } from '#test/functions/policy-bundle/setup.ts'
-import { scratch } from './scratch.ts'
+import { copyPackedFile, scratch } from './scratch.ts'
+
+const PACKAGE = 'opt/countersign/lib/node_modules/countersign'
 
 const project = scratch()
 const image = scratch()
@@ -25,8 +27,15 @@ function instructions(...kinds: string[]): [kind: string, rest: string][] {
     .filter(([kind]) => kinds.includes(kind))
 }
 
-test("the Containerfile's steps, run without an engine, give a command that serves", async () => {
-  project.output('npm', 'pack', '--silent', '--ignore-scripts', ROOT)
+function listVersions(lockFile: string): string[] {
+  const { packages } = JSON.parse(readFileSync(lockFile, 'utf8'))
+  return Object.entries<{ version: string }>(packages).map(
+    ([at, { version }]) => `${at}@${version}`,
+  )
+}
+
+test("the Containerfile's steps, run without an engine, install the locked versions and give a command that serves", async () => {
+  copyPackedFile(project)
   project.write({
     'policies/tags.yaml': JSON.stringify(forbids('latest')),
     'countersign.yaml': JSON.stringify({
@@ -36,14 +45,20 @@ test("the Containerfile's steps, run without an engine, give a command that serv
       clusters: [{ name: 'prod', tokens: [hashOf(TOKEN)] }],
     }),
   })
+  let workdir = image.folder
   for (const [kind, rest] of instructions('COPY', 'RUN', 'WORKDIR')) {
     // Both stages share one folder here.
     if (rest.startsWith('--from=')) continue
     const folder = kind === 'WORKDIR' ? rest : /\S+\/$/.exec(rest)?.[0]
     if (folder !== undefined) mkdirSync(folder, { recursive: true })
     if (kind === 'COPY') project.output('sh', '-c', `cp -R ${rest.replace(/^--chown=\S+/, '')}`)
-    if (kind === 'RUN') image.output('sh', '-c', rest)
+    if (kind === 'WORKDIR') workdir = rest
+    if (kind === 'RUN') image.output('sh', '-c', `cd ${workdir} && ${rest}`)
   }
+  const installed = listVersions(image.path(`${PACKAGE}/node_modules/.package-lock.json`))
+  expect(installed).toContainEqual(expect.stringMatching(/^node_modules\/@smithy\/core@/))
+  expect(listVersions(`${ROOT}/package-lock.json`)).toEqual(expect.arrayContaining(installed))
+
   const { ca, cert, key } = await createDevCertificates({ hosts: ['127.0.0.1'] })
   image.write({ 'etc/countersign/tls/tls.crt': cert, 'etc/countersign/tls/tls.key': key })
   const command = instructions('ENTRYPOINT', 'CMD').flatMap(([, rest]) => JSON.parse(rest))

@@ -1,4 +1,9 @@
 import { suiteConfig } from '../runner/config.ts'
+import { startFirst } from '../runner/order.ts'
 
-// Each file begins by installing the package.
-export default suiteConfig('test/package', { hookTimeout: 600_000 })
+export default suiteConfig('test/package', {
+  globalSetup: ['test/package/pack.mjs'],
+  ...startFirst('test/package', ['install', 'pre-commit', 'release']),
+  // Each file begins by installing the package.
+  hookTimeout: 600_000,
+})
