@@ -1,9 +1,11 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { afterAll } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { STACK_KEYS } from '#cli/commands/init/targets/aws.ts'
 import { describeRequirements } from '#cli/common/build/requirements/describe.ts'
@@ -81,13 +83,40 @@ export async function writeBuild(folder: string, config: object, policies?: stri
   }
 }
 
-/** A new folder below the root, and the example config with the stack's sealing key. */
+/** What osls reads of a built checkout, with the configs that tests name. */
+const SERVICE_FILES = [
+  'serverless.yml',
+  'package.json',
+  'infra/serverless',
+  'infra/countersign.yaml',
+  'test/infra/function-urls.yaml',
+  'dist/lambda',
+  `dist/${REQUIREMENTS_FILE}`,
+]
+
+/** Each test file has its own copy, because osls works in `.serverless` beside `serverless.yml` and removes it. */
+let checkout: Promise<string> | undefined
+afterAll(async () => checkout && rm(await checkout, { recursive: true }))
+
+function getCheckout(): Promise<string> {
+  checkout ??= copyCheckout()
+  return checkout
+}
+
+async function copyCheckout(): Promise<string> {
+  const copy = await mkdtemp(path.join(tmpdir(), 'countersign-checkout-'))
+  for (const name of SERVICE_FILES) await cp(ROOT + name, `${copy}/${name}`, { recursive: true })
+  await symlink(`${ROOT}node_modules`, `${copy}/node_modules`)
+  return copy
+}
+
+/** A new folder below `serverless.yml`, and the example config with the stack's sealing key. */
 export async function exampleProject() {
-  await mkdir(`${ROOT}dist`, { recursive: true })
-  const folder = await mkdtemp(`${ROOT}dist/serverless-`)
+  const root = await getCheckout()
+  const folder = await mkdtemp(`${root}/dist/serverless-`)
   const config = parse(await readFile(`${ROOT}infra/countersign.yaml`, 'utf8'))
   config.outcomes.key.kms = STACK_KEYS.sealing
-  return { folder, below: path.relative(ROOT, folder), config }
+  return { folder, below: path.relative(root, folder), config }
 }
 
 /** The errors that osls lists for the parameters. */
@@ -97,9 +126,12 @@ export function listErrors({ text }: Ended): string[] {
 }
 
 /** Packages `serverless.yml` into a folder with these parameters. */
-export function osls(to: string, parameters: Readonly<Record<string, string>>): Promise<Ended> {
+export async function osls(
+  to: string,
+  parameters: Readonly<Record<string, string>>,
+): Promise<Ended> {
   const given = Object.entries(parameters).map(([name, value]) => `--param=${name}=${value}`)
-  return run(tool('osls'), ['package', '--package', to, ...given])
+  return run(tool('osls'), ['package', '--package', to, ...given], { cwd: await getCheckout() })
 }
 
 const QUIET = {

@@ -1,4 +1,4 @@
 import { suiteConfig } from '../runner/config.ts'
+import { startFirst } from '../runner/order.ts'
 
-// Every run of osls works in `.serverless` at the root and removes it, whatever its output folder.
-export default suiteConfig('test/infra', { fileParallelism: false })
+export default suiteConfig('test/infra', startFirst('test/infra', ['serverless-urls', 'init']))
