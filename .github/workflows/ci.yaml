@@ -18,26 +18,45 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [check, bundles, cluster]
+        job: [check, bundles, cluster, package]
     runs-on: ubuntu-24.04
     # .ci/programs and .ci/browser install Debian's packages, whose versions its release pins.
     container: node:20-bookworm
-    timeout-minutes: 60
+    timeout-minutes: 90
+    env:
+      NEEDS_PROGRAMS: ${{ matrix.job == 'cluster' || matrix.job == 'package' }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           persist-credentials: false
-      - if: matrix.job == 'cluster'
-        uses: actions/setup-go@v6
+      - if: env.NEEDS_PROGRAMS == 'true'
+        uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version: "1.26"
           cache: false
-      - if: matrix.job == 'cluster'
-        uses: mamba-org/setup-micromamba@v2
+      - if: env.NEEDS_PROGRAMS == 'true'
+        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
+      - if: env.NEEDS_PROGRAMS == 'true'
+        uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: ~/.cache/countersign/programs
+          key: programs-bookworm-${{ hashFiles('.ci/programs', 'test/cluster/parts/flux-envsubst/*', 'test/clients/parts/aws-signer-judge/*') }}
       # The checkout belongs to another user than the container's, and the package suite clones it.
       - run: git config --global --add safe.directory '*'
       - run: .ci/run "$JOB"
         env:
           JOB: ${{ matrix.job }}
+
+  # The jobs above run on the oldest Node that the package accepts. The release's image has this one.
+  node-24:
+    runs-on: ubuntu-24.04
+    container: node:24-bookworm
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - run: npm test
