@@ -21,6 +21,14 @@ test('the workflow runs every job of .ci/run', () => {
   expect(parse(read(WORKFLOW)).jobs.ci.strategy.matrix.job).toEqual(jobs)
 })
 
+test.each([WORKFLOW, RELEASE, 'docs/guides/scan-in-ci.md', 'examples/github/README.md'])(
+  '%s pins every action by commit',
+  (file) => {
+    const actions = read(file).match(/(?<=uses: )(?!OWNER\/).*/g)!
+    expect(actions.filter((each) => !/@[0-9a-f]{40} # v\d+\.\d+\.\d+$/.test(each))).toEqual([])
+  },
+)
+
 test('a release uses the versions of the tools that CI tests it with', () => {
   const pins = read(RELEASE).match(/[\w-]+=\d[\d.]+/g)
   expect(pins).toHaveLength(3)
