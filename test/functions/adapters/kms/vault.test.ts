@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import https from 'node:https'
 import fc from 'fast-check'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { createVault, type VaultOptions } from '#functions/adapters/kms/vault.ts'
 import { utf8 } from '#shared/bytes.ts'
@@ -315,13 +315,13 @@ describe('createVault', () => {
 
   test('says KMS_UNAVAILABLE after one try when no answer comes in time', async () => {
     vault.fail({ kind: 'slow', ms: 60_000 })
-    const [message, requests] = await counting(() =>
-      errorOf(portOf({ callTimeoutMs: 50 }).getPublicKey(keyOf(), SIGNAL())),
-    )
-    expect(message).toBe(
+    // The tries are counted here, because on a busy machine one may end before Vault has seen it.
+    const counted = vi.fn(fetch)
+    const port = portOf({ callTimeoutMs: 50, fetch: counted })
+    expect(await errorOf(port.getPublicKey(keyOf(), SIGNAL()))).toBe(
       'KMS_UNAVAILABLE Vault: key release in team-a/transit: no response in time',
     )
-    expect(requests).toBe(1)
+    expect(counted).toHaveBeenCalledOnce()
   })
 
   test('does not wait for a platform that ignores its signal', async () => {
