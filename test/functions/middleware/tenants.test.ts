@@ -238,8 +238,8 @@ describe('audit mode', () => {
     const { trust } = await readConfig(file)
     expect(trust.notes()).toContainEqual({
       path: expect.stringMatching(/countersign\.yaml:\d+:\d+$/),
-      message:
-        'clusters[1].mode: cluster staging is in audit mode: denials become warnings and audit annotations',
+      field: 'clusters[1].mode',
+      message: 'cluster staging is in audit mode: denials become warnings and audit annotations',
     })
     await rm(folder, { recursive: true })
     const lines: Record<string, unknown>[] = []

@@ -4,6 +4,7 @@ import { rootCertificates } from 'node:tls'
 import { expect, test } from 'vitest'
 import { checkTarget, type TargetName } from '#cli/common/build/targets/check.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
+import { joinField } from '#cli/common/output.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { ACCOUNT, KEY_ID, type Project, writeProject } from './project.ts'
@@ -47,7 +48,7 @@ async function listReasons(target: TargetName, project: Project): Promise<string
     return []
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError) || thrown.code !== 'COMMAND_FAILED') throw thrown
-    return thrown.errors.map(({ message }) => message)
+    return thrown.errors.map((error) => joinField(error).message)
   }
 }
 
