@@ -1,3 +1,4 @@
+import { AdmissionError } from '../errors.ts'
 import { JsonSyntaxError } from '../json/parse.ts'
 import { type JsonValue, parseJson } from '../json.ts'
 import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
@@ -80,7 +81,9 @@ function parseJsonPart(text: string): ParsedPart {
     let root: SourceNode | undefined
     return { text, value, getRoot: () => (root ??= parseJsonNodes(mended, value)), comments: [] }
   } catch (thrown) {
-    if (!(thrown instanceof JsonSyntaxError)) throw thrown
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    if (!(thrown instanceof JsonSyntaxError))
+      return { text, errors: [{ message: thrown.message, offset: 0 }] }
     const offset = Math.min(thrown.offset, text.trimEnd().length)
     return { text, errors: [{ message: `JSON is not valid: ${thrown.problem}`, offset }] }
   }
