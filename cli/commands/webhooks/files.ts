@@ -1,6 +1,7 @@
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
 import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
+import { getClusterNotePath } from '#cli/common/webhooks/setup.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { unreachable } from '#shared/errors.ts'
@@ -204,7 +205,9 @@ function webhookComments({ cluster, token, notes }: ClusterSetup): string[] {
     token.isPlaceholder
       ? `Replace ${token.text} in every URL with the token of the cluster before this is applied.`
       : 'The URLs contain the cluster token: treat this file as a secret, and restrict who can read webhook configurations in the cluster.',
-    ...notes.filter(({ path }) => path === `cluster ${cluster.name}`).map(({ message }) => message),
+    ...notes
+      .filter(({ path }) => path === getClusterNotePath(cluster))
+      .map(({ message }) => message),
   ]
 }
 

@@ -229,13 +229,18 @@ async function getParts(inputs: SetupInputs, token: string): Promise<Parts> {
 const NO_MUTATING =
   'no policy needs a MutatingWebhookConfiguration: if the cluster has one from earlier image policies, delete it after you apply this'
 
+/** The `path` of the notes that are about the cluster as a whole. */
+export function getClusterNotePath({ name }: { name: string }): string {
+  return `cluster ${name}`
+}
+
 /** Collects the notes, cluster-level ones first. Policy warnings are left to `lint` and `build`. */
 function collectNotes(
   { options, cluster, policies }: SetupInputs,
   { webhooks, companion, imagePolicyWebhook }: Parts,
   first: readonly string[],
 ): WebhookNote[] {
-  const about = (messages: readonly string[], path = `cluster ${cluster.name}`) =>
+  const about = (messages: readonly string[], path = getClusterNotePath(cluster)) =>
     messages.map((message) => ({ path, message }))
   return [
     ...about(first),
