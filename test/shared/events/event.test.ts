@@ -131,6 +131,12 @@ describe('events of real reviews', () => {
     ])
   })
 
+  test('a failure keeps its message, even if that reads like the message of a pass', async () => {
+    const policy = policyText(world.keys).replace('every image must be signed', 'success')
+    const events = await validated(await world.engine([policy]), podWith([unsigned.pinned]))
+    expect(events).toMatchObject([{ status: 'fail', message: 'success' }])
+  })
+
   test('what could not be told is an error', async () => {
     const engine = await world.engine([policyText(world.keys)])
     const missing = `${signed.tagged.replace('signed', 'gone')}@${DIGEST}`

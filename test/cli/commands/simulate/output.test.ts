@@ -146,6 +146,13 @@ describe('the report', () => {
       requests: [{ status: { code: 201 }, steps: expect.arrayContaining([step]) }],
     })
   })
+
+  test('in JSON, says why a webhook was skipped in its reason alone', async () => {
+    const others = [webhooks('Mutating', { ...INJECTOR, resources: ['secrets'] })]
+    const { out } = await scratch({ pod: [POD], others }).simulate('-f @pod @others -o json')
+    expect(out).toContain('"reason": "no rule covers CREATE pods"')
+    expect(out).not.toContain('"mismatch"')
+  })
 })
 
 describe('no output shows', () => {

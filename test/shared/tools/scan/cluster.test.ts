@@ -13,6 +13,24 @@ const control = (name: string, controlId: string) => ({
   metadata: { name, labels: { controlId } },
 })
 
+test('only the first file that holds no object gets advice, and no error has more members', async () => {
+  const files = {
+    'a.yaml': 'a: {{ b }}\n',
+    'b.yaml': 'b: 1\n',
+    'c.yaml': 'c: 1\n',
+    'd.yaml': 'd: 1\n',
+  }
+  const adviseOnStray = (file?: string) => (file === 'b.yaml' ? undefined : 'leave it out')
+  const { faults } = await scanned({ ...files, 'pod.yaml': POD }, [GOOD], { adviseOnStray })
+  expect(faults.map(({ message }) => message.endsWith('; leave it out'))).toEqual([
+    false,
+    false,
+    true,
+    false,
+  ])
+  expect(new Set(faults.flatMap(Object.keys))).toEqual(new Set(['message', 'place']))
+})
+
 describe('a scan never passes in silence', () => {
   test.each([
     ['no policies', POD, [], 'no policies were found'],
