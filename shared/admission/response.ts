@@ -144,7 +144,7 @@ function cleanWarnings(warnings: readonly string[]): string[] {
   const lines = warnings.map((each) => each.replace(/\s+/g, ' ').replace(UNPRINTABLE, '').trim())
   const whole = [...new Set(lines)].filter((warning) => warning !== '')
   if (whole.reduce((sum, each) => sum + [...each].length, 0) <= MAX_WARNINGS_CHARS) return whole
-  const distinct = [...new Set(whole.map((warning) => truncate(warning, MAX_WARNING_CHARS)))]
+  const distinct = [...new Set(whole.map(cutWarning))]
   const out: string[] = []
   let chars = 0
   for (const warning of distinct) {
@@ -187,4 +187,11 @@ function cleanKey(key: string): string {
 export function denialMessage(status: AdmissionStatus | undefined): string {
   const message = truncate(status?.message.trim() ?? '', MAX_MESSAGE_CHARS)
   return message === '' ? 'denied without explanation' : message
+}
+
+/** The API server counts a warning in code points, where `truncate` counts UTF-16 code units. */
+function cutWarning(warning: string): string {
+  const characters = [...warning]
+  if (characters.length <= MAX_WARNING_CHARS) return warning
+  return `${characters.slice(0, MAX_WARNING_CHARS - 1).join('')}…`
 }
