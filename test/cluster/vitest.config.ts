@@ -7,7 +7,7 @@ export default suiteConfig('test/cluster', {
   experimental: { viteModuleRunner: true },
   execArgv: [],
   // Each file has a control plane of its own, and spends much of its time waiting for it.
-  maxWorkers: 3,
+  maxWorkers: 2,
   // The first one sleeps for a minute, which costs nothing while the others work.
   ...startFirst('test/cluster', [
     'quiet',
