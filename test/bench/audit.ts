@@ -12,7 +12,7 @@ import { CLI } from './peers/programs.ts'
 const TARGET = { clusters: 30, pods: 5000, digests: 500, megabytes: 500 }
 
 /** The CPU for each Pod, as a multiple of that for reading and writing the Pod as JSON. */
-const MAX_CPU_RATIO = 30
+const MAX_CPU_RATIO = 8
 
 /** Twice the Pods may take this many times the CPU: linear, and a little for noise. */
 const MAX_GROWTH = 2.25
