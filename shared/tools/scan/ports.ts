@@ -2,7 +2,7 @@ import type { Faulted } from '../../cel/fault.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ChainContext, RequestAttributes } from '../apiserver/context.ts'
 import type { InputError, InputObject } from '../apiserver/source.ts'
-import type { FailingField, ScanFinding, ScanNotice, ScanPolicy } from './report.ts'
+import type { FailingField, ScanFinding, ScanNotice, ScanPolicy, SkippedPolicy } from './report.ts'
 
 /** A finding whose fields have no location in the file yet. */
 export interface UnplacedFinding
@@ -15,7 +15,7 @@ export interface UnplacedFinding
 export type PolicyJudgement =
   | UnplacedFinding
   | { verdict: 'pass'; policy: string }
-  | { verdict: 'skip'; policy: string; reason: string }
+  | ({ verdict: 'skip' } & SkippedPolicy)
 
 /** A request for the policies to evaluate. */
 export interface JudgedRequest {

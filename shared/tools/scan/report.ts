@@ -68,18 +68,13 @@ export interface ScanFinding {
 export interface SkippedPolicy {
   policy: string
   reason: string
+  /** The match condition that is false, if that is the reason. */
+  condition?: string | undefined
 }
 
-const UNMET_CONDITION = 'match condition '
-
-/** The reason of a policy that is skipped because one of its match conditions is false. */
-export function describeUnmetCondition(name: string): string {
-  return `${UNMET_CONDITION}${name} is false`
-}
-
-/** A report may have been stored as JSON, in which only the start of the reason tells this. */
-export function hasUnmetCondition({ reason }: SkippedPolicy): boolean {
-  return reason.startsWith(UNMET_CONDITION)
+/** Says why a policy is skipped whose match condition of this name is false. */
+export function describeUnmetCondition(condition: string): Omit<SkippedPolicy, 'policy'> {
+  return { reason: `match condition ${condition} is false`, condition }
 }
 
 /** A kustomization or a chart. What it renders is one apply. */

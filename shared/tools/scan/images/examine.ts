@@ -169,7 +169,8 @@ export async function matchPolicy(
   const isUpToExceptions =
     prepared.exceptions && !isImagePolicy(prepared.policy) && (unknownReason ?? found)
   const unmet = isUpToExceptions ? undefined : await falseCondition(prepared, exam)
-  if (unmet !== undefined) return { skipped: describeUnmetCondition(unmet) }
+  if (unmet !== undefined)
+    return { skipped: describeUnmetCondition(unmet).reason, condition: unmet }
   const { namespaceSelector } = prepared.policy.matchConstraints
   if (
     view.namespace.state.status === 'unknown' &&

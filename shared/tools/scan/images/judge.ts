@@ -131,7 +131,8 @@ function createReporter({ key, name, input, isDeployed }: ReportedPolicy, settin
   function report(found: RequestOutcomes['outcomes'][number] | undefined): PolicyJudgement[] {
     if (found === undefined) return unmatched
     const { outcome, request } = found
-    if ('skipped' in outcome) return [{ verdict: 'skip', policy, reason: outcome.skipped }]
+    if ('skipped' in outcome)
+      return [{ verdict: 'skip', policy, reason: outcome.skipped, condition: outcome.condition }]
     if (outcome.checks.length === 0) return passed
     return outcome.checks.map(({ status, check, message, fault, images, fields }) => ({
       verdict: getVerdict(status, found.policy, settings),

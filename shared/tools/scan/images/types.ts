@@ -57,4 +57,6 @@ export interface ImageCheck extends Faulted {
 }
 
 /** A policy's outcome for a request. It passed if `checks` is empty. */
-export type ImageOutcome = { skipped: string } | { checks: readonly ImageCheck[] }
+export type ImageOutcome =
+  | { skipped: string; condition?: string }
+  | { checks: readonly ImageCheck[] }

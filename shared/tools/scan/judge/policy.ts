@@ -96,7 +96,7 @@ export class PolicyJudge {
   ): PolicyJudgement[] {
     const { policy } = invocation
     if (unmet !== undefined)
-      return [{ verdict: 'skip', policy: policy.name, reason: describeUnmetCondition(unmet) }]
+      return [{ verdict: 'skip', policy: policy.name, ...describeUnmetCondition(unmet) }]
     if (failures.length === 0) return [{ verdict: 'pass', policy: policy.name }]
     return failures.map((failure) => {
       if (isCounted(failure, policy)) return this.#finding(invocation, failure, input)

@@ -73,7 +73,8 @@ const skips = new WeakMap<SkippedPolicy, SkippedPolicy>()
 function getSkip(judgement: SkippedPolicy): SkippedPolicy {
   const known = skips.get(judgement)
   if (known !== undefined) return known
-  const skip = { policy: judgement.policy, reason: judgement.reason }
+  const { policy, reason, condition } = judgement
+  const skip = { policy, reason, ...(condition !== undefined && { condition }) }
   skips.set(judgement, skip)
   return skip
 }

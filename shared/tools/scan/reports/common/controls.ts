@@ -1,10 +1,5 @@
 import { counted } from '../../../apiserver/display/numbers.ts'
-import {
-  hasUnmetCondition,
-  type ScanReport,
-  type VerdictCounts,
-  WORST_FIRST,
-} from '../../report.ts'
+import { type ScanReport, type VerdictCounts, WORST_FIRST } from '../../report.ts'
 import { listUnrendered } from './unrendered.ts'
 
 /** The results of a policy that has a control id. */
@@ -66,7 +61,7 @@ export function getWeight({ severity = '' }: Pick<ControlSummary, 'severity'>): 
 function findSkipReason({ objects }: ScanReport, name: string): string {
   for (const { skipped } of objects) {
     const skip = skipped.find(({ policy }) => policy === name)
-    if (skip && hasUnmetCondition(skip)) return skip.reason
+    if (skip?.condition !== undefined) return skip.reason
   }
   return NO_OBJECT
 }
