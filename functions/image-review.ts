@@ -10,7 +10,7 @@ import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { createImageReview } from '#shared/engine/image-review.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
+import { parseJson } from '#shared/json.ts'
 import type { Services } from './app.ts'
 import { getClusterPolicies } from './deployment/deployment.ts'
 import { toImageReviewCluster } from './deployment/image-review-policies.ts'
@@ -18,6 +18,7 @@ import { type AuthenticateVariables, authenticate } from './middleware/authentic
 import type { Body } from './middleware/body.ts'
 import { concurrency } from './middleware/concurrency.ts'
 import { deadline } from './middleware/deadline.ts'
+import { formatResponse } from './middleware/explanation.ts'
 import { type Env, jsonReply, NOT_FOUND, respond } from './middleware/http.ts'
 import { log } from './middleware/log.ts'
 import { denyUnchecked, finalizeDecision, perCluster, readReviewBody } from './middleware/review.ts'
@@ -68,8 +69,7 @@ export function createImageReviewApp(services: Services) {
         decision = denyUnchecked(error)
       }
       decision = finalizeDecision(decision, cluster, policySet)
-      // An ImageReview is JSON by construction; interfaces just have no index signature.
-      const text = stringifyJson(toImageReview(decision) as unknown as JsonValue)
+      const text = formatResponse(c.req, toImageReview(decision), decision)
       c.set('outcome', { policySet, request, decision, error })
       return respond(jsonReply(text))
     },

@@ -88,6 +88,8 @@ export type CallFailure =
   /** The circuit breaker did not let the call through. */
   | 'skipped'
   | 'forbidden-address'
+  /** A command's `--offline` did not let the call through. */
+  | 'offline'
   | 'redirect'
   | 'too-large'
   | 'no-credential'

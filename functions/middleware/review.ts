@@ -16,13 +16,14 @@ import {
   toAdmissionError,
   toPublicError,
 } from '#shared/errors.ts'
-import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
+import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
 import { admitInAuditMode } from '#shared/policy/decide.ts'
 import { type PolicyScope, URL_HASH_SUFFIX } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
 import type { ConcurrencyVariables } from './concurrency.ts'
+import { formatResponse } from './explanation.ts'
 import { type Bindings, type Env, jsonReply, respond, textReply } from './http.ts'
 import type { LogVariables, Outcome } from './log.ts'
 import type { AnswerProbe } from './probe.ts'
@@ -293,8 +294,7 @@ function respondToUid(
   const { scope, policies } = c.get('call')
   const policySet = c.get('policySet')
   const decision = finalizeDecision(details.decision, c.get('cluster'), policySet)
-  // The result of toReview is JSON by construction; interfaces just have no index signature.
-  const text = stringifyJson(toReview(uid, decision, c.get('phase')) as unknown as JsonValue)
+  const text = formatResponse(c.req, toReview(uid, decision, c.get('phase')), decision)
   c.set('outcome', Object.assign(details, { decision, scope, policies, policySet }))
   return respond(jsonReply(text))
 }

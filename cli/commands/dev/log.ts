@@ -1,3 +1,4 @@
+import { MutateErrors } from '#cli/common/explanation.ts'
 import type { Io } from '#cli/common/io.ts'
 import { escapeOutput } from '#cli/common/terminal.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
@@ -7,10 +8,12 @@ import { listDecisionNotes } from './notes.ts'
 
 /** Creates a log that prints each request: time, phase, verdict, object, cost and denial message. */
 export function createDevLog(io: Io, deployment: Deployment): LogPort {
+  const mutateErrors = new MutateErrors()
   return (record) => {
     const line = formatRecord(io, record)
     if (line === undefined) return
-    const notes = record.event === 'decision' ? listDecisionNotes(record, deployment) : []
+    const notes =
+      record.event === 'decision' ? listDecisionNotes(record, deployment, mutateErrors) : []
     const below = notes.map((note) => `         ${io.colors.yellow(printable(note))}\n`).join('')
     io.out(escapeOutput(io, `${formatClock()} ${line}\n${below}`))
   }

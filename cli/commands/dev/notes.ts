@@ -1,19 +1,17 @@
+import type { MutateErrors } from '#cli/common/explanation.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { PolicyRecord, RecordedError } from '#shared/engine/messages/policy-record.ts'
+import type { ReviewPhase } from '#shared/engine/types.ts'
 import { policyKey, policyKeys } from '#shared/policy/types.ts'
 
 /** The fields of a `decision` log record that the notes use. */
 interface DecisionRecord {
-  phase: string
-  message?: string
-  wouldDeny?: string
-  policies?: readonly { policy: string; status: string; message?: string }[]
-  reasons?: readonly { reason: string }[]
+  phase: ReviewPhase
+  policies?: readonly PolicyRecord[]
 }
 
-/** These match the errors for a host that is not allowed, and for one that does not speak TLS. */
-const NOT_ALLOWED = /"([^"\s]+)" (?:is not a public host name|does not use HTTPS)/g
-const NO_TLS =
-  /([^\s/]+)\/v2\/\S*: connection failed \((?:EPROTO|ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG))\)/g
+/** How a TLS handshake fails with a server that speaks plain HTTP. */
+const NO_TLS = ['EPROTO', 'ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG']
 
 /** Lists the policies and clusters that never deny a request. */
 export function listAuditNotes({ config, policies }: Deployment): string[] {
@@ -28,17 +26,22 @@ export function listAuditNotes({ config, policies }: Deployment): string[] {
 }
 
 /** Lists the failures that were admitted, and settings that would fix a registry error. */
-export function listDecisionNotes(record: object, deployment: Deployment): string[] {
+export function listDecisionNotes(
+  record: object,
+  deployment: Deployment,
+  mutateErrors: MutateErrors,
+): string[] {
   // The log middleware and the engine write these members.
-  const decision = record as DecisionRecord
+  const { phase, policies = [] } = record as DecisionRecord
+  const results = mutateErrors.follow(phase, policies)
   // Mutate never denies, and validate reports the same failures.
-  return decision.phase === 'mutate'
-    ? []
-    : [...listAdmittedFailures(decision, deployment), ...listRegistryHints(decision)]
+  if (phase === 'mutate') return []
+  const hints = results.flatMap(({ errors = [] }) => errors.flatMap(getRegistryHint))
+  return [...listAdmittedFailures(results, deployment), ...new Set(hints)]
 }
 
 function listAdmittedFailures(
-  { policies: results = [] }: DecisionRecord,
+  results: readonly PolicyRecord[],
   { policies }: Deployment,
 ): string[] {
   return results.flatMap(({ policy, status, message }) => {
@@ -53,27 +56,10 @@ function listAdmittedFailures(
   })
 }
 
-function listRegistryHints({
-  message,
-  wouldDeny,
-  policies = [],
-  reasons = [],
-}: DecisionRecord): string[] {
-  const messages = [
-    message ?? wouldDeny,
-    ...policies.map((each) => each.message),
-    ...reasons.map((each) => each.reason),
-  ].join('\n')
-  const hosts = (pattern: RegExp) => [
-    ...new Set([...messages.matchAll(pattern)].map(([, host]) => host)),
-  ]
-  return [
-    ...hosts(NOT_ALLOWED).map(
-      (host) =>
-        `hint: add ${host} to registries.allow in the config, and to registries.plainHttp if it has no TLS`,
-    ),
-    ...hosts(NO_TLS).map(
-      (host) => `hint: if ${host} has no TLS, add it to registries.plainHttp in the config`,
-    ),
-  ]
+function getRegistryHint({ code, host, reason, networkCode = '' }: RecordedError): string | [] {
+  if (code === 'REGISTRY_FORBIDDEN_ADDRESS' && reason === 'forbidden-address')
+    return `hint: add ${host} to registries.allow in the config, and to registries.plainHttp if it has no TLS`
+  return code === 'REGISTRY_UNREACHABLE' && NO_TLS.includes(networkCode)
+    ? `hint: if ${host} has no TLS, add it to registries.plainHttp in the config`
+    : []
 }

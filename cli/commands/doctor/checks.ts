@@ -1,3 +1,4 @@
+import { MutateErrors } from '#cli/common/explanation.ts'
 import { newToken } from '#cli/common/token.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { Caller, type TimedResponse } from './caller.ts'
@@ -8,13 +9,13 @@ import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkApplied, checkNames, checkUrlHashes } from './names.ts'
 import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
+import type { Probe } from './probe.ts'
 import {
   checkBodyLimit,
   checkLatency,
   checkMutate,
   checkOtherGroups,
   checkValidate,
-  type Probe,
 } from './reviews.ts'
 import { checkRoutes } from './routes.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
@@ -59,7 +60,10 @@ export async function runChecks(
   const caller = new Caller(target)
   try {
     await checkAccess(caller, target, { states, diagnoses })
-    await checkFunctions({ caller, target, endpoints }, image, { states, diagnoses })
+    await checkFunctions({ caller, target, endpoints, mutateErrors: new MutateErrors() }, image, {
+      states,
+      diagnoses,
+    })
   } catch (thrown) {
     diagnoses.push(diagnoseConnectionError(thrown))
   } finally {

@@ -4,7 +4,7 @@ import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/ga
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
 import { formatNames } from './names.ts'
-import { excerpt } from './reviews.ts'
+import { excerpt } from './probe.ts'
 import { type AppliedWebhooks, type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
 
 const CHECK = 'coverage'

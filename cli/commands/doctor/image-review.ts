@@ -1,11 +1,16 @@
+import { readExplanation } from '#cli/common/explanation.ts'
 import { newToken } from '#cli/common/token.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
+import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import { buildRouteUrl, findEndpoint } from './endpoints.ts'
-import { diagnoseFindings, getFindings } from './findings.ts'
+import { diagnoseFindings } from './findings.ts'
+import { readOlderFindings } from './older-problems.ts'
 import { createImageReviewBody } from './pods.ts'
-import { diagnosePolicySet, excerpt, type Probe } from './reviews.ts'
+import { excerpt, type Probe } from './probe.ts'
+import { listProblems } from './problems.ts'
+import { diagnosePolicySet } from './reviews.ts'
 import { type Diagnosis, fail, type ProbeTarget } from './types.ts'
 
 const CHECK = 'image-review'
@@ -49,7 +54,7 @@ export async function checkImageReview(
       cluster: target.cluster.name,
     },
   )
-  return [diagnoseVerdict(read, target), policies]
+  return [diagnoseVerdict(read, text, target), policies]
 }
 
 /** The `status` of an ImageReview response, or the reason the response is invalid. */
@@ -69,13 +74,18 @@ function readStatus(text: string): JsonObject | string {
   }
 }
 
-function diagnoseVerdict(status: JsonObject, target: ProbeTarget): Diagnosis {
+function diagnoseVerdict(status: JsonObject, body: string, target: ProbeTarget): Diagnosis {
   const reason = getOwn(status, 'reason')
   const found =
     getOwn(status, 'allowed') === true
       ? 'allowed'
       : `denied: ${excerpt(typeof reason === 'string' ? reason : 'no reason given')}`
-  return diagnoseFindings(CHECK, found, [reason, ...getFindings(getAnnotations(status))], target)
+  const annotations = getAnnotations(status)
+  const explanation = readExplanation(body)
+  const problems = explanation
+    ? listProblems(explanation, getOwn(annotations, AUDIT_MODE) ?? reason)
+    : readOlderFindings(reason, annotations)
+  return diagnoseFindings(CHECK, found, problems, target)
 }
 
 function getAnnotations(status: JsonObject): JsonObject {

@@ -6,7 +6,8 @@ import {
 } from '#functions/fleet/deployment-check.ts'
 import { AUDIT_NOT_LOADED } from '#functions/middleware/stale-webhook.ts'
 import { createTestPod } from './pods.ts'
-import { excerpt, type Probe, review, withLocalHashes } from './reviews.ts'
+import { excerpt, type Probe } from './probe.ts'
+import { review, withLocalHashes } from './reviews.ts'
 import { type AppliedWebhook, type Diagnosis, fail, ok, skip, warn } from './types.ts'
 
 const POLICIES_UNKNOWN = 'the validate function did not report its policies'

@@ -5,36 +5,21 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
-import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
+import { AUDIT_MODE } from '#shared/policy/decide.ts'
 import { POLICY_SCOPES } from '#shared/policy/types.ts'
-import {
-  type AcceptedResponse,
-  readAcceptedResponse,
-} from '#shared/tools/apiserver/webhooks/accepted.ts'
+import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { CallFailure } from '#shared/tools/apiserver/webhooks/failure.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { createUrlSegments } from '#shared/tools/webhook/url-segment.ts'
-import { truncate } from '#shared/truncate.ts'
-import type { Caller, TimedResponse } from './caller.ts'
-import { buildRouteUrl, type Endpoint, findEndpoint } from './endpoints.ts'
-import { diagnoseFindings, getFindings } from './findings.ts'
-import { createTestPod, getOutcomes } from './pods.ts'
+import type { TimedResponse } from './caller.ts'
+import { buildRouteUrl, findEndpoint } from './endpoints.ts'
+import { diagnosePhase } from './phase.ts'
+import { createTestPod } from './pods.ts'
+import { excerpt, type Probe, type Reviewed } from './probe.ts'
 import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
 
 /** Size of the largest object that the API server accepts and may send for review, characters. */
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024
-const MAX_QUOTED_CHARS = 300
-
-export interface Probe {
-  caller: Caller
-  target: ProbeTarget
-  endpoints: readonly Endpoint[]
-}
-
-/** A review's response after the API server's validation of it. */
-type Reviewed =
-  | { status: 'answered'; response: AcceptedResponse; answered: TimedResponse }
-  | { status: 'unusable'; reason: string; answered: TimedResponse }
 
 /** Adds the hashes that the local files would put into a URL with these names. */
 export async function withLocalHashes(
@@ -91,10 +76,7 @@ export async function checkMutate(
   const policies = diagnosePolicies('policies of mutate', mutated, probe.target)
   const isOther = policies.status === 'fail'
   return {
-    diagnoses: [
-      diagnosePhase('mutate', mutated, probe.target, getOutcomeErrors(final)),
-      ...(isOther ? [policies] : []),
-    ],
+    diagnoses: [diagnosePhase('mutate', mutated, probe, final), ...(isOther ? [policies] : [])],
     pod: final,
   }
 }
@@ -107,7 +89,7 @@ export async function checkValidate(
   const { target } = probe
   const validated = await review(probe, 'validate', pod)
   const diagnoses = [
-    diagnosePhase('validate', validated, target),
+    diagnosePhase('validate', validated, probe, pod),
     diagnosePolicies('policies', validated, target),
   ]
   const mode = diagnoseMode(validated, target)
@@ -128,7 +110,8 @@ export async function checkOtherGroups(
     const validated = diagnosePhase(
       'validate',
       await review(own, 'validate', mutated.pod),
-      own.target,
+      own,
+      mutated.pod,
     )
     const suffix = ` by ${group.names[0]}${group.names.length > 1 ? ', …' : ''}`
     for (const each of [...mutated.diagnoses.slice(0, 1), validated]) {
@@ -136,47 +119,6 @@ export async function checkOtherGroups(
     }
   }
   return { diagnoses, pods }
-}
-
-/** Mutate always allows, so its errors show only in the outcomes annotation that it writes. */
-function getOutcomeErrors(pod: Record<string, unknown>): string[] {
-  return [...getOutcomes(pod)]
-    .filter(([, { status }]) => status === 'error')
-    .map(([policy, { message }]) => `Policy ${policy} error: ${message}`)
-}
-
-function diagnosePhase(
-  phase: Phase,
-  reviewed: Reviewed,
-  target: ProbeTarget,
-  errors: readonly string[] = [],
-): Diagnosis {
-  if (reviewed.status === 'unusable') {
-    const fix = 'the API server treats this as a failed call: check the function log'
-    return fail(phase, reviewed.reason, fix)
-  }
-  const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
-  const code = Number(status?.code ?? 0)
-  const message = excerpt(String(status?.message ?? ''))
-  const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
-  const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
-  const error = auditAnnotations['mutate-error']
-  if (error !== undefined || code >= 429) {
-    const what = error === undefined ? found : `${found}; did not finish: ${error}`
-    return fail(phase, what, 'the function failed: check its log')
-  }
-  const warned = warnings.length === 0 ? '' : `; warns: ${excerpt(warnings.join('; '))}`
-  // Under Audit, an unreachable registry appears only in this annotation.
-  const findings = allowed && warned === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
-  const audited =
-    findings === undefined ? '' : `; admitted under Audit: ${excerpt(String(findings))}`
-  const texts = [
-    ...errors,
-    // Validate reports everything that mutate finds, so findings are read from it alone.
-    ...(phase === 'validate' ? [status?.message, ...getFindings(auditAnnotations)] : []),
-    ...warnings.filter((each) => /^(Policy \S+ error|images were not pinned): /.test(each)),
-  ]
-  return diagnoseFindings(phase, `${found}${warned}${audited}`, texts, target)
 }
 
 /** Compares the policy set in a response's audit annotation with that of the local files. */
@@ -282,8 +224,4 @@ export async function checkLatency(
 
 function getTimeout({ timeouts }: ClusterConfig, phase: Phase): number {
   return timeouts[`${phase}Seconds`] ?? DEFAULT_TIMEOUT_SECONDS
-}
-
-export function excerpt(text: string): string {
-  return truncate(text, MAX_QUOTED_CHARS)
 }

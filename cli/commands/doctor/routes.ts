@@ -1,6 +1,7 @@
 import { describeMissingRoute, listRouteProbes } from '#functions/fleet/deployment-check.ts'
 import { createTestPod } from './pods.ts'
-import { type Probe, review } from './reviews.ts'
+import type { Probe } from './probe.ts'
+import { review } from './reviews.ts'
 import { type Diagnosis, fail, ok } from './types.ts'
 
 const CHECK = 'routes'

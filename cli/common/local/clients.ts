@@ -22,7 +22,7 @@ import {
 import type { Config } from '#functions/deployment/config.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { type AddressOptions, createAddressPolicy } from '#shared/http/address.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort, KmsPort } from '#shared/ports.ts'
@@ -30,9 +30,6 @@ import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { findLayout } from './layouts.ts'
-
-/** How the error of every call starts under `--offline`. `simulate` recognises it in a denial. */
-export const OFFLINE_ERROR = 'offline: cannot contact'
 
 export interface TestClientOptions {
   fetch: FetchPort
@@ -180,19 +177,23 @@ export function readKmsSettings(env: EnvVars): { region?: string; vault?: { addr
 
 const ANONYMOUS = { credentials: async () => undefined, notes: [] }
 
+function offlineError(code: ErrorCode, service: string): AdmissionError {
+  return new AdmissionError(code, `offline: cannot contact ${service}`, { reason: 'offline' })
+}
+
 /** The fetch of `--offline`, which always fails. */
 export const NO_FETCH: FetchPort = async (url) => {
-  throw new AdmissionError('REGISTRY_UNREACHABLE', `${OFFLINE_ERROR} ${new URL(url).host}`)
+  throw offlineError('REGISTRY_UNREACHABLE', new URL(url).host)
 }
 
 const refuse = async (): Promise<never> => {
-  throw new AdmissionError('KMS_UNAVAILABLE', `${OFFLINE_ERROR} a key service`)
+  throw offlineError('KMS_UNAVAILABLE', 'a key service')
 }
 const NO_KMS: KmsPort = { getPublicKey: refuse, verify: refuse, generateMac: refuse }
 
 /** The SDK would look for credentials before it met the offline fetch, also on the network. */
 const NO_AWS_SIGNER = async (): Promise<never> => {
-  throw new AdmissionError('REVOCATION_UNKNOWN', `${OFFLINE_ERROR} AWS Signer`)
+  throw offlineError('REVOCATION_UNKNOWN', 'AWS Signer')
 }
 
 /** The registries that a folder of OCI layouts stands in for, as `host` or `host:port`. */

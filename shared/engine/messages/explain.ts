@@ -146,6 +146,11 @@ async function whyUnpinned(
   } catch (thrown) {
     const error = toAdmissionError(thrown, 'resolving')
     if (error.code === 'INTERNAL') return finding
-    return { ...finding, status: 'error', message: describeUnpinned([{ image, error }]) }
+    return {
+      ...finding,
+      status: 'error',
+      message: describeUnpinned([{ image, error }]),
+      causes: [error],
+    }
   }
 }

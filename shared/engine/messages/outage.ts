@@ -3,6 +3,7 @@ import { apiHost, parseReference } from '../../image/reference.ts'
 
 /**
  * Every policy's recorded message when `onMissing: deny` needs a seal and there is no key for it.
+ * Validate recognises it, since the outcomes annotation has Kyverno's format and no field for a code.
  */
 export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase could not seal'
 

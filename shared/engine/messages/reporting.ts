@@ -1,12 +1,12 @@
 import { pinnedDigest } from '../../image/pin.ts'
-import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
+import { MAX_RECORDED } from '../../limits/events.ts'
 import type { FailedImage, PolicyResult } from '../../policy/denial-message.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
 import type { SealUse } from '../../seal/incoming.ts'
-import { truncate } from '../../truncate.ts'
 import type { Finding } from '../evaluation.ts'
 import type { Resolver } from '../host-calls/resolver.ts'
 import type { PinningFailure } from '../pinning.ts'
+import { toPolicyRecord, truncateRecorded } from './policy-record.ts'
 
 /** Reasons given as warnings on one denial: enough to act on, few enough to read. */
 const MAX_REASON_WARNINGS = 5
@@ -123,21 +123,15 @@ export function toRecord(
   for (const finding of findings) for (const image of finding.images) images.add(image)
   const reasons = findings.filter(({ status }) => status !== 'pass').flatMap((each) => each.reasons)
   return {
-    policies: findings.map(({ prepared, status, message, failedOpen, exceptions, unjudged }) => ({
-      policy: policyKey(prepared.policy),
-      ...(!isImagePolicy(prepared.policy) && { kind: prepared.policy.kind }),
-      ...(prepared.policy.autogen && { autogen: prepared.policy.autogen }),
-      status: failedOpen ? 'failed-open' : status,
-      ...(status === 'pass' && !failedOpen ? {} : { message: cut(message) }),
-      ...(exceptions && { exceptions: exceptions.slice(0, MAX_RECORDED) }),
-      ...(unjudged && { unjudged: unjudged.slice(0, MAX_RECORDED).map(cut) }),
-    })),
+    policies: findings.map(toPolicyRecord),
     images: [...images]
       .slice(0, MAX_RECORDED)
-      .map((image) => ({ image: cut(image), digest: pinnedDigest(image) })),
-    reasons: reasons
-      .slice(0, MAX_RECORDED)
-      .map(({ image, reason, ...whose }) => ({ image: cut(image), ...whose, reason: cut(reason) })),
+      .map((image) => ({ image: truncateRecorded(image), digest: pinnedDigest(image) })),
+    reasons: reasons.slice(0, MAX_RECORDED).map(({ image, reason, ...whose }) => ({
+      image: truncateRecorded(image),
+      ...whose,
+      reason: truncateRecorded(reason),
+    })),
     ...omitted('imagesOmitted', images.size),
     ...omitted('reasonsOmitted', reasons.length),
     seal: 'reason' in seal ? `${seal.status}: ${seal.reason}` : seal.status,
@@ -147,10 +141,6 @@ export function toRecord(
 
 function omitted(name: string, count: number): Record<string, number> {
   return count > MAX_RECORDED ? { [name]: count - MAX_RECORDED } : {}
-}
-
-function cut(text: string): string {
-  return truncate(text, MAX_RECORDED_CHARS)
 }
 
 /**

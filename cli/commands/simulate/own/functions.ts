@@ -1,6 +1,7 @@
 import { badInput } from '#cli/common/errors.ts'
+import { MutateErrors, readExplanation } from '#cli/common/explanation.ts'
 import type { Io } from '#cli/common/io.ts'
-import { createProjectClients, NO_FETCH, OFFLINE_ERROR } from '#cli/common/local/clients.ts'
+import { createProjectClients, NO_FETCH } from '#cli/common/local/clients.ts'
 import {
   getLocalVariables,
   LOCAL_SERVER,
@@ -15,7 +16,9 @@ import { trustingFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
+import { EXPLAIN_HEADER } from '#functions/middleware/explanation.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
+import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
@@ -110,7 +113,10 @@ function createWebhookClient(apps: PhaseApps, base: string, by: string): Webhook
   return async ({ url, phase, review = {} }) => {
     const started = performance.now()
     const path = `${base}${parseOwnRoute(url)?.rest}`
-    const headers = new Map([['content-type', 'application/json']])
+    const headers = new Map([
+      ['content-type', 'application/json'],
+      [EXPLAIN_HEADER, 'true'],
+    ])
     const request = { method: 'POST', url: new URL(path, 'https://functions').href, headers }
     const reply = await apps[phase].fetch(request, { body: stringifyJson(review) })
     return { by, type: 'response', ...reply, ms: performance.now() - started }
@@ -122,19 +128,23 @@ function createWebhookClient(apps: PhaseApps, base: string, by: string): Webhook
  * undecided.
  */
 function markOfflineUndecided(answer: WebhookClient): WebhookClient {
+  const mutateErrors = new MutateErrors()
   return async (call) => {
     const reply = await answer(call)
-    if (reply.type !== 'response' || !isDeniedOffline(reply.body)) return reply
+    if (reply.type !== 'response') return reply
+    const results = mutateErrors.follow(call.phase, readExplanation(reply.body)?.policies ?? [])
+    if (!isDeniedOffline(reply.body, results)) return reply
     const reason = 'its verdict needs a registry or key service, which --offline forbids calling'
     return { by: reply.by, type: 'unknown', reason }
   }
 }
 
-function isDeniedOffline(body: string): boolean {
+function isDeniedOffline(body: string, results: readonly PolicyRecord[]): boolean {
   const parsed = parseLeniently(body)
   if ('error' in parsed) return false
   const causes = objectsAt(parsed.value, 'response', 'status', 'details', 'causes')
-  return (
-    causes.length > 0 && causes.every((cause) => stringAt(cause, 'message').includes(OFFLINE_ERROR))
-  )
+  const offline = results.filter(({ errors }) => errors?.some(({ reason }) => reason === 'offline'))
+  // The field of a cause is its policy, and then the image in brackets.
+  const denying = causes.map((cause) => stringAt(cause, 'field').split('[', 1)[0])
+  return denying.length > 0 && denying.every((key) => offline.some(({ policy }) => policy === key))
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { signedProject } from './signed-project.ts'
+import { imagePolicy, signedProject } from './signed-project.ts'
 
 /** A project whose signed image is recorded, and whose config then loses its registry settings. */
 async function recorded() {
@@ -43,5 +43,24 @@ describe('simulate with recorded images of a private registry', () => {
     const { code, said } = await simulate('-f @elsewhere --config @config --registry @layouts')
     expect([code, registry.requests.length]).toEqual([1, asked])
     expect(said).toContain('is not a public host name')
+  })
+})
+
+describe('simulate --offline without recorded images', () => {
+  const denying = imagePolicy('denying', 'false')
+  const misleading = JSON.parse(
+    JSON.stringify(denying).replace('not so', 'offline: cannot contact'),
+  )
+
+  test.each([
+    ['is undecided if only the registry is missing', [], 2],
+    ['is refused if another policy denies too', [denying], 1],
+    ['is refused whatever that policy’s message says', [misleading], 1],
+  ])('%s', async (_, others, code) => {
+    const { simulate, read, write } = await signedProject()
+    const config = parse(read('config'))
+    write('config', [{ ...config, clusters: [{ ...config.clusters[0], policies: undefined }] }])
+    for (const policy of others) write('policies/other.yaml', [policy])
+    expect((await simulate('-f @signed --config @config --offline')).code).toBe(code)
   })
 })

@@ -1,0 +1,70 @@
+import { type MutateErrors, readExplanation } from '#cli/common/explanation.ts'
+import type { Explanation } from '#functions/middleware/explanation.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
+import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
+import { diagnoseFindings } from './findings.ts'
+import { readOlderFindings, readOlderProblems, readOlderWarnings } from './older-problems.ts'
+import { getOutcomes } from './pods.ts'
+import { excerpt, type Probe, type Reviewed } from './probe.ts'
+import { listProblems, type Problem } from './problems.ts'
+import { type Diagnosis, fail } from './types.ts'
+
+/** Diagnoses one phase's response. `pod` is the test Pod after the mutate phase. */
+export function diagnosePhase(
+  phase: Phase,
+  reviewed: Reviewed,
+  { target, mutateErrors }: Probe,
+  pod: Record<string, unknown>,
+): Diagnosis {
+  if (reviewed.status === 'unusable') {
+    const fix = 'the API server treats this as a failed call: check the function log'
+    return fail(phase, reviewed.reason, fix)
+  }
+  const { allowed, status, warnings, patch, auditAnnotations } = reviewed.response
+  const code = Number(status?.code ?? 0)
+  const message = excerpt(String(status?.message ?? ''))
+  const changes = phase === 'mutate' ? `, ${patch.length} changes` : ''
+  const found = allowed ? `allowed${changes}` : `denied (${code}): ${message}`
+  const error = auditAnnotations['mutate-error']
+  if (error !== undefined || code >= 429) {
+    const what = error === undefined ? found : `${found}; did not finish: ${error}`
+    return fail(phase, what, 'the function failed: check its log')
+  }
+  const warned = warnings.length === 0 ? '' : `; warns: ${excerpt(warnings.join('; '))}`
+  // Under Audit, an unreachable registry appears only in this annotation.
+  const findings = allowed && warned === '' ? auditAnnotations[AUDIT_FINDINGS] : undefined
+  const audited =
+    findings === undefined ? '' : `; admitted under Audit: ${excerpt(String(findings))}`
+  const explanation = readExplanation(reviewed.answered.text)
+  const problems = explanation
+    ? listExplained(phase, reviewed.response, explanation, mutateErrors)
+    : listUnexplained(phase, reviewed.response, pod)
+  return diagnoseFindings(phase, `${found}${warned}${audited}`, problems, target)
+}
+
+/** Validate reports every failure that mutate finds, so only errors are taken from mutate. */
+function listExplained(
+  phase: Phase,
+  { status, auditAnnotations }: AcceptedResponse,
+  { policies, error }: Explanation,
+  mutateErrors: MutateErrors,
+): Problem[] {
+  const all = mutateErrors.follow(phase, policies)
+  const own = phase === 'mutate' ? all.filter((each) => each.status === 'error') : all
+  return listProblems({ policies: own, error }, status?.message ?? auditAnnotations[AUDIT_MODE])
+}
+
+function listUnexplained(
+  phase: Phase,
+  { status, warnings, auditAnnotations }: AcceptedResponse,
+  pod: Record<string, unknown>,
+): Problem[] {
+  if (phase === 'validate')
+    return [...readOlderFindings(status?.message, auditAnnotations), ...readOlderWarnings(warnings)]
+  // Mutate always allows, so its errors show only in the outcomes annotation that it writes.
+  const errors = [...getOutcomes(pod)]
+    .filter(([, outcome]) => outcome.status === 'error')
+    .map(([policy, { message }]) => `Policy ${policy} error: ${message}`)
+  return [...readOlderProblems(errors), ...readOlderWarnings(warnings)]
+}

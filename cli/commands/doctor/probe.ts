@@ -1,0 +1,25 @@
+import type { MutateErrors } from '#cli/common/explanation.ts'
+import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
+import { truncate } from '#shared/truncate.ts'
+import type { Caller, TimedResponse } from './caller.ts'
+import type { Endpoint } from './endpoints.ts'
+import type { ProbeTarget } from './types.ts'
+
+const MAX_QUOTED_CHARS = 300
+
+/** What the checks that send reviews have in common. */
+export interface Probe {
+  caller: Caller
+  target: ProbeTarget
+  endpoints: readonly Endpoint[]
+  mutateErrors: MutateErrors
+}
+
+/** A review's response after the API server's validation of it. */
+export type Reviewed =
+  | { status: 'answered'; response: AcceptedResponse; answered: TimedResponse }
+  | { status: 'unusable'; reason: string; answered: TimedResponse }
+
+export function excerpt(text: string): string {
+  return truncate(text, MAX_QUOTED_CHARS)
+}

@@ -1,0 +1,59 @@
+import { hasFault } from '../../cel/fault.ts'
+import type { AdmissionError, ErrorCode, FailedCall } from '../../errors.ts'
+import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
+import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
+import { truncate } from '../../truncate.ts'
+import type { Finding } from '../evaluation.ts'
+
+/** Errors that one policy's record lists, which is as many as its message reports. */
+const MAX_RECORDED_ERRORS = 3
+
+/** An error without its message. */
+export interface RecordedError extends Omit<FailedCall, 'mirror' | 'others'> {
+  code: ErrorCode
+}
+
+/** One policy's result, as the log and an explained response have it. */
+export interface PolicyRecord extends Pick<Finding, 'exceptions' | 'unjudged'> {
+  /** `name`, or `namespace/name` of a namespaced policy. */
+  policy: string
+  /** Absent for an image policy. */
+  kind?: CompiledPolicy['kind']
+  autogen?: CompiledPolicy['autogen']
+  status: Finding['status'] | 'failed-open'
+  message?: string
+  /** The outside calls that kept the policy from a verdict. */
+  errors?: RecordedError[]
+  /** The seal does not list the policy, or an expression read a field that the object lacks. */
+  cause?: 'not-sealed' | 'missing-field'
+}
+
+export function toPolicyRecord(finding: Finding): PolicyRecord {
+  const { prepared, status, message, failedOpen, exceptions, unjudged, causes = [] } = finding
+  const { policy } = prepared
+  const cause = getCause(finding)
+  return {
+    policy: policyKey(policy),
+    ...(!isImagePolicy(policy) && { kind: policy.kind }),
+    ...(policy.autogen && { autogen: policy.autogen }),
+    status: failedOpen ? 'failed-open' : status,
+    ...(status === 'pass' && !failedOpen ? {} : { message: truncateRecorded(message) }),
+    ...(causes.length > 0 && { errors: causes.slice(0, MAX_RECORDED_ERRORS).map(toRecordedError) }),
+    ...(cause && { cause }),
+    ...(exceptions && { exceptions: exceptions.slice(0, MAX_RECORDED) }),
+    ...(unjudged && { unjudged: unjudged.slice(0, MAX_RECORDED).map(truncateRecorded) }),
+  }
+}
+
+function getCause({ status, isMissing, fault }: Finding): PolicyRecord['cause'] {
+  if (isMissing && status === 'fail') return 'not-sealed'
+  return hasFault(fault, 'missing-key') ? 'missing-field' : undefined
+}
+
+function toRecordedError({ code, host, status, reason, networkCode }: AdmissionError) {
+  return { code, host, status, reason, networkCode }
+}
+
+export function truncateRecorded(text: string): string {
+  return truncate(text, MAX_RECORDED_CHARS)
+}
