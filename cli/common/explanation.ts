@@ -1,8 +1,13 @@
-import type { Explanation } from '#functions/middleware/explanation.ts'
+import { EXPLAIN_PARAMETER, type Explanation } from '#functions/middleware/explanation.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import { parseLeniently } from '#shared/tools/apiserver/webhooks/go-json.ts'
+
+/** The URL of a review, with the request for an explanation. */
+export function askForExplanation(url: string): string {
+  return `${url}${url.includes('?') ? '&' : '?'}${EXPLAIN_PARAMETER}=true`
+}
 
 /** Reads the explanation in a response. Functions before 0.4.0 give none. */
 export function readExplanation(body: string): Explanation | undefined {

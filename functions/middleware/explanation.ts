@@ -3,8 +3,8 @@ import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import type { ErrorCode } from '#shared/errors.ts'
 import { type JsonValue, stringifyJson } from '#shared/json.ts'
 
-/** The request header with which a command asks for an `Explanation`. No API server sends it. */
-export const EXPLAIN_HEADER = 'countersign-explain'
+/** The query parameter with which a command asks for an `Explanation`. No API server sends it. */
+export const EXPLAIN_PARAMETER = 'explain'
 
 /** The member `explanation` of a response, which gives as fields what its messages say. */
 export interface Explanation {
@@ -15,11 +15,11 @@ export interface Explanation {
 
 /** Writes an AdmissionReview or an ImageReview, with an explanation if the request asks for one. */
 export function formatResponse(
-  request: { header(name: string): string | undefined },
+  request: { query(name: string): string | undefined },
   response: object,
   { record: { policies = [], error } }: Decision,
 ): string {
-  if (request.header(EXPLAIN_HEADER) !== undefined)
+  if (request.query(EXPLAIN_PARAMETER) !== undefined)
     return JSON.stringify({ ...response, explanation: { policies, error } })
   // A response is JSON by construction; interfaces just have no index signature.
   return stringifyJson(response as JsonValue)

@@ -1,7 +1,6 @@
 import { Agent, request } from 'node:https'
 import { performance } from 'node:perf_hooks'
 import { type ProxiedRequest, ProxyRouter } from '#functions/adapters/http/proxy.ts'
-import { EXPLAIN_HEADER } from '#functions/middleware/explanation.ts'
 import type { ProbeTarget } from './types.ts'
 
 export interface TimedResponse {
@@ -54,7 +53,6 @@ export class Caller {
     const headers = {
       accept: 'application/json, */*',
       'user-agent': 'countersign-doctor',
-      [EXPLAIN_HEADER]: 'true',
       ...(body !== undefined && {
         'content-type': 'application/json',
         'content-length': String(Buffer.byteLength(body)),

@@ -1,4 +1,4 @@
-import { readExplanation } from '#cli/common/explanation.ts'
+import { askForExplanation, readExplanation } from '#cli/common/explanation.ts'
 import { newToken } from '#cli/common/token.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { toAdmissionError } from '#shared/errors.ts'
@@ -29,7 +29,10 @@ export async function checkImageReview(
   const endpoint = findEndpoint(endpoints, CHECK)
   const body = createImageReviewBody(image)
   const ask = (token: string) =>
-    caller.post(`${buildRouteUrl({ ...target, token }, endpoint, CHECK)}${TIMEOUT_QUERY}`, body)
+    caller.post(
+      askForExplanation(buildRouteUrl({ ...target, token }, endpoint, CHECK) + TIMEOUT_QUERY),
+      body,
+    )
   const wrong = await ask(newToken())
   if (wrong.status !== 404) {
     const fix = 'the endpoint is not Countersign: check the routes of the gateway or load balancer'

@@ -1,3 +1,4 @@
+import { askForExplanation } from '#cli/common/explanation.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
@@ -45,7 +46,7 @@ export async function review(
   const named = given ?? (group && (await withLocalHashes(target, group)))
   const { uid, body } = createDryRunReview(object)
   const url = `${buildRouteUrl(target, findEndpoint(endpoints, phase), phase, named)}?timeout=${getTimeout(target.cluster, phase)}s`
-  const answered = await caller.post(url, body)
+  const answered = await caller.post(askForExplanation(url), body)
   if (answered.status !== 200) {
     return { status: 'unusable', reason: `HTTP ${answered.status}`, answered }
   }

@@ -176,7 +176,7 @@ describe('doctor', () => {
     ])('$name is seen', async ({ answer, found }) => {
       const endpoint = await deploy({
         answer: (where) =>
-          where.endsWith('/image-review?timeout=30s') ? answer(where.includes(TOKEN)) : undefined,
+          where.includes('/image-review?timeout=30s') ? answer(where.includes(TOKEN)) : undefined,
       })
       const { code, of } = await doctor(endpoint)
       expect(of('image-review')).toMatchObject({

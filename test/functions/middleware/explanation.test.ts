@@ -4,10 +4,10 @@ import { AdmissionError } from '#shared/errors.ts'
 import { at, fakeEngine, setUp } from '../webhooks-setup.ts'
 
 const policies = [{ policy: 'signed', status: 'fail', message: 'unsigned' }]
-const ASKING = { 'countersign-explain': 'true' }
+const ASKING = '?timeout=10s&explain=true'
 
 test.each([
-  ['no explanation unless it is asked for', {}, async () => denied('no'), undefined],
+  ['no explanation unless it is asked for', '?timeout=10s', async () => denied('no'), undefined],
   [
     'the result of each policy',
     ASKING,
@@ -20,7 +20,7 @@ test.each([
     () => Promise.reject(new AdmissionError('INTERNAL', 'for the log only')),
     { policies: [], error: 'INTERNAL' },
   ],
-])('a response has %s', async (_, headers, validate, expected) => {
-  const { text } = await setUp(fakeEngine({ validate })).post(at('prod'), { headers })
+])('a response has %s', async (_, query, validate, expected) => {
+  const { text } = await setUp(fakeEngine({ validate })).post(at('prod') + query)
   expect(JSON.parse(text).explanation).toEqual(expected)
 })

@@ -1,5 +1,5 @@
 import { badInput } from '#cli/common/errors.ts'
-import { MutateErrors, readExplanation } from '#cli/common/explanation.ts'
+import { askForExplanation, MutateErrors, readExplanation } from '#cli/common/explanation.ts'
 import type { Io } from '#cli/common/io.ts'
 import { createProjectClients, NO_FETCH } from '#cli/common/local/clients.ts'
 import {
@@ -16,7 +16,6 @@ import { trustingFetch } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp } from '#functions/app.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
-import { EXPLAIN_HEADER } from '#functions/middleware/explanation.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
@@ -112,11 +111,8 @@ async function compose(
 function createWebhookClient(apps: PhaseApps, base: string, by: string): WebhookClient {
   return async ({ url, phase, review = {} }) => {
     const started = performance.now()
-    const path = `${base}${parseOwnRoute(url)?.rest}`
-    const headers = new Map([
-      ['content-type', 'application/json'],
-      [EXPLAIN_HEADER, 'true'],
-    ])
+    const path = askForExplanation(`${base}${parseOwnRoute(url)?.rest}`)
+    const headers = new Map([['content-type', 'application/json']])
     const request = { method: 'POST', url: new URL(path, 'https://functions').href, headers }
     const reply = await apps[phase].fetch(request, { body: stringifyJson(review) })
     return { by, type: 'response', ...reply, ms: performance.now() - started }
