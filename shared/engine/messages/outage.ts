@@ -14,12 +14,15 @@ export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase 
 export function outage({ code, host, reason, mirror }: AdmissionError, image: string): string {
   if (code === 'KMS_UNAVAILABLE') return 'the key service is unavailable: '
   if (code === 'SECRET_UNAVAILABLE') return 'a secret of Countersign is unavailable: '
-  // Cannot throw: the reference was parsed before the registry was called.
-  const registry = () => mirror ?? apiHost(parseReference(image))
+  // The host may be a token service, or hold only signatures. The reference has been parsed before.
+  const registry = () => mirror ?? host ?? apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `
   if (code === 'REGISTRY_THROTTLED') return `registry ${registry()} is rate limiting requests: `
   if (code === 'REGISTRY_DIGEST_MISMATCH') return `registry ${registry()} sent a corrupt response: `
-  const isLate = code === 'DEADLINE_EXCEEDED' && reason === 'deadline' && host === registry()
+  const isLate =
+    code === 'DEADLINE_EXCEEDED' &&
+    reason === 'deadline' &&
+    host === (mirror ?? apiHost(parseReference(image)))
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }
 

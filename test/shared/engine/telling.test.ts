@@ -1,8 +1,11 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
 import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { kmsKeyRing } from '#shared/seal/keyring.ts'
+import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { createVerifier } from '#shared/signature/verify.ts'
 import {
   admit,
   callFor,
@@ -96,6 +99,26 @@ describe('the prefix that names a failing registry', () => {
     world.registry.failures.add({ kind: 'down' })
     expect(await validate(spec, expression)).toContain(
       `Policy signed error: registry ${world.registry.host} is unavailable: `,
+    )
+  })
+
+  test('names the registry of the signatures, if only that one is down', async () => {
+    const now = () => world.clock.now
+    const registry = createRegistryClient({
+      fetch: (url, init) =>
+        url.includes(world.registry.host) ? fetch(url, init) : Promise.reject(new Error('down')),
+      now,
+      credentials: async () => undefined,
+      plainHttpHosts: [world.registry.host],
+    })
+    const verifier = createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) })
+    const policy = policyText(world.keys).replace(
+      'ctlog:',
+      'source: {repository: signatures.example.com/shop}\n        ctlog:',
+    )
+    const engine = await world.engine([policy], { live: async () => ({ registry, verifier }) })
+    expect(said(await engine.validate(requestFor(podWith([signed.pinned])), callFor()))).toContain(
+      'Policy signed error: registry signatures.example.com is unavailable: ',
     )
   })
 
