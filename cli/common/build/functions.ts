@@ -1,8 +1,10 @@
 import path from 'node:path'
-import { type BuildOptions, build, type Metafile, type Plugin } from 'esbuild'
+import { type BuildOptions, build, type Metafile } from 'esbuild'
 import { packageRoot } from '#cli/common/package.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
-import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { compileCached } from './cache.ts'
+import { DEPLOYMENT_MODULE, embedDeployment, PLACEHOLDER_PLUGIN } from './embed.ts'
 import {
   assertReplaceable,
   assertRequirementsReplaceable,
@@ -138,11 +140,12 @@ async function bundle(
 ): Promise<NewBundle & { report: BundleReport }> {
   const outdir = path.resolve(outDir, name)
   const isLambda = name.startsWith('lambda/')
-  const { outputFiles, metafile } = await build({
+  const { files: compiled, outputs } = await compileCached(name, {
     ...(isLambda ? LAMBDA : WORKER),
     absWorkingDir: ROOT,
     entryPoints: [{ in: path.join('functions', 'runtimes', ENTRIES[name]), out: 'index' }],
-    outdir,
+    // Nothing is written there.
+    outdir: path.join(ROOT, 'dist', name),
     bundle: true,
     splitting: true,
     format: 'esm',
@@ -151,23 +154,24 @@ async function bundle(
     outExtension: { '.js': '.mjs' },
     chunkNames: '[name]-[hash]',
     legalComments: 'external',
-    metafile: true,
-    write: false,
     logLevel: 'silent',
-    plugins: [embed(deployment)],
+    plugins: [PLACEHOLDER_PLUGIN],
   })
   // A Worker opens no files.
-  const outputs = isLambda
-    ? await mergeEagerChunks(outputFiles, metafile, { banner: BANNER, build, ahead: AHEAD[name] })
-    : outputFiles
-  const files = outputs.map(({ path: file, contents }) => ({ name: path.basename(file), contents }))
+  const merged = isLambda
+    ? await mergeEagerChunks(compiled, outputs, { banner: BANNER, build, ahead: AHEAD[name] })
+    : compiled
+  const code = merged.map(({ path: file, text }) => ({ name: path.basename(file), contents: text }))
+  const { files, addedBytes } = await embedDeployment(code, deployment)
+  const sizes = measureSizes(code, outputs, AHEAD[name])
   return {
     folder: outdir,
     files: name === 'lambda/controller' ? [...files, listSchedules(deployment)] : files,
     report: {
       name,
       entry: path.join(outdir, 'index.mjs'),
-      ...measureSizes(files, metafile, AHEAD[name]),
+      ...sizes,
+      deploymentBytes: sizes.deploymentBytes + addedBytes,
       ...(deployment.config.policyBundle !== undefined && { forAnyPolicy: true as const }),
     },
   }
@@ -202,26 +206,6 @@ const WORKER: Target = {
   external: ['node:*', 'cloudflare:*'],
 }
 
-/**
- * An esbuild plugin that embeds the deployment as a virtual module. No other code depends on its
- * contents, so every deployment runs the code that was tested.
- */
-function embed(deployment: Deployment): Plugin {
-  return {
-    name: 'countersign',
-    setup({ onResolve, onLoad }) {
-      onResolve({ filter: /^countersign:deployment$/ }, () => ({
-        path: 'deployment',
-        namespace: 'countersign',
-      }))
-      onLoad({ filter: /^deployment$/, namespace: 'countersign' }, () => ({
-        contents: `export const text = ${JSON.stringify(formatDeployment(deployment))}`,
-        loader: 'js',
-      }))
-    },
-  }
-}
-
 /** Bytes of minified code on disk. Only `deploymentBytes` includes the embedded deployment. */
 interface BundleSizes {
   /** Config and compiled policies. */
@@ -236,14 +220,12 @@ interface BundleSizes {
   totalBytes: number
 }
 
-/** What esbuild calls the module that holds the deployment. */
-const DEPLOYMENT_MODULE = 'countersign:deployment'
 const AWS_SDK = /node_modules\/@(?:aws|aws-sdk|smithy)\//
 
 /** Measures a function bundle. A merged chunk is included in the file it was merged into. */
 function measureSizes(
   files: NewBundle['files'],
-  { outputs }: Metafile,
+  outputs: Metafile['outputs'],
   ahead: readonly string[],
 ): BundleSizes {
   const written = new Map(files.map(({ name, contents }) => [name, Buffer.byteLength(contents)]))

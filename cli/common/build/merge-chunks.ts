@@ -1,5 +1,6 @@
 import path from 'node:path'
-import type { BuildOptions, BuildResult, Metafile, OutputFile } from 'esbuild'
+import type { BuildOptions, BuildResult, Metafile } from 'esbuild'
+import type { Compiled } from './cache.ts'
 
 /** esbuild's `build`, with in-memory output. */
 type Build = (options: BuildOptions & { write: false }) => Promise<BuildResult<{ write: false }>>
@@ -32,10 +33,10 @@ export interface MergeOptions {
  * could not import from it meanwhile.
  */
 export async function mergeEagerChunks(
-  files: readonly OutputFile[],
-  { outputs }: Metafile,
+  files: Compiled['files'],
+  outputs: Metafile['outputs'],
   { banner, build, ahead }: MergeOptions,
-): Promise<readonly { path: string; contents: Uint8Array | string }[]> {
+): Promise<Compiled['files']> {
   const paths = new Map(Object.keys(outputs).map((file) => [path.basename(file), file]))
   const eager = [...findStartFiles(outputs, ahead)]
     .map((file) => path.basename(file))
@@ -66,12 +67,12 @@ export async function mergeEagerChunks(
   })
   const bundled = await bundleWritten(build, lines.join('\n'), (name) => code.get(name))
   const all = `export const ${MODULES}=[];${bundled}`
-  return files.flatMap<{ path: string; contents: Uint8Array | string }>((file) => {
+  return files.flatMap((file) => {
     const name = path.basename(file.path)
     if (!name.endsWith('.mjs')) return file
     if (name !== merged && aliases.has(name)) return []
     const rest = name === merged ? all : redirectImports(code.get(name) ?? '', aliases, merged)
-    return { path: file.path, contents: banner + rest }
+    return { path: file.path, text: banner + rest }
   })
 }
 
