@@ -6,29 +6,13 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
-import { copyPackedFile, copySources, Scratch, scratch } from './scratch.ts'
+import { commitSources, INSTALL_MS, installsIn } from './installs.ts'
+import { copyPackedFile, type Scratch, scratch } from './scratch.ts'
 import { expectEveryTargetBuilds, initProject, readPin } from './targets.ts'
 
 const home = scratch()
+const { folder, globally, expectWorking } = installsIn(home)
 const { version, devDependencies } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8'))
-const folder = (name: string) => new Scratch(home.folder, `${name} `)
-const INSTALL_MS = 600_000
-
-/** Runs npm with a global folder of its own, and returns that. */
-function globally(from: Scratch, ...args: string[]): Scratch {
-  const prefix = folder('prefix')
-  succeeded(from.run('npm', args, { npm_config_prefix: prefix.folder }))
-  return prefix
-}
-
-/** `build` needs the package's sources and dependencies, which `--version` does not. */
-function expectWorking(program: string): void {
-  const project = folder('project')
-  expect(project.output(program, '--version')).toBe(version)
-  project.output(program, 'init', '--key', '--endpoint', 'https://localhost:8443')
-  project.output(program, 'build')
-  expect(existsSync(project.path('dist/lambda/validate/index.mjs'))).toBe(true)
-}
 
 let tarball: string
 let prefix: Scratch
@@ -112,6 +96,8 @@ describe('the packed file', () => {
   test('takes under 70 MB with its dependencies', () => {
     // By inode, since esbuild's program has two names.
     const files = readdirSync(installed(''), { recursive: true, encoding: 'utf8' })
+      // The builds of earlier tests left this, not the install.
+      .filter((name) => !name.startsWith('node_modules/.cache/'))
       .map((name) => statSync(installed(name)))
       .filter((each) => each.isFile())
     const sizes = new Map(files.map(({ ino, size }) => [ino, size]))
@@ -119,60 +105,27 @@ describe('the packed file', () => {
   })
 })
 
-describe('a repository with nothing built', { timeout: INSTALL_MS }, () => {
-  const clone = new Scratch(home.folder, 'clone-')
-  const url = `git+file://${clone.folder}`
+// Here and not in install-from-git.test.ts, because it needs the wrangler that this file installs.
+test('installs a commit over HTTPS, whose projects pin that commit and build', {
+  timeout: INSTALL_MS,
+}, async () => {
+  const clone = commitSources(home)
+  const { key, cert, ca } = await createDevCertificates({ hosts: ['127.0.0.1'] })
+  const host = folder('host').write({ key, cert, ca })
+  host.output('git', 'clone', '--bare', clone.folder, 'team/countersign.git')
+  const args = [`${ROOT}/test/package/git-server.mjs`, host.folder, 'key', 'cert']
+  const server = spawn(process.execPath, args, { cwd: host.folder })
+  onTestFinished(() => void server.kill())
+  const [port] = await once(createInterface(server.stdout), 'line')
+  const commit = clone.output('git', 'rev-parse', 'HEAD')
+  const remote = `git+https://127.0.0.1:${port}/team/countersign.git#${commit}`
 
-  beforeAll(() => {
-    copySources(clone)
-    clone.output('git', 'init')
-    clone.output('git', 'add', '--all')
-    clone.output('git', 'commit', '--message=all')
-  })
-
-  test('installs from git into a project', () => {
-    const project = folder('user').write({ 'package.json': '{}' })
-    project.output('npm', 'install', url)
-    expectWorking(project.path('node_modules/.bin/countersign'))
-  })
-
-  test('installs a commit over HTTPS, whose projects pin that commit and build', async () => {
-    const { key, cert, ca } = await createDevCertificates({ hosts: ['127.0.0.1'] })
-    const host = folder('host').write({ key, cert, ca })
-    host.output('git', 'clone', '--bare', clone.folder, 'team/countersign.git')
-    const args = [`${ROOT}/test/package/git-server.mjs`, host.folder, 'key', 'cert']
-    const server = spawn(process.execPath, args, { cwd: host.folder })
-    onTestFinished(() => void server.kill())
-    const [port] = await once(createInterface(server.stdout), 'line')
-    const commit = clone.output('git', 'rev-parse', 'HEAD')
-    const remote = `git+https://127.0.0.1:${port}/team/countersign.git#${commit}`
-
-    const project = folder('user').write({ 'package.json': '{}' })
-    const env = { GIT_SSL_CAINFO: host.path('ca') }
-    succeeded(project.run('npm', ['install', remote], env))
-    expect(readFileSync(project.path('package-lock.json'), 'utf8')).toContain(remote)
-    expectEveryTargetBuilds(home, project.path('node_modules/.bin/countersign'), remote, {
-      countersign: project.path('node_modules/countersign'),
-      wrangler: dependency('wrangler'),
-    })
-  })
-
-  test('installs from git globally', () => {
-    const prefix = globally(home, 'install', '--global', '--install-links', url)
-    expectWorking(prefix.path('bin/countersign'))
-  })
-
-  test('names the flag without which npm would leave a dead link', () => {
-    const env = { npm_config_prefix: folder('prefix').folder }
-    const { code, stderr } = home.run('npm', ['install', '--global', url], env)
-    expect(code).not.toBe(0)
-    expect(stderr).toContain('unless you add --install-links')
-  })
-
-  test('can be linked, and the link outlives a build', () => {
-    const program = globally(clone, 'link').path('bin/countersign')
-    expect(home.output(program, '--version')).toBe(version)
-    clone.output('npm', 'run', 'build')
-    expectWorking(program)
+  const project = folder('user').write({ 'package.json': '{}' })
+  const env = { GIT_SSL_CAINFO: host.path('ca') }
+  succeeded(project.run('npm', ['install', remote], env))
+  expect(readFileSync(project.path('package-lock.json'), 'utf8')).toContain(remote)
+  expectEveryTargetBuilds(home, project.path('node_modules/.bin/countersign'), remote, {
+    countersign: project.path('node_modules/countersign'),
+    wrangler: dependency('wrangler'),
   })
 })

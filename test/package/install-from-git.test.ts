@@ -1,0 +1,42 @@
+import { beforeAll, describe, expect, test } from 'vitest'
+import { packageVersion } from '#cli/common/package.ts'
+import { commitSources, INSTALL_MS, installsIn } from './installs.ts'
+import { type Scratch, scratch } from './scratch.ts'
+
+const home = scratch()
+const { folder, globally, expectWorking } = installsIn(home)
+
+describe('a repository with nothing built', { timeout: INSTALL_MS }, () => {
+  let clone: Scratch
+  let url: string
+
+  beforeAll(() => {
+    clone = commitSources(home)
+    url = `git+file://${clone.folder}`
+  })
+
+  test('installs from git into a project', () => {
+    const project = folder('user').write({ 'package.json': '{}' })
+    project.output('npm', 'install', url)
+    expectWorking(project.path('node_modules/.bin/countersign'))
+  })
+
+  test('installs from git globally', () => {
+    const prefix = globally(home, 'install', '--global', '--install-links', url)
+    expectWorking(prefix.path('bin/countersign'))
+  })
+
+  test('names the flag without which npm would leave a dead link', () => {
+    const env = { npm_config_prefix: folder('prefix').folder }
+    const { code, stderr } = home.run('npm', ['install', '--global', url], env)
+    expect(code).not.toBe(0)
+    expect(stderr).toContain('unless you add --install-links')
+  })
+
+  test('can be linked, and the link outlives a build', () => {
+    const program = globally(clone, 'link').path('bin/countersign')
+    expect(home.output(program, '--version')).toBe(packageVersion())
+    clone.output('npm', 'run', 'build')
+    expectWorking(program)
+  })
+})
