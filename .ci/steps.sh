@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # Runs and counts the steps of .ci/run. A step that fails does not stop those after it.
 export CI=1 NO_COLOR=1
+# With Go's default, esbuild and tsc spend a quarter of their time on collecting garbage.
+export GOGC=400
 # Nothing here may look for real credentials.
 export AWS_EC2_METADATA_DISABLED=true AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test
 
