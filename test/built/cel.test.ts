@@ -8,7 +8,9 @@ import { podWith } from '#test/fakes/world.ts'
 import { keyAttestor, load, policyDocument } from '#test/shared/policy/documents.ts'
 import { type Call, everyCall } from './cel-calls.ts'
 import { HTTP_HOST } from './cel-samples.ts'
-import { BUILT } from './runtimes.ts'
+import { createRuntimes } from './runtimes.ts'
+
+const runtimes = await createRuntimes()
 
 // Libraries are chosen and loaded for each policy by what it calls, so every overload has a policy of its own. That it runs without an
 // error is shown here; which values it gives, by the tests of its library.
@@ -62,7 +64,7 @@ describe.each([
     }
   })
 
-  describe.each(Object.entries(BUILT))('%s', (_, runtime) => {
+  describe.each(Object.entries(runtimes))('%s', (_, runtime) => {
     let cluster: Cluster
     beforeAll(async () => {
       const made = await createCluster({

@@ -1,4 +1,4 @@
 import { describeFixtures } from '#test/contract/fixtures.ts'
-import { BUILT } from './runtimes.ts'
+import { createRuntimes } from './runtimes.ts'
 
-describeFixtures(BUILT)
+describeFixtures(await createRuntimes())

@@ -13,7 +13,7 @@ import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import { createMaterial, type Material } from '#test/conformance/kyverno-material.ts'
 import { createCluster } from '#test/fakes/cluster.ts'
 import type { Runtime } from '#test/fakes/runtime.ts'
-import { BUILT } from './runtimes.ts'
+import { createRuntimes } from './runtimes.ts'
 
 /** Kyverno's own cases are no part of this repository. */
 const CASES = process.env.COUNTERSIGN_CASES ?? ''
@@ -32,7 +32,9 @@ beforeAll(async () => {
 })
 afterAll(() => material.close())
 
-describe.skipIf(!areThere).each(Object.entries(BUILT))('%s', (_, runtime) => {
+const runtimes = await createRuntimes()
+
+describe.skipIf(!areThere).each(Object.entries(runtimes))('%s', (_, runtime) => {
   test.each(folders)('%s comes out as Kyverno expects', async (folder) => {
     const tally = new Tally(KYVERNO_DEVIATIONS)
     await new Replay(path.join(CHAINSAW, folder), folder, { material, tally, runtime }).run()

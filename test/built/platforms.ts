@@ -49,13 +49,10 @@ const AWS_ENV = {
   AWS_EC2_METADATA_DISABLED: 'true',
 }
 
-let lambdaNode: Promise<string> | undefined
-
 const lambda: Platform = {
   bundles: ['lambda/mutate', 'lambda/validate'],
   async run(outDir, surroundings) {
-    lambdaNode ??= node24()
-    const node = await lambdaNode
+    const node = await node24()
     const tls = await createDevCertificates({ hosts: HOSTS })
     const caFile = path.join(outDir, 'outside.pem')
     await writeFile(caFile, tls.ca)

@@ -10,15 +10,16 @@ import { buildTemplate, type Template } from './template.ts'
 /** Requests after which a line that is still not in the log is not expected any more. */
 const MAX_NUDGES = 500
 
-const scratch = await mkdtemp(path.join(tmpdir(), 'countersign-built-'))
-afterAll(() => rm(scratch, { recursive: true }))
+/** Each platform as a runtime, for the tests of one file: a deployment runs in its bundles, by the real clock. */
+export async function createRuntimes(): Promise<Readonly<Record<string, Runtime>>> {
+  const scratch = await mkdtemp(path.join(tmpdir(), 'countersign-built-'))
+  afterAll(() => rm(scratch, { recursive: true }))
+  return Object.fromEntries(
+    Object.entries(PLATFORMS).map(([name, platform]) => [name, runtimeOf(platform, scratch)]),
+  )
+}
 
-/** Each platform as a runtime: a deployment runs in its bundles, by the real clock. */
-export const BUILT: Readonly<Record<string, Runtime>> = Object.fromEntries(
-  Object.entries(PLATFORMS).map(([name, platform]) => [name, runtimeOf(platform)]),
-)
-
-function runtimeOf(platform: Platform): Runtime {
+function runtimeOf(platform: Platform, scratch: string): Runtime {
   let template: Promise<Template> | undefined
   return {
     now: Date.now,

@@ -1,3 +1,7 @@
-import { suiteConfig } from '../runner/config.ts'
+import { SHARED_PROCESS, suiteConfig } from '../runner/config.ts'
+import { startFirst } from '../runner/order.ts'
 
-export default suiteConfig('test/contract')
+export default suiteConfig('test/contract', {
+  ...SHARED_PROCESS,
+  ...startFirst('test/contract', ['in-chain', 'app']),
+})

@@ -1,4 +1,6 @@
 import { suiteConfig } from '../runner/config.ts'
 import { startFirst } from '../runner/order.ts'
 
-export default suiteConfig('test/infra', startFirst('test/infra', ['serverless-urls', 'init']))
+const SLOWEST = ['serverless-urls', 'init', 'aws-parity', 'cloudflare-project']
+
+export default suiteConfig('test/infra', startFirst('test/infra', SLOWEST))

@@ -2,6 +2,14 @@ import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { ProgressReporter } from './progress.ts'
 
+/** Files share a process, so the sources are loaded and optimized once per core and not once per file. */
+export const SHARED_PROCESS: TestUserConfig = {
+  isolate: false,
+  unstubEnvs: true,
+  unstubGlobals: true,
+  restoreMocks: true,
+}
+
 /** The vitest config of the tests below this folder: what all suites share, and these settings. */
 export function suiteConfig(folder: string, settings: TestUserConfig = {}) {
   const progress = new ProgressReporter()

@@ -18,7 +18,10 @@ function modulesIn(folder: string): string[] {
 
 const modules = modulesIn('.')
 const notRun = modules.filter((file) => !/^test\/.*\.test\.ts$/.test(file))
-const isInOwnSuite = (file: string) => SUITES.some((folder) => file.startsWith(`test/${folder}/`))
+const isolated = SUITES.filter(
+  (folder) => !read(`test/${folder}/vitest.config.ts`).includes('SHARED_PROCESS'),
+)
+const isIsolated = (file: string) => isolated.some((folder) => file.startsWith(`test/${folder}/`))
 
 test('every file with tests is in a suite', () => {
   const hasTests = (file: string) =>
@@ -40,7 +43,7 @@ test('no suite picks among the files of its folder', () => {
 })
 
 // Where test files share a process, such a hook would run only for the first file that imports the module.
-test('no module that the files of npm test share registers a hook when it is imported', () => {
-  const shared = notRun.filter((file) => !isInOwnSuite(file))
+test('no module that test files share in one process registers a hook when it is imported', () => {
+  const shared = notRun.filter((file) => !isIsolated(file))
   expect(shared.filter((file) => /^(before|after)(All|Each)\(/m.test(read(file)))).toEqual([])
 })

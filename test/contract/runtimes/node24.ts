@@ -2,11 +2,19 @@ import { execFile } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { promisify } from 'node:util'
 
+let found: Promise<string> | undefined
+
 /**
  * A Node 24, Lambda's runtime, fetched by npx when this is another one and kept in npm's cache from then on. Rejects where it cannot be
  * fetched.
  */
-export async function node24(): Promise<string> {
+export function node24(): Promise<string> {
+  // Each run of npx takes a second.
+  found ??= fetchNode24()
+  return found
+}
+
+async function fetchNode24(): Promise<string> {
   if (process.versions.node.startsWith('24.')) return process.execPath
   // The package of the platform itself: `node` would fetch it in an install script.
   const name = `node-${process.platform.replace('win32', 'win')}-${process.arch}@24`
