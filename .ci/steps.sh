@@ -23,7 +23,7 @@ fail() {
 # background SECONDS NAME COMMAND…: starts a step ahead of its turn, on the CPU time that the tests leave.
 background() {
   if [ -n "${started[$2]-}" ]; then return; fi
-  nice -n 15 timeout "$1" "${@:3}" >"$scratch/$2.log" 2>&1 &
+  nice -n 19 timeout "$1" "${@:3}" >"$scratch/$2.log" 2>&1 &
   started[$2]=$!
 }
 
