@@ -14,6 +14,7 @@ import type { JsonObject } from '#shared/json.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { AttestorTally } from '#shared/tools/fleet/audit/attestors.ts'
 import { auditCluster, type ClusterOptions } from '#shared/tools/fleet/audit/cluster.ts'
+import { listExceptions } from '#shared/tools/fleet/audit/exceptions.ts'
 import { getExitCode } from '#shared/tools/fleet/audit/exit-code.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import { describePolicy, whySkipped } from '#shared/tools/fleet/audit/policies.ts'
@@ -81,6 +82,12 @@ export async function auditClusters(
     })),
     attestors: policies.flatMap((policy) =>
       whySkipped(policy) ? [] : options.tally.count(policy),
+    ),
+    exceptions: listExceptions(
+      policies,
+      targets.map(({ cluster }) => cluster),
+      clusters,
+      now(),
     ),
   }
 }

@@ -28,6 +28,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),
       reasons: finding.reasons,
       exceptions: finding.exceptions ?? [],
+      exempted: finding.exempted,
     }
   })
 }

@@ -125,4 +125,6 @@ export interface AppliedPolicy {
   reasons: readonly AppliedReason[]
   /** Exceptions that were used, `namespace/name`. */
   exceptions: readonly string[]
+  /** The exception of each image that is exempt by itself. */
+  exempted?: ReadonlyMap<string, string> | undefined
 }

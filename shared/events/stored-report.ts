@@ -42,6 +42,8 @@ export interface Outcome
   /** The policy is a ValidatingPolicy, which may have the name of an image policy. */
   isValidating?: boolean
   validationIndex?: number | undefined
+  /** Those because of which it is admitted. */
+  exceptions?: readonly string[] | undefined
   message: string
   images: readonly string[]
   reasons: readonly { image: string; attestor: string; reason: string }[]
@@ -106,6 +108,7 @@ export function buildResult(
       resultID: hashTexts(identify(subject), policy, rule, result, ...sources),
       process: PROCESSES[writer],
       [VALIDATION_INDEX]: outcome.validationIndex?.toString(),
+      exceptions: printable(joinSorted(outcome.exceptions ?? [], ',')) || undefined,
       'countersign.dev/images': printable(joinSorted(outcome.images, ',')) || undefined,
       'countersign.dev/reasons': printable(joinSorted(reasons, '; ')) || undefined,
     },

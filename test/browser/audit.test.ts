@@ -86,6 +86,7 @@ const FLEET: AuditReport = {
       skipped: 'it reads the user',
     },
   ],
+  exceptions: [],
   attestors: [
     { policy: 'signed', attestor: 'old', images: 3, alone: 0 },
     { policy: 'signed', attestor: 'release', images: 12, alone: 9 },
@@ -120,7 +121,14 @@ test('without a script, the unreadable cluster comes first, and every reason can
 
 test('a clean fleet says so, and has nothing to search', async () => {
   const clusters = [cluster('lab', workload('shop', 'web'))]
-  const page = await open({ exitCode: 0, time: FLEET.time, clusters, policies: [], attestors: [] })
+  const page = await open({
+    exitCode: 0,
+    time: FLEET.time,
+    clusters,
+    policies: [],
+    attestors: [],
+    exceptions: [],
+  })
   expect(await page.title()).toBe('Nothing to fix: 2 Pods in 1 cluster · countersign audit')
   expect(await page.locator('script, form, #new').count()).toBe(0)
 })

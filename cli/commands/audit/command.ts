@@ -97,10 +97,16 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
 }
 
 /** Writes one cluster at a time, because the syntax tree of a whole fleet is large. */
-function* renderYaml({ clusters, policies, attestors, ...head }: AuditReport): Generator<string> {
+function* renderYaml({
+  clusters,
+  policies,
+  attestors,
+  exceptions,
+  ...head
+}: AuditReport): Generator<string> {
   yield `${kubernetesYaml(head)}clusters:\n`
   for (const cluster of clusters) yield kubernetesYaml([cluster])
-  yield kubernetesYaml({ policies, attestors })
+  yield kubernetesYaml({ policies, attestors, exceptions })
 }
 
 const HELP = `
@@ -113,6 +119,7 @@ Findings are listed by top owner:
   cannot-restart  it passes, but a new Pod would not: its tag has moved or is gone
   not-covered     the webhooks leave it out
   unknown         the result could not be determined
+  skip            it is admitted only because of an exception
 
 Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. Of what is not
 covered, only a break-glass namespace gives 1. With --policies, only new findings do. With

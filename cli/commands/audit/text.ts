@@ -1,6 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'
 import type {
@@ -22,6 +23,7 @@ const TYPES: Readonly<Record<AuditFindingType, { style: Style; summary: string }
   'cannot-restart': { style: 'yellow', summary: 'unable to restart' },
   unknown: { style: 'magenta', summary: 'unknown' },
   'not-covered': { style: 'cyan', summary: 'not covered' },
+  skip: { style: 'cyan', summary: 'under an exception' },
 }
 
 /** Formats the findings by cluster and workload, then the attestors and the totals. */
@@ -42,6 +44,7 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
     for (const row of formatTable([['POLICY', 'ATTESTOR', 'IMAGES', 'ALONE'], ...rows]))
       out.line(`  ${row}`)
   }
+  printExceptions(out, report)
   out.gap()
   for (const { key, skipped } of report.policies)
     if (skipped) out.line(['dim', `Policy ${key} is not audited: ${skipped}`])
@@ -83,6 +86,29 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   }
 }
 
+function printExceptions(out: Printer, { exceptions, clusters }: AuditReport): void {
+  if (exceptions.length === 0) return
+  out.heading('Exceptions', 'what each covers, and what is admitted only because of it')
+  for (const exception of exceptions) {
+    const { name, policies, workloads } = exception
+    out.line('  ', ['bold', name], `  policy ${policies.join(', ')}  ${describeEnd(exception)}`)
+    out.line(`    covers ${describeCovered(exception)}`)
+    const names = workloads.map(
+      (each) => `${clusters.length > 1 ? `${each.cluster}: ` : ''}${formatName(each)}`,
+    )
+    if (names.length === 0) out.line(['dim', '    nothing that was audited depends on it'])
+    else out.line('    ', [TYPES.skip.style, 'skip'], `  ${nameFirst(names, out)}`)
+  }
+}
+
+function formatName({
+  namespace,
+  kind,
+  name,
+}: Pick<AuditedWorkload, 'namespace' | 'kind' | 'name'>): string {
+  return [namespace, kind, name].filter(Boolean).join('/')
+}
+
 function printUnlisted(out: Printer, { unlisted = [] }: ClusterAudit): void {
   for (const same of grouped(unlisted, ({ type, message }) => `${type} ${message}`).values()) {
     const [{ type, message }] = same
@@ -103,8 +129,7 @@ function nameFirst(names: readonly string[], { isVerbose }: Printer): string {
 function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFinding): void {
   const { type, policy, message, images, reasons, pods, isNew } = finding
   const note = `${policy === undefined ? '' : `  policy ${policy}`}${isNew ? '  (new)' : ''}`
-  const name = `  ${[workload.namespace, workload.kind, workload.name].filter(Boolean).join('/')}`
-  out.line('  ', [TYPES[type].style, type], ['bold', name], note)
+  out.line('  ', [TYPES[type].style, type], ['bold', `  ${formatName(workload)}`], note)
   out.line(`    ${message}`)
   for (const image of images) out.line(['dim', `    ${getRunningReference(image)}`])
   for (const { image, attestor, reason } of reasons) {
@@ -119,12 +144,14 @@ function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFin
   if (pods.length > 0) out.line(['dim', `    Pods: ${nameFirst(pods, out)}`])
 }
 
-function printSummary(out: Printer, { clusters, isWhatIf }: AuditReport): void {
+function printSummary(out: Printer, { clusters, isWhatIf, exceptions }: AuditReport): void {
   const workloads = clusters.flatMap((cluster) => cluster.workloads)
   const count = (test: (finding: AuditFinding) => boolean) =>
     workloads.filter(({ findings }) => findings.some(test)).length
-  const isOld = (finding: AuditFinding) => finding.type !== 'not-covered' && !needsAction(finding)
-  const parts = Object.entries(TYPES).map(([type, { summary }]) => {
+  const isOld = (finding: AuditFinding) =>
+    finding.type !== 'not-covered' && finding.type !== 'skip' && !needsAction(finding)
+  const types = Object.entries(TYPES).filter(([type]) => type !== 'skip' || exceptions.length > 0)
+  const parts = types.map(([type, { summary }]) => {
     const newly = isWhatIf && (type === 'fail' || type === 'cannot-restart') ? 'newly ' : ''
     return `${numberText(count((each) => each.type === type && !isOld(each)))} ${newly}${summary}`
   })

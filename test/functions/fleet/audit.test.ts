@@ -79,7 +79,11 @@ async function audit(
   }
   const report = await auditClusters(deployment, targets, { platform, signal })
   const failing = report.clusters.map(({ workloads }) =>
-    workloads.flatMap(({ findings }) => findings.flatMap(({ pods }) => pods)).join(),
+    workloads
+      .flatMap(({ findings }) =>
+        findings.flatMap(({ type, pods }) => (type === 'skip' ? [] : pods)),
+      )
+      .join(),
   )
   return { report, failing }
 }

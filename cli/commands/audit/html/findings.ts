@@ -36,6 +36,7 @@ export const KINDS: Readonly<Record<AuditFindingType, FindingKind>> = {
     label: 'Not covered',
     note: 'The webhooks leave it out',
   },
+  skip: { name: 'skip', tone: 'skipped', label: 'Skip', note: 'Admitted only by an exception' },
 }
 
 export function listFindings({ clusters, policies }: AuditReport): WorkloadFinding[] {

@@ -1,6 +1,7 @@
 import { packageVersion } from '#cli/common/package.ts'
 import { printable } from '#shared/text.ts'
 import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import {
   type AuditReport,
   type ClusterAudit,
@@ -30,7 +31,6 @@ const OUTCOMES = {
   2: { title: 'Incomplete', tone: 'undecided' },
 } as const
 
-const STATUSES = Object.values(KINDS)
 const STYLE =
   '#clusters .figure { width: 115px; } @container (width < 820px) { #clusters .figure { width: auto; } }'
 const advice = 'Use -o json to list them all.'
@@ -39,7 +39,8 @@ const advice = 'Use -o json to list them all.'
 export function renderPage(report: AuditReport): Iterable<string> {
   const findings = listFindings(report)
   const title = `${getOutcome(report).title}: ${describeScope(report)} · countersign audit`
-  const tiles = STATUSES.map((kind) => ({ ...kind, count: countOf(findings, kind) }))
+  const statuses = listStatuses(report)
+  const tiles = statuses.map((kind) => ({ ...kind, count: countOf(findings, kind) }))
   const renderBody = (drillDown: Markup | undefined) =>
     html`${renderMasthead('audit', renderTime(report.time))}
     <main class="report">
@@ -49,9 +50,14 @@ export function renderPage(report: AuditReport): Iterable<string> {
       ${drillDown}
       ${renderClusters(report, findings)}
       ${renderAttestors(report)}
+      ${renderExceptions(report)}
     </main>`
   const head = { title, version: packageVersion(), style: STYLE }
-  return renderFindingsPage(head, STATUSES, findings, renderBody)
+  return renderFindingsPage(head, statuses, findings, renderBody)
+}
+
+function listStatuses({ exceptions }: AuditReport) {
+  return Object.values(KINDS).filter((kind) => kind !== KINDS.skip || exceptions.length > 0)
 }
 
 /** Under `--policies`, exit code 0 says only that the other policies break nothing more. */
@@ -103,19 +109,20 @@ function renderNew({ exitCode }: AuditReport, findings: Findings): Markup {
 }
 
 /** Lists the clusters that could not be read first, then those with the most severe findings. */
-function renderClusters({ clusters }: AuditReport, findings: Findings): Markup {
+function renderClusters(report: AuditReport, findings: Findings): Markup {
+  const statuses = listStatuses(report)
   const byCluster = grouped(findings, ({ cluster }) => cluster)
-  const rows = clusters
+  const rows = report.clusters
     .map((cluster) => ({
       ...cluster,
-      counts: STATUSES.map((status) => countOf(byCluster.get(cluster.name) ?? [], status)),
+      counts: statuses.map((status) => countOf(byCluster.get(cluster.name) ?? [], status)),
     }))
     .sort(
       (a, b) =>
         Number(b.error !== undefined) - Number(a.error !== undefined) ||
         (b.counts.map((count, at) => count - (a.counts[at] ?? 0)).find(Boolean) ?? 0),
     )
-  const columns = ['Cluster', 'Pods', 'Workloads', ...STATUSES.map(({ label }) => label)]
+  const columns = ['Cluster', 'Pods', 'Workloads', ...statuses.map(({ label }) => label)]
   const cells = ({ name, error, pods, workloads, counts }: (typeof rows)[number]) => {
     const heading = html`<th scope="row">${printable(name)}</th>`
     // Zeros would make such a cluster look clean.
@@ -124,10 +131,24 @@ function renderClusters({ clusters }: AuditReport, findings: Findings): Markup {
     }
     return html`${heading}
       ${renderFigure('Pods', numberText(pods))}${renderFigure('Workloads', numberText(workloads.filter((each) => each.pods.length > 0).length))}
-      ${STATUSES.map(({ label, tone }, at) => renderFigure(label, numberText(counts[at] ?? 0), counts[at] ? tone : 'none'))}`
+      ${statuses.map(({ label, tone }, at) => renderFigure(label, numberText(counts[at] ?? 0), counts[at] ? tone : 'none'))}`
   }
   const table = renderTable({ columns, rows, cells, advice })
   return renderCard('clusters', 'Clusters', 'The findings in each cluster.', table)
+}
+
+function renderExceptions({ exceptions }: AuditReport): Markup | false {
+  if (exceptions.length === 0) return false
+  const table = renderTable({
+    columns: ['Exception', 'Covers', 'Workloads'],
+    rows: exceptions,
+    cells: (each) =>
+      html`<th scope="row">${printable(each.name)} <span class="muted">of ${printable(each.policies.join(', '))}, ${describeEnd(each)}</span></th>
+        <td>${printable(describeCovered(each))}</td>${renderFigure('Workloads', numberText(each.workloads.length))}`,
+    advice,
+  })
+  const note = 'What each exception covers, and how many workloads are admitted only because of it.'
+  return renderCard('exceptions', 'Exceptions', note, table)
 }
 
 function renderAttestors({ attestors, exitCode }: AuditReport): Markup | false {

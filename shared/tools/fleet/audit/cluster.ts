@@ -11,6 +11,7 @@ import {
   OBJECT_EXCLUDED_BY_LABELS,
 } from './coverage.ts'
 import { createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
+import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectJudge } from './objects/judge.ts'
 import { listObjects } from './objects/list.ts'
 import type { StoredObject } from './objects/stored.ts'
@@ -159,7 +160,7 @@ function judgeObjects(
 
 /** Returns a function that judges each group once. */
 function createGroupJudge({ plan, current, share }: SharedPlan, options: ClusterOptions) {
-  const judge = createPodJudge(plan, options)
+  const judge = dropNeedlessSkips(plan, (each) => createPodJudge(each, options))
   const before = current && { plan: current, judge: createPodJudge(current, options) }
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<PodGroup, Promise<PodVerdict>>()

@@ -1,4 +1,5 @@
 import { writeCsvRow } from '../../reports/csv.ts'
+import { describeCovered, describeEnd } from './exceptions.ts'
 import { getRunningReference } from './pod.ts'
 import type { AuditReport } from './report.ts'
 
@@ -7,8 +8,11 @@ const COLUMNS = [
   ...['new', 'message', 'images', 'reasons', 'pods'],
 ]
 
-/** Writes a row for each finding and each resource that was not listed, and one of type `unknown` for each cluster that was not read. */
-export function* writeAuditCsv({ clusters }: AuditReport): Generator<string> {
+/**
+ * Writes a row for each finding, each resource that was not listed and each exception, and one of
+ * type `unknown` for each cluster that was not read.
+ */
+export function* writeAuditCsv({ clusters, exceptions }: AuditReport): Generator<string> {
   yield writeCsvRow(COLUMNS)
   for (const { name: cluster, error, workloads, unlisted = [] } of clusters) {
     if (error !== undefined)
@@ -39,5 +43,13 @@ export function* writeAuditCsv({ clusters }: AuditReport): Generator<string> {
         ])
       }
     }
+  }
+  for (const exception of exceptions) {
+    const [namespace = '', name = ''] = exception.name.split('/')
+    const message = `covers ${describeCovered(exception)}; ${describeEnd(exception)}`
+    yield writeCsvRow([
+      ...['', namespace, 'PolicyException', name, 'exception', exception.policies.join(' ')],
+      ...['', message, '', '', ''],
+    ])
   }
 }

@@ -6,6 +6,7 @@ import type { AuditFinding, AuditReport, ClusterAudit } from './report.ts'
  */
 export function needsAction({ type, isNew, isBreakGlass }: AuditFinding): boolean {
   if (type === 'unknown') return true
+  if (type === 'skip') return false
   return isNew !== false && (type !== 'not-covered' || isBreakGlass === true)
 }
 

@@ -7,6 +7,7 @@ import { pinnedDigest } from '../../../image/pin.ts'
 import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import type { KeyVersion } from '../../../signature/types.ts'
 import { withTimeout } from '../../../timeout.ts'
+import { listSkips } from './exceptions.ts'
 import { getRunningReference, type RunningPod } from './pod.ts'
 import { type AuditPlan, type PlannedPolicy, whySkipped } from './policies.ts'
 import { isJudgedAs, listJudged, Replay, selectContainers, toRunningImages } from './replay.ts'
@@ -99,6 +100,7 @@ async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promi
     if (own.length === 0 && result && result.status !== 'pass' && result.status !== 'skip')
       own.push(await explainRestart({ result, images }, running, planned.policy, run))
     const found = markUserDependent(own, planned, running)
+    if (running) found.push(...listSkips(running.result, running.containers))
     findings.push(...found)
     if (found.length === 0 && running?.result.status === 'pass') passed.push(key)
     if (running) evidence.push(...listEvidence(running, pod))

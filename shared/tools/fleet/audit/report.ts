@@ -11,6 +11,7 @@ export interface AuditReport {
   clusters: readonly ClusterAudit[]
   policies: readonly AuditedPolicy[]
   attestors: readonly AttestorUse[]
+  exceptions: readonly AuditedException[]
 }
 
 export interface ClusterAudit {
@@ -65,9 +66,9 @@ export interface RunningImage {
 /**
  * `fail`: what runs fails a policy. `cannot-restart`: it passes, but its tag has moved to an image
  * that fails, or is gone. `not-covered`: the webhooks exclude the namespace. `unknown`: the result
- * could not be determined.
+ * could not be determined. `skip`: it is admitted only because of an exception.
  */
-export type AuditFindingType = 'fail' | 'cannot-restart' | 'not-covered' | 'unknown'
+export type AuditFindingType = 'fail' | 'cannot-restart' | 'not-covered' | 'unknown' | 'skip'
 
 export interface AuditFinding {
   type: AuditFindingType
@@ -87,6 +88,10 @@ export interface AuditFinding {
   isNew?: boolean | undefined
   /** `not-covered` because of the break-glass label. Other exclusions are meant to last. */
   isBreakGlass?: boolean | undefined
+  /** For `skip`: the exceptions, as `namespace/name`. */
+  exceptions?: readonly string[] | undefined
+  /** For `skip`: the exception asks for a pass in policy reports. */
+  reportResult?: 'pass' | undefined
 }
 
 /** A finding before it is attributed to Pods. */
@@ -102,6 +107,21 @@ export interface AuditedPolicy {
   severity?: string | undefined
   /** Why the audit left the policy out. */
   skipped?: string | undefined
+}
+
+export interface AuditedException {
+  /** `namespace/name`. */
+  name: string
+  /** The keys of the policies that it refers to. */
+  policies: readonly string[]
+  /** The expressions of its match conditions. */
+  conditions: readonly string[]
+  images?: readonly string[]
+  allowedValues?: readonly string[]
+  /** RFC 3339. Absent if it never ends. */
+  expiresAt?: string
+  /** What is admitted only because of it. */
+  workloads: readonly { cluster: string; namespace: string; kind: string; name: string }[]
 }
 
 /** How many distinct running digests an attestor verifies, and how many no other attestor does. */

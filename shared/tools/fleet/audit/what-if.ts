@@ -42,8 +42,9 @@ export interface Judgement {
  */
 export function markNew(proposed: Judgement, current: Judgement): PodVerdict {
   const isKnown = (finding: PodFinding) =>
-    (denies(current, finding) || !denies(proposed, finding)) &&
-    current.verdict.findings.some((old) => covers(old, finding))
+    finding.type === 'skip' ||
+    ((denies(current, finding) || !denies(proposed, finding)) &&
+      current.verdict.findings.some((old) => covers(old, finding)))
   const findings = proposed.verdict.findings.map((each) => ({ ...each, isNew: !isKnown(each) }))
   return { ...proposed.verdict, findings }
 }

@@ -22,6 +22,7 @@ const RESULTS: Readonly<Record<AuditFindingType, Pick<Outcome, 'result' | 'rule'
   unknown: { result: 'error' },
   'cannot-restart': { result: 'warn', rule: 'cannot-restart' },
   'not-covered': { result: 'skip', rule: 'not-covered' },
+  skip: { result: 'skip', rule: 'exception' },
 }
 
 /**
@@ -62,7 +63,8 @@ export function toWorkloadReport(
     outcomes.push({
       ...describe(policy ?? NO_POLICY, policyKind !== undefined),
       validationIndex,
-      ...RESULTS[type],
+      ...(findings.every(({ reportResult }) => reportResult) ? { result: 'pass' } : RESULTS[type]),
+      exceptions: findings.flatMap(({ exceptions = [] }) => exceptions),
       message: joinSorted(messages, '; '),
       images: findings
         .flatMap(({ images }) => images)

@@ -320,13 +320,13 @@ spec:
           .replace('name: signed', 'name: signed\n  namespace: lab'),
       ],
     ],
-  ])('%s tells two Pods apart', async (_, policies) => {
+  ])('%s tells two Pods apart', async (about, policies) => {
     const pods = [
       unsignedPod('a', { labels: { app: 'a' } }),
       unsignedPod('b', { labels: { app: 'b' }, namespace: 'lab' }),
     ]
     const { found } = await audit([...namespaces, ...pods], { policies: policies(), cluster: api })
-    expect(found).toEqual(['b fail'])
+    expect(found).toEqual(about === 'an exception' ? ['b fail', 'a skip'] : ['b fail'])
   })
 
   test("a message that quotes the Pod is that Pod's own", async () => {
@@ -346,7 +346,7 @@ spec:
     [
       'an exception for its tag exempts it',
       () => ({ policies: [policyWith(''), exception(`images: ["${unsigned.tagged}"]`)] }),
-      [],
+      ['web skip'],
       0,
     ],
     [

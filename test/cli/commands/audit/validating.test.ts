@@ -112,7 +112,7 @@ describe('a dump', () => {
       'an exception exempts',
       [services(), exception],
       [service('a'), service('b')],
-      ['Service b fail', 1],
+      ['Service a skip', 'Service b fail', 1],
     ],
     [
       'a namespaced policy stays in its namespace',

@@ -5,7 +5,9 @@ import { createValidate } from '../../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
 import { withTimeout } from '../../../../timeout.ts'
+import { listSkips } from '../exceptions.ts'
 import type { JudgePorts, PodVerdict } from '../judge.ts'
+import { dropNeedlessSkips } from '../needless-skips.ts'
 import type { PlannedPolicy } from '../policies.ts'
 import type { PodFinding } from '../report.ts'
 import { AUDIT_SCOPE } from '../tags.ts'
@@ -30,7 +32,7 @@ export function createObjectJudge(
   current: ObjectPlan | undefined,
   ports: JudgePorts & { onTurn: () => Promise<void> | undefined },
 ): (object: StoredObject) => Promise<PodVerdict> {
-  const judge = createJudge(plan, ports)
+  const judge = dropNeedlessSkips(plan, (each) => createJudge(each, ports))
   const before = current && { plan: current, judge: createJudge(current, ports) }
   const limit = pLimit(CONCURRENT_OBJECTS)
   return (object) =>
@@ -103,13 +105,15 @@ function toVerdict(
 }
 
 function toFinding(
-  { policy, kind, status, message, validationIndex, isExempt }: AppliedPolicy,
+  result: AppliedPolicy,
   readsUser: PlannedPolicy['readsUser'],
 ): PodFinding | undefined {
+  const { policy, kind, status, message, validationIndex, isExempt } = result
   const about = { policy, policyKind: kind, images: [], reasons: [] }
-  if (isExempt) return undefined
-  if (readsUser === 'verdict') return { type: 'unknown', ...about, message: READS_USER }
-  if (status === 'pass' || status === 'skip') return undefined
+  if (readsUser === 'verdict' && !isExempt)
+    return { type: 'unknown', ...about, message: READS_USER }
+  if (status === 'pass' || status === 'skip')
+    return listSkips(result, []).map((skip) => ({ ...skip, policyKind: kind }))[0]
   if (readsUser === 'match') {
     const unless = `${READS_USER}; unless that user is exempt: ${message}`
     return { type: 'unknown', ...about, message: unless }

@@ -1,0 +1,84 @@
+import type { AppliedPolicy } from '../../../engine/types.ts'
+import { isExpired } from '../../../policy/exemption.ts'
+import { type CompiledPolicy, compareTexts, policyKey } from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
+import type { Container } from './pod.ts'
+import type { AuditedCluster } from './policies.ts'
+import { selectContainers, toRunningImages } from './replay.ts'
+import type { AuditedException, ClusterAudit, PodFinding } from './report.ts'
+
+/** The `skip` finding of a result that exceptions had a part in, unless it is a failure. */
+export function listSkips(
+  { policy, status, exceptions, isExempt, exempted }: AppliedPolicy,
+  containers: readonly Container[],
+): PodFinding[] {
+  if (exceptions.length === 0 || (status !== 'pass' && status !== 'skip')) return []
+  const exempt = exempted?.size ? selectContainers(containers, [...exempted.keys()]) : containers
+  return [
+    {
+      type: 'skip',
+      policy,
+      message: `skipped due to policy exception: ${exceptions.join(', ')}`,
+      images: toRunningImages(exempt),
+      reasons: [],
+      exceptions,
+      ...(isExempt && status === 'pass' && { reportResult: 'pass' }),
+    },
+  ]
+}
+
+/** The exceptions that any of the clusters enables for these policies, and what depends on each. */
+export function listExceptions(
+  policies: readonly CompiledPolicy[],
+  configs: readonly AuditedCluster[],
+  clusters: readonly ClusterAudit[],
+  now: number,
+): AuditedException[] {
+  const uses = clusters.flatMap(({ name: cluster, workloads }) =>
+    workloads.flatMap(({ namespace, kind, name, findings }) =>
+      [...new Set(findings.flatMap(({ exceptions = [] }) => exceptions))].map((exception) => ({
+        exception,
+        workload: { cluster, namespace, kind, name },
+      })),
+    ),
+  )
+  const usesByName = grouped(uses, ({ exception }) => exception)
+  const enabled = policies
+    .flatMap((policy) => policy.exceptions.map((exception) => ({ policy, exception })))
+    .filter(({ exception }) => !isExpired(exception, now))
+    .filter(({ exception }) =>
+      configs.some(({ exceptions }) => exceptions?.includes(exception.name) ?? true),
+    )
+  return [...grouped(enabled, ({ exception }) => exception.name)]
+    .sort(([a], [b]) => compareTexts(a, b))
+    .map(([name, same]) => {
+      const [{ exception }] = same
+      const { matchConditions, images, allowedValues, expiresAt } = exception
+      return {
+        name,
+        policies: [...new Set(same.map(({ policy }) => policyKey(policy)))].sort(),
+        conditions: matchConditions.map(({ expression }) => expression.source),
+        ...(images && { images }),
+        ...(allowedValues && { allowedValues }),
+        ...(expiresAt !== undefined && { expiresAt: new Date(expiresAt).toISOString() }),
+        workloads: (usesByName.get(name) ?? []).map(({ workload }) => workload),
+      }
+    })
+}
+
+/** What an exception exempts, in words. */
+export function describeCovered({ conditions, images, allowedValues }: AuditedException): string {
+  const parts = [
+    images && `images ${images.join(', ')}`,
+    allowedValues && `values ${allowedValues.join(', ')}`,
+  ]
+  const what = parts.filter(Boolean).join(' and ') || 'everything'
+  const where = conditions.map((each) => each.trim().replaceAll(/\s+/g, ' ')).join(' and ')
+  return where === '' ? what : `${what} where ${where}`
+}
+
+/** When an exception ends, in words. */
+export function describeEnd({ expiresAt }: AuditedException): string {
+  if (expiresAt === undefined) return 'never ends'
+  return `ends ${expiresAt.replace('.000Z', 'Z')}`
+}

@@ -1,0 +1,29 @@
+import type { PodVerdict } from './judge.ts'
+import type { AuditPlan } from './policies.ts'
+
+/**
+ * Returns a judge that keeps a `skip` only where the policy would not pass without exceptions. An
+ * exception often matches far more than what needs it.
+ */
+export function dropNeedlessSkips<Plan extends AuditPlan, Input extends unknown[]>(
+  plan: Plan,
+  createJudge: (plan: Plan) => (...input: Input) => Promise<PodVerdict>,
+): (...input: Input) => Promise<PodVerdict> {
+  const judge = createJudge(plan)
+  const judgeStrictly = createJudge({ ...plan, exceptions: new Set() })
+  return async (...input) => {
+    const verdict = await judge(...input)
+    const skips = verdict.findings.filter(({ type }) => type === 'skip')
+    if (skips.length === 0) return verdict
+    const strict = await judgeStrictly(...input)
+    const needless = skips.filter(
+      (skip) => !strict.findings.some(({ policy = skip.policy }) => policy === skip.policy),
+    )
+    const passed = strict.passed.filter((key) => needless.some(({ policy }) => policy === key))
+    return {
+      ...verdict,
+      passed: [...verdict.passed, ...passed],
+      findings: verdict.findings.filter((each) => !needless.includes(each)),
+    }
+  }
+}
