@@ -13,6 +13,7 @@ import { ofAllWebhooks } from './existing/unchanged.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
 import { withPinningFailures } from './messages/explain.ts'
+import { checkMirroredTags, type MirroredTags } from './mirrored-tags.ts'
 import { canCarrySeal } from './on-missing.ts'
 import {
   groupByTag,
@@ -78,7 +79,10 @@ export async function evaluateAsPinned(
   const unsealed = pins.filter(({ image }) => !sealed.has(image))
   const hasSeal = seal.opened !== undefined && canCarrySeal(view.request)
   const elsewhere = hasSeal ? [] : await planPinsOfOtherWebhooks(unsealed, view, run)
-  const { digests, failures } = await resolvePins([...unsealed, ...elsewhere], resolver)
+  const open = [...unsealed, ...elsewhere]
+  const { digests, failures } = run.call.standsInForMutate
+    ? await resolveAsWritten(open, { applied, view, resolver, callCache })
+    : await resolvePins(open, resolver)
   const pinnedView = patchView(view, pinPatches(pins, new Map([...sealed, ...digests])))
   const demanding = selectDemandingDigests(policies, keeping)
   const others = policies.filter((each) => !demanding.includes(each))
@@ -88,6 +92,18 @@ export async function evaluateAsPinned(
     ...(await evaluateAll(demanding, view, options)),
   ]
   return { findings, view: pinnedView }
+}
+
+/** Resolves tags as mutate does where it writes their digests, which lets mirrors answer. */
+async function resolveAsWritten(
+  kept: readonly Pin[],
+  options: Omit<MirroredTags, 'pins'>,
+): Promise<Pinning> {
+  const pins = kept
+    .filter(({ policy }) => policy.mutateDigest)
+    .map((pin) => ({ ...pin, isWritten: true }))
+  const { digests, failures } = await resolvePins(pins, options.resolver)
+  return { digests: await checkMirroredTags(digests, { ...options, pins }), failures }
 }
 
 /**

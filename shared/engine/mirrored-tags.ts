@@ -6,7 +6,7 @@ import type { CallCache } from './host-calls/call-cache.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import { findDigest, groupByTag, type Pin, patchView } from './pinning.ts'
 
-interface MirroredTags {
+export interface MirroredTags {
   applied: Pick<Applied, 'policies' | 'exemptions'>
   /** The object with its tags. */
   view: RequestView

@@ -38,6 +38,8 @@ export interface EngineCall {
    * mode. Everything when absent. A tag that is left as written is judged as if it were pinned.
    */
   pin?: 'pods' | 'nothing' | undefined
+  /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
+  standsInForMutate?: boolean
   /** ValidatingPolicies also judge an update that would always pass, as Kyverno's tests expect. */
   judgesEveryUpdate?: boolean
   /**

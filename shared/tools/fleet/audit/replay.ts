@@ -39,6 +39,7 @@ export class Replay {
         policies: [],
         // No mutate phase runs, so validate judges a tag with the digest that it would get.
         pin: 'nothing',
+        standsInForMutate: true,
         signal: this.#signal,
         ...(exceptions && { exceptions }),
         ...route,
