@@ -8,8 +8,18 @@ import { SEAL_TTL_MS } from '../../../limits/seal.ts'
 import type { KeyVersion } from '../../../signature/types.ts'
 import { withTimeout } from '../../../timeout.ts'
 import { listSkips } from './exceptions.ts'
-import { getRunningReference, type RunningPod } from './pod.ts'
-import { type AuditPlan, type PlannedPolicy, whySkipped } from './policies.ts'
+import {
+  dropDebugContainers,
+  getRunningReference,
+  hasDebugContainers,
+  type RunningPod,
+} from './pod.ts'
+import {
+  type AuditPlan,
+  judgesDebugContainers,
+  type PlannedPolicy,
+  whySkipped,
+} from './policies.ts'
 import { isJudgedAs, listJudged, Replay, selectContainers, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
 import { explainRestart, listRestartImages } from './restart.ts'
@@ -55,9 +65,15 @@ export function createPodJudge(plan: AuditPlan, { live, context, now, signal }: 
     }),
   )
   return async (pod: RunningPod, keepsTags: boolean): Promise<PodVerdict> => {
-    const judge = (own: AbortSignal) => {
-      const replay = new Replay(pod, plan, validate, own)
-      return judgePod(plan, { pod, replay, tags: new TagLookup(live, own) }, keepsTags)
+    const judge = async (own: AbortSignal) => {
+      const tags = new TagLookup(live, own)
+      const toRun = (each: RunningPod) => ({
+        pod: each,
+        replay: new Replay(each, plan, validate, own),
+        tags,
+      })
+      const verdict = await judgePod(plan, toRun(dropDebugContainers(pod)), keepsTags)
+      return hasDebugContainers(pod) ? addDebugContainers(verdict, plan, toRun(pod)) : verdict
     }
     try {
       if (pod.containers.length === 0)
@@ -106,6 +122,40 @@ async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promi
     if (running) evidence.push(...listEvidence(running, pod))
   }
   return { passed, findings, evidence }
+}
+
+/** Adds what the policies that `kubectl debug` has to pass say about the Pod's debug containers. */
+async function addDebugContainers(
+  created: PodVerdict,
+  plan: AuditPlan,
+  run: PodRun,
+): Promise<PodVerdict> {
+  const { pod, replay } = run
+  const passed = new Set(created.passed)
+  const findings = [...created.findings]
+  const evidence = [...created.evidence]
+  for (const [key, first] of await replay.run(pod.containers.map(getRunningReference))) {
+    const planned = plan.policies.get(key)
+    if (planned === undefined || !judgesDebugContainers(planned.policy)) continue
+    const running = await retryWithTags(first, planned.policy, run)
+    const found = markUserDependent(toFindings(running, pod), planned, running)
+    findings.push(...found.flatMap((each) => dropReported(each, created.findings)))
+    if (found.length > 0) passed.delete(key)
+    evidence.push(...listEvidence(running, pod))
+  }
+  return { ...created, passed: [...passed], findings, evidence }
+}
+
+/** The request that adds a debug container has the other containers too, which are reported once. */
+function dropReported(finding: PodFinding, reported: readonly PodFinding[]): PodFinding[] {
+  const same = reported.filter(
+    ({ type, policy }) => type === finding.type && policy === finding.policy,
+  )
+  const isNew = ({ image }: { image: string }) =>
+    !same.some(({ images }) => images.some((each) => each.image === image))
+  const images = finding.images.filter(isNew)
+  if (same.length > 0 && images.length === 0) return []
+  return [{ ...finding, images, reasons: finding.reasons.filter(isNew) }]
 }
 
 /** A cluster does not record who created a Pod, so a result that depends on that is unknown. */

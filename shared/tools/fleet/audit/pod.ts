@@ -5,11 +5,13 @@ import { listAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { RunningImage } from './report.ts'
 
+const DEBUG_LIST = 'ephemeralContainers'
+
 /** The lists of containers in a Pod's spec, and of their statuses. */
 const LISTS = [
   ['containers', 'containerStatuses'],
   ['initContainers', 'initContainerStatuses'],
-  ['ephemeralContainers', 'ephemeralContainerStatuses'],
+  [DEBUG_LIST, 'ephemeralContainerStatuses'],
 ] as const
 
 /** A container and what it runs. */
@@ -20,6 +22,17 @@ export interface Container extends RunningImage {
   configDigest?: string | undefined
   /** An `imageID` in a form that no known runtime writes. */
   unreadableId?: string | undefined
+  /** Absent if the spec has a digest. */
+  reported?: Reported | undefined
+}
+
+/** What the Pod tells about a container's image on its node. */
+export interface Reported {
+  /** `imageID` and `image` of the status. Each may be any name that the node has for the content. */
+  id: string
+  image: string
+  /** Known only if the Pod selects its node by architecture. */
+  architecture: string | undefined
 }
 
 /** A Pod as an audit keeps it. */
@@ -36,7 +49,8 @@ export function readPod(stored: JsonObject): RunningPod | undefined {
   const status = objectAt(stored, 'status')
   if (status.phase === 'Succeeded' || status.phase === 'Failed') return undefined
   const { managedFields: _, ...metadata } = objectAt(stored, 'metadata')
-  const spec = objectAt(stored, 'spec')
+  const spec = objectAt(dropEndedDebugContainers(stored), 'spec')
+  const architecture = stringAt(spec, 'nodeSelector', 'kubernetes.io/arch') || undefined
   const containers = LISTS.flatMap(([list, statusList]) => {
     const statuses = objectsAt(status, statusList)
     return listContainers(spec, list).map((container): Container => {
@@ -44,7 +58,9 @@ export function readPod(stored: JsonObject): RunningPod | undefined {
       const digest = pinnedDigest(image)
       if (digest !== undefined) return { list, name, image, digest }
       const own = statuses.find((each) => each.name === name) ?? {}
-      return { list, name, image, ...parseImageId(stringAt(own, 'imageID')) }
+      const id = stringAt(own, 'imageID')
+      const reported = { id, image: stringAt(own, 'image'), architecture }
+      return { list, name, image, reported, ...parseImageId(id) }
     })
   })
   const created = { phase: 'Pending', ...(status.qosClass && { qosClass: status.qosClass }) }
@@ -56,10 +72,54 @@ export function readPod(stored: JsonObject): RunningPod | undefined {
   }
 }
 
-/**
- * Reads `[docker-pullable://]REPOSITORY@DIGEST` and `[docker://]DIGEST`. The repository is ignored:
- * a runtime names the first one that it knows the same content from.
- */
+/** A debug container that has exited never runs again, and cannot be removed from its Pod. */
+function dropEndedDebugContainers(stored: JsonObject): JsonObject {
+  const ended = objectsAt(stored, 'status', 'ephemeralContainerStatuses')
+    .filter((status) => objectAt(status, 'state').terminated !== undefined)
+    .map(({ name }) => name)
+  if (ended.length === 0) return stored
+  const spec = objectAt(stored, 'spec')
+  const left = listContainers(spec, DEBUG_LIST).filter(({ name }) => !ended.includes(name))
+  const { [DEBUG_LIST]: _, ...rest } = spec
+  return { ...stored, spec: left.length > 0 ? { ...rest, [DEBUG_LIST]: left } : rest }
+}
+
+export function hasDebugContainers({ containers }: RunningPod): boolean {
+  return containers.some(({ list }) => list === DEBUG_LIST)
+}
+
+/** The Pod as it was created: `kubectl debug` adds its containers later. */
+export function dropDebugContainers(pod: RunningPod): RunningPod {
+  const containers = pod.containers.filter(({ list }) => list !== DEBUG_LIST)
+  return { ...pod, containers, object: dropDebugList(pod.object) }
+}
+
+function dropDebugList(object: JsonObject): JsonObject {
+  const { [DEBUG_LIST]: _, ...spec } = objectAt(object, 'spec')
+  return { ...object, spec }
+}
+
+/** The requests that led to a stored Pod: its creation, and that of its running debug containers. */
+export function splitDebugRequest(whole: AdmissionRequest): AdmissionRequest[] {
+  const object = dropEndedDebugContainers(objectAt(whole.object))
+  const creation = { ...whole, object: dropDebugList(object) }
+  const isDebugged = listAt(object, 'spec', DEBUG_LIST).length > 0
+  return isDebugged ? [creation, toDebugRequest({ ...whole, object })] : [creation]
+}
+
+/** Turns the creation of a Pod with debug containers into the request that adds them. */
+export function toDebugRequest(creation: AdmissionRequest): AdmissionRequest {
+  return {
+    ...creation,
+    operation: 'UPDATE',
+    subResource: 'ephemeralcontainers',
+    requestSubResource: 'ephemeralcontainers',
+    oldObject: dropDebugList(objectAt(creation.object)),
+    options: { apiVersion: 'meta.k8s.io/v1', kind: 'UpdateOptions' },
+  }
+}
+
+/** Reads `[docker-pullable://]REPOSITORY@DIGEST` and `[docker://]DIGEST`. */
 function parseImageId(id: string): Pick<Container, 'digest' | 'configDigest' | 'unreadableId'> {
   if (id === '') return {}
   const digest = pinnedDigest(id)
@@ -76,22 +136,19 @@ export function getRunningReference({ image, digest }: RunningImage): string {
 const KIND = { group: '', version: 'v1', kind: 'Pod' }
 const RESOURCE = { group: '', version: 'v1', resource: 'pods' }
 
-/**
- * The request that would create the Pod. `images` has the image of each of `pod.containers`, or
- * undefined to leave the container out.
- */
+/** The request that would create the Pod. `images` has the image of each of `pod.containers`. */
 export function toCreateRequest(
   { name, namespace, object, containers }: RunningPod,
-  images: readonly (string | undefined)[],
+  images: readonly string[],
 ): AdmissionRequest {
   const spec = { ...objectAt(object, 'spec') }
   for (const [list] of LISTS) {
     const first = containers.findIndex((each) => each.list === list)
     if (first < 0) continue
-    spec[list] = listContainers(spec, list).flatMap((container, index) => {
-      const image = images[first + index]
-      return image === undefined ? [] : [{ ...container, image }]
-    })
+    spec[list] = listContainers(spec, list).map((container, index) => ({
+      ...container,
+      image: images[first + index] ?? '',
+    }))
   }
   return toCreation(KIND, RESOURCE, { name, namespace, object: { ...object, spec } })
 }

@@ -1,8 +1,9 @@
+import { ruleMismatch } from '../../../admission/rule.ts'
 import { loadRegex } from '../../../cel/regex/load.ts'
 import type { CheckedExpression } from '../../../cel/types.ts'
 import type { EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { matchesPodCreation } from '../../../policy/match.ts'
+import { matchesPodCreation, POD_CREATION } from '../../../policy/match.ts'
 import { everyExpression } from '../../../policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
@@ -41,6 +42,8 @@ export interface AuditPlan {
   policies: ReadonlyMap<string, PlannedPolicy>
   /** One for each webhook: only policies that share one give each other evidence. */
   routes: readonly (Pick<EngineCall, 'scope' | 'granted'> & { namespace: string | undefined })[]
+  /** The webhooks that `kubectl debug` may call. Only a plan of image policies has them. */
+  debugRoutes?: AuditPlan['routes']
   exceptions: ReadonlySet<string> | undefined
 }
 
@@ -64,15 +67,18 @@ export async function planAudit(
   const environment = webhookEnvironment(undefined, await loadRegex())
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const entries = await groupIntoEntries(prepared)
-  return {
-    policies: new Map(sources.map(({ key, base }) => [key, planPolicy(base, exceptions)])),
-    routes: entries
-      .filter((entry) => entry.sources.some(({ base }) => whySkipped(base) === undefined))
+  const listRoutes = (isAudited: (policy: CompiledPolicy) => boolean) =>
+    entries
+      .filter((entry) => entry.sources.some(({ base }) => isAudited(base)))
       .map((entry) => ({
         scope: entry.identity.route,
         granted: new Set(entry.sources.map(({ key }) => key)),
         namespace: entry.sources[0]?.base.namespace,
-      })),
+      }))
+  return {
+    policies: new Map(sources.map(({ key, base }) => [key, planPolicy(base, exceptions)])),
+    routes: listRoutes((policy) => whySkipped(policy) === undefined),
+    debugRoutes: listRoutes(judgesDebugContainers),
     exceptions,
   }
 }
@@ -101,7 +107,22 @@ export function whySkipped(policy: CompiledPolicy): string | undefined {
   if (background === false) return 'evaluation.background.enabled is false'
   if (!isImagePolicy(policy))
     return listNeeds([policy]).length > 0 ? undefined : 'it does not match the creation of objects'
-  return matchesPodCreation(matchConstraints) ? undefined : 'it does not match the creation of Pods'
+  if (matchesPodCreation(matchConstraints)) return undefined
+  const rest = judgesDebugContainers(policy) ? ', and judges only debug containers' : ''
+  return `it does not match the creation of Pods${rest}`
+}
+
+/** True if an audit judges running debug containers by this policy. */
+export function judgesDebugContainers({ background, matchConstraints }: CompiledPolicy): boolean {
+  const target = {
+    ...POD_CREATION,
+    operation: 'UPDATE',
+    subresource: 'ephemeralcontainers',
+  } as const
+  return (
+    background !== false &&
+    matchConstraints.resourceRules.some((rule) => ruleMismatch(rule, target) === undefined)
+  )
 }
 
 /** Throws `CONFIG_INVALID` if there are policies and all are left out: nothing would be checked. */

@@ -13,7 +13,7 @@ import {
 import { selectsAll } from '../../../policy/selector.ts'
 import type { CompiledPolicy, PlannedExpression } from '../../../policy/types.ts'
 import { pathsIn, selectsObjects, valueAt } from '../../../policy/update/affected.ts'
-import type { RunningPod } from './pod.ts'
+import { hasDebugContainers, type RunningPod } from './pod.ts'
 
 /** What policies read of a Pod. */
 interface Reads {
@@ -47,12 +47,16 @@ export async function createPodKey(
     expressions.some(
       (each) => each.needs.includes(NAMESPACE_NEED) || readsRequest(each, 'namespace'),
     )
-  return ({ name, namespace, object, containers }) =>
+  // What was found above holds for a creation, and debug containers are judged in an update.
+  const nameIfDebugged = (pod: RunningPod) =>
+    hasDebugContainers(pod) ? `${pod.namespace}/${pod.name}` : ''
+  const toKey = ({ name, namespace, object, containers }: RunningPod) =>
     JSON.stringify([readsName && name, readsNamespace && namespace, containers]) +
     stringifyJson([
       distinct.map((path) => valueAt(object, path)),
       [...extractors.values()].map((each) => extract(each, object)),
     ])
+  return (pod) => nameIfDebugged(pod) + toKey(pod)
 }
 
 /** True if the expression may read this member of `request`. */

@@ -1,7 +1,14 @@
 import type { AppliedPolicy, Engine } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { pinnedDigest } from '../../../image/pin.ts'
-import { type Container, getRunningReference, type RunningPod, toCreateRequest } from './pod.ts'
+import {
+  type Container,
+  getRunningReference,
+  hasDebugContainers,
+  type RunningPod,
+  toCreateRequest,
+  toDebugRequest,
+} from './pod.ts'
 import type { AuditPlan } from './policies.ts'
 import type { PodFinding, RunningImage } from './report.ts'
 import { AUDIT_SCOPE } from './tags.ts'
@@ -9,7 +16,10 @@ import { AUDIT_SCOPE } from './tags.ts'
 /** The results of one request, by policy key. */
 export type Results = ReadonlyMap<string, AppliedPolicy>
 
-/** Sends one Pod through the validate phase, with different images. */
+/**
+ * Sends one Pod through the validate phase, with different images: as its creation or, if it has
+ * debug containers, as the request that adds them.
+ */
 export class Replay {
   readonly #results = new Map<string, Results>()
   readonly #pod: RunningPod
@@ -25,12 +35,15 @@ export class Replay {
   }
 
   /** `images` is as for `toCreateRequest`. Throws if the engine could not evaluate the request. */
-  async run(images: readonly (string | undefined)[]): Promise<Results> {
+  async run(images: readonly string[]): Promise<Results> {
     const key = JSON.stringify(images)
     const known = this.#results.get(key)
     if (known !== undefined) return known
-    const request = toCreateRequest(this.#pod, images)
-    const { routes, exceptions } = this.#plan
+    const creation = toCreateRequest(this.#pod, images)
+    const { exceptions } = this.#plan
+    const [request, routes] = hasDebugContainers(this.#pod)
+      ? [toDebugRequest(creation), this.#plan.debugRoutes ?? []]
+      : [creation, this.#plan.routes]
     const results = new Map<string, AppliedPolicy>()
     for (const { namespace = request.namespace, ...route } of routes) {
       if (namespace !== request.namespace) continue
@@ -61,6 +74,12 @@ export function isJudgedAs(container: RunningImage, judged: string): boolean {
 /** The images that a policy was about. After an error, only its checks tell. */
 export function listJudged({ images, checks }: AppliedPolicy): string[] {
   return [...new Set([...images, ...checks.map(({ image }) => image)])]
+}
+
+/** The images that the reasons name, or else all that the policy was about. */
+export function listFailing(result: AppliedPolicy): string[] {
+  const named = result.reasons.map(({ image }) => image)
+  return named.length > 0 ? [...new Set(named)] : listJudged(result)
 }
 
 /** Selects the containers that run one of these references. */

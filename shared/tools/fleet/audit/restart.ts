@@ -1,10 +1,10 @@
 import type { AppliedPolicy } from '../../../engine/types.ts'
 import { toAdmissionError } from '../../../errors.ts'
-import { isPinned } from '../../../image/pin.ts'
+import { isPinned, pinnedDigest } from '../../../image/pin.ts'
 import { isReference, parseReference } from '../../../image/reference.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Container, RunningPod } from './pod.ts'
-import { listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
+import { isJudgedAs, listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
 import type { PodRun, RunningResult } from './running.ts'
 
@@ -12,9 +12,8 @@ import type { PodRun, RunningResult } from './running.ts'
  * The images that a replacement of the Pod would be created with. `keepsTags` says that its
  * template has tags where the Pod has `TAG@DIGEST`, as under `pin: pods`.
  */
-export function listRestartImages(pod: RunningPod, keepsTags: boolean): (string | undefined)[] {
-  return pod.containers.map(({ list, image }) => {
-    if (list === 'ephemeralContainers') return undefined
+export function listRestartImages(pod: RunningPod, keepsTags: boolean): string[] {
+  return pod.containers.map(({ image }) => {
     const hasTag = keepsTags && isReference(image) && parseReference(image).tag !== undefined
     return hasTag ? image.replace(/@.*/, '') : image
   })
@@ -22,7 +21,7 @@ export function listRestartImages(pod: RunningPod, keepsTags: boolean): (string 
 
 /** Explains why a policy that passes what runs does not pass the Pod's replacement. */
 export async function explainRestart(
-  restart: { result: AppliedPolicy; images: readonly (string | undefined)[] },
+  restart: { result: AppliedPolicy; images: readonly string[] },
   running: RunningResult | undefined,
   policy: CompiledPolicy,
   { pod, tags }: PodRun,
@@ -40,7 +39,9 @@ export async function explainRestart(
     if (tag === undefined || isPinned(tag) || !judged.includes(container)) continue
     tagged.push(own)
     try {
-      const digest = await tags.resolve(tag, policy)
+      // The engine may have passed over a mirror's digest for the origin's.
+      const pinned = listJudged(result).find((image) => isJudgedAs({ image: tag }, image))
+      const digest = pinnedDigest(pinned ?? tag) ?? (await tags.resolve(tag, policy))
       if (digest !== container.digest && (failing.length === 0 || failing.includes(tag)))
         moved.push({ container: own, text: `tag ${tag} has moved to ${digest}` })
     } catch (thrown) {

@@ -1,5 +1,6 @@
 import pLimit from 'p-limit'
 import { createInstanceState } from '../../../../engine/instance.ts'
+import { isPod } from '../../../../engine/pinning.ts'
 import type { AppliedPolicy } from '../../../../engine/types.ts'
 import { createValidate } from '../../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
@@ -8,6 +9,7 @@ import { withTimeout } from '../../../../timeout.ts'
 import { listSkips } from '../exceptions.ts'
 import type { JudgePorts, PodVerdict } from '../judge.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
+import { splitDebugRequest } from '../pod.ts'
 import type { PlannedPolicy } from '../policies.ts'
 import type { PodFinding } from '../report.ts'
 import { AUDIT_SCOPE } from '../tags.ts'
@@ -72,10 +74,17 @@ function createJudge(plan: ObjectPlan, { live, context, now, signal }: JudgePort
     }
     return results
   }
+  const applyAsAdmitted = async (object: StoredObject, own: AbortSignal) => {
+    const { request: whole } = object
+    const [request = whole, debugging] = isPod(whole) ? splitDebugRequest(whole) : []
+    const created = await apply({ ...object, request }, own)
+    if (debugging === undefined) return created
+    return mergeResults(created, await apply({ ...object, request: debugging }, own))
+  }
   return async (object: StoredObject): Promise<PodVerdict> => {
     try {
       const results = await withTimeout(signal, OBJECT_TIMEOUT_MS, 'the policies', (own) =>
-        apply(object, own),
+        applyAsAdmitted(object, own),
       )
       return toVerdict(results, object, plan)
     } catch (thrown) {
@@ -84,6 +93,17 @@ function createJudge(plan: ObjectPlan, { live, context, now, signal }: JudgePort
       return { passed: [], findings: [finding], evidence: [] }
     }
   }
+}
+
+/** One result for each policy: the first that is a finding, or else that of the creation. */
+function mergeResults(created: readonly AppliedPolicy[], debugged: readonly AppliedPolicy[]) {
+  const isClean = ({ status }: AppliedPolicy) => status === 'pass' || status === 'skip'
+  const results = new Map(created.map((each) => [each.policy, each]))
+  for (const each of debugged) {
+    const known = results.get(each.policy)
+    if (!isClean(each) && (known === undefined || isClean(known))) results.set(each.policy, each)
+  }
+  return [...results.values()]
 }
 
 function toVerdict(
