@@ -54,13 +54,14 @@ export async function writeAuditProject(
   registryHost: string,
   policies: readonly string[],
   clusters: readonly object[] = [{ name: 'prod' }],
+  registries: object = {},
 ): Promise<string> {
   await writePolicies(path.join(folder, 'policies'), policies)
   const config = {
     policies: 'policies',
     endpoint: 'https://admission.shop.test',
     outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] } },
-    registries: { plainHttp: [registryHost] },
+    registries: { plainHttp: [registryHost], ...registries },
     clusters: clusters.map((each, at) => ({
       tokens: [`${at + 1}`.padStart(4, '0').padEnd(64, 'a')],
       ...each,

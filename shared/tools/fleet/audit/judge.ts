@@ -23,7 +23,8 @@ import {
 import { isJudgedAs, listJudged, Replay, selectContainers, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
 import { explainRestart, listRestartImages } from './restart.ts'
-import { type PodRun, type RunningResult, retryWithTags, toFindings } from './running.ts'
+import { toFindings } from './running.ts'
+import { type PodRun, type RunningResult, retryWithTags } from './same-content.ts'
 import { TagLookup } from './tags.ts'
 
 /** The time for the calls about one Pod, milliseconds: two webhooks at the longest timeout. */

@@ -6,7 +6,7 @@ import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Container, RunningPod } from './pod.ts'
 import { isJudgedAs, listJudged, selectContainers, toReasons, toRunningImages } from './replay.ts'
 import type { PodFinding } from './report.ts'
-import type { PodRun, RunningResult } from './running.ts'
+import type { PodRun, RunningResult } from './same-content.ts'
 
 /**
  * The images that a replacement of the Pod would be created with. `keepsTags` says that its
@@ -41,7 +41,7 @@ export async function explainRestart(
     try {
       // The engine may have passed over a mirror's digest for the origin's.
       const pinned = listJudged(result).find((image) => isJudgedAs({ image: tag }, image))
-      const digest = pinnedDigest(pinned ?? tag) ?? (await tags.resolve(tag, policy))
+      const digest = pinnedDigest(pinned ?? tag) ?? (await tags.resolve(tag, policy, 'write'))
       if (digest !== container.digest && (failing.length === 0 || failing.includes(tag)))
         moved.push({ container: own, text: `tag ${tag} has moved to ${digest}` })
     } catch (thrown) {

@@ -125,7 +125,7 @@ describe('the digest that runs', () => {
     ['a container that has not started', '', /has not started/],
     ['a config that the tag does not have', `sha256:${'1'.repeat(64)}`, /only by its config/],
     ['an imageID without a digest', 'what:ever', /no SHA-256 digest/],
-    ['a digest that the registry lacks', `a.test/b@sha256:${'1'.repeat(64)}`, /not found/],
+    ['an imported digest', `import-2026-03-01@sha256:${'1'.repeat(64)}`, /not found/],
   ])('%s is unknown, although the tag is signed', async (_, imageID, message) => {
     const { code, findings, workloads } = await audit([
       runningPod('web', [[signed.tagged, imageID]]),

@@ -1,0 +1,126 @@
+import type { AppliedPolicy } from '../../../engine/types.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
+import type { ResolvePurpose } from '../../../registry/types.ts'
+import { type Container, getRunningReference, type RunningPod } from './pod.ts'
+import { listFailing, listJudged, type Replay, selectContainers } from './replay.ts'
+import type { Comparison, TagLookup } from './tags.ts'
+
+/** What judging one Pod needs. */
+export interface PodRun {
+  pod: RunningPod
+  replay: Replay
+  tags: TagLookup
+}
+
+/** One policy's result for what a Pod runs. */
+export interface RunningResult {
+  result: AppliedPolicy
+  /** The Pod's containers, with the digests that were judged. */
+  containers: readonly Container[]
+  /** A failing container may run the image of its tag, which is not known to fail. */
+  isInDoubt: boolean
+  /** Why the digests of failing containers are not those of their tags. */
+  notes: readonly string[]
+}
+
+/**
+ * Judges again with the digests of the tags whose content is what runs. A runtime may report only
+ * the config, a platform's manifest, or the digest of another tag with the same content.
+ */
+export async function retryWithTags(
+  first: AppliedPolicy,
+  policy: CompiledPolicy,
+  run: PodRun,
+): Promise<RunningResult> {
+  const mirrored = await retryAt('write', first, policy, run)
+  if (mirrored.result.status === 'pass' && mirrored.containers.every(({ digest }) => digest))
+    return mirrored
+  if (!run.tags.hasMirrors) return mirrored
+  // As at admission, a mirror's tag that does not pass gives way to the origin's, if that answers.
+  const atOrigin = await retryAt('pin', first, policy, run)
+  return atOrigin.hasReadTags ? atOrigin : mirrored
+}
+
+async function retryAt(
+  purpose: ResolvePurpose,
+  first: AppliedPolicy,
+  policy: CompiledPolicy,
+  { pod, replay, tags }: PodRun,
+): Promise<RunningResult & { hasReadTags: boolean }> {
+  const compared = new Map<number, Comparison>()
+  const takeTags = (...statuses: Comparison['status'][]) =>
+    pod.containers.map((each, at) => {
+      const found = compared.get(at)
+      return found?.digest && statuses.includes(found.status)
+        ? { ...each, digest: found.digest }
+        : each
+    })
+  const judge = async (containers: readonly Container[]) =>
+    (await replay.run(containers.map(getRunningReference))).get(policyKey(policy))
+
+  let [result, containers] = [first, pod.containers]
+  // An evaluation may stop at the first image that fails, so each round can bring up others.
+  for (;;) {
+    const suspects = selectSuspects(result, containers)
+    const open = [...containers.entries()].filter(
+      ([at, each]) => suspects.includes(each) && !compared.has(at),
+    )
+    if (open.length === 0) break
+    for (const [at, each] of open) compared.set(at, await tags.compare(each, policy, purpose))
+    const next = takeTags('same')
+    const again = await judge(next)
+    if (again === undefined || hidesInconclusive(again, result, containers, compared)) break
+    ;[result, containers] = [again, next]
+  }
+
+  const failing = selectContainers(containers, listFailing(result))
+  const left = containers.flatMap((each, at) => {
+    const found = compared.get(at)
+    return found && found.status !== 'same' && each.digest && failing.includes(each) ? found : []
+  })
+  const undecided = left.filter(({ status }) => status === 'unknown')
+  const isInDoubt =
+    undecided.some(({ digest }) => digest === undefined) ||
+    (undecided.length > 0 && (await judge(takeTags('same', 'unknown')))?.status !== 'fail')
+  return {
+    result,
+    containers,
+    isInDoubt,
+    notes: [...new Set(left.map(({ note }) => note))],
+    hasReadTags: [...compared.values()].every(
+      ({ status, digest }) => status !== 'unknown' || digest,
+    ),
+  }
+}
+
+/** The containers without a digest in the spec whose tags could change the result. */
+function selectSuspects(result: AppliedPolicy, containers: readonly Container[]): Container[] {
+  const open = result.checks.filter(({ status }) => status === 'inconclusive')
+  const named = [...result.reasons, ...open].map(({ image }) => image)
+  const judged = listJudged(result)
+  const failing =
+    result.status === 'pass' || result.status === 'skip'
+      ? []
+      : selectContainers(containers, named.length > 0 ? named : judged)
+  return selectContainers(containers, judged).filter(
+    (each) =>
+      !isPinned(each.image) && (each.configDigest || (each.digest && failing.includes(each))),
+  )
+}
+
+/** True if the tag fails, but the reported digest may have a signature that could not be checked. */
+function hidesInconclusive(
+  again: AppliedPolicy,
+  { status, checks }: AppliedPolicy,
+  containers: readonly Container[],
+  compared: ReadonlyMap<number, Comparison>,
+): boolean {
+  if (again.status !== 'fail' || status !== 'error') return false
+  const open = checks.filter((each) => each.status === 'inconclusive').map(({ image }) => image)
+  // A digest of another repository has no signature in this one that could count.
+  return selectContainers(containers, open).some((each) => {
+    const found = compared.get(containers.indexOf(each))
+    return !(found?.status === 'same' && found.isElsewhere)
+  })
+}
