@@ -140,6 +140,7 @@ async function addDebugContainers(
     if (planned === undefined || !judgesDebugContainers(planned.policy)) continue
     const running = await retryWithTags(first, planned.policy, run)
     const found = markUserDependent(toFindings(running, pod), planned, running)
+    found.push(...listSkips(running.result, running.containers))
     findings.push(...found.flatMap((each) => dropReported(each, created.findings)))
     if (found.length > 0) passed.delete(key)
     evidence.push(...listEvidence(running, pod))

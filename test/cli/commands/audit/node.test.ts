@@ -1,39 +1,19 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { OCI_INDEX, pushManifest } from '#cli/emulators/publish/push.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
-import { countersign } from '#test/cli/harness.ts'
-import { runningPod, writeAuditProject } from '#test/fakes/running.ts'
-import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
+import { runningPod } from '#test/fakes/running.ts'
+import { type PushedImage, policyText } from '#test/fakes/world.ts'
+import { startAudits } from './setup.ts'
 
-let world: World
-let folder: string
-
-beforeAll(async () => {
-  world = await createWorld()
-  folder = await mkdtemp(path.join(tmpdir(), 'audit-'))
-})
+const { world, signed, unsigned, ...audits } = await startAudits()
 beforeEach(() => world.reset())
-afterAll(async () => {
-  await world.close()
-  await rm(folder, { recursive: true })
-})
 
 async function audit(pod: JsonObject, policies = [policyText(world.keys)], registries = {}) {
-  const { host } = world.registry
-  const config = await writeAuditProject(folder, host, policies, undefined, registries)
-  const dump = path.join(folder, 'dump.json')
-  await writeFile(dump, JSON.stringify(pod))
-  const { out, err } = await countersign(['audit', '--config', config, '-f', dump, '-o', 'json'])
-  expect(out, err).not.toBe('')
-  const { clusters }: AuditReport = JSON.parse(out)
-  const findings = clusters.flatMap(({ workloads }) => workloads.flatMap((each) => each.findings))
+  const { workloads } = await audits.audit([pod], { policies, registries })
+  const findings = workloads.flatMap((each) => each.findings)
   return { findings, types: findings.map(({ type }) => type) }
 }
 
@@ -200,13 +180,6 @@ describe('a node that reports the digest of another tag', () => {
 })
 
 describe('debug containers', () => {
-  let signed: PushedImage
-  let unsigned: PushedImage
-  beforeAll(async () => {
-    signed = await world.push('signed', ['release'])
-    unsigned = await world.push('unsigned', [])
-  })
-
   const ALL = 'pods, pods/ephemeralcontainers'
   const matching = (resources: string, name = 'signed') =>
     policyText(world.keys, { name }).replace(ALL, resources)
@@ -265,6 +238,23 @@ spec:
     expect((await audit(debugged(unsigned, signed, 'running'))).findings).toMatchObject([
       { type: 'fail', images: [{ image: unsigned.pinned }] },
     ])
+  })
+
+  test.each([
+    ['ImageValidatingPolicy', 'signed', () => matching(ALL)],
+    ['ValidatingPolicy', 'no-debugger', () => forbidding(ALL)],
+  ])('one that only an exception from a %s lets run is a skip', async (kind, name, policy) => {
+    const exception = JSON.stringify({
+      apiVersion: 'policies.kyverno.io/v1',
+      kind: 'PolicyException',
+      metadata: { name: 'debugging', namespace: 'shop' },
+      spec: {
+        policyRefs: [{ kind, name }],
+        matchConditions: [{ name: 'debugged', expression: 'has(object.spec.ephemeralContainers)' }],
+      },
+    })
+    const pod = debugged(signed, unsigned, 'running')
+    expect((await audit(pod, [policy(), exception])).types).toEqual(['skip'])
   })
 
   test('one whose signature cannot be read is unknown', async () => {

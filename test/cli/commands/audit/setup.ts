@@ -15,6 +15,7 @@ export interface Setup {
   /** Those of `--policies`. */
   proposed?: Policies
   cluster?: object
+  registries?: object
 }
 
 const toTexts = (policies: Policies) =>
@@ -34,9 +35,15 @@ export async function startAudits() {
   })
 
   async function run(objects: readonly object[], setup: Setup, ...args: string[]) {
-    const { policies = [policyText(world.keys)], proposed, cluster } = setup
+    const { policies = [policyText(world.keys)], proposed, cluster, registries } = setup
     const clusters = [{ name: 'prod', ...cluster }]
-    const config = await writeAuditProject(folder, world.registry.host, toTexts(policies), clusters)
+    const config = await writeAuditProject(
+      folder,
+      world.registry.host,
+      toTexts(policies),
+      clusters,
+      registries,
+    )
     const [dump, next] = [path.join(folder, 'dump.json'), path.join(folder, 'next')]
     const items = [storedNamespace('shop'), ...objects]
     await writeFile(dump, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))

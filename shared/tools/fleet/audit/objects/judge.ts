@@ -95,13 +95,14 @@ function createJudge(plan: ObjectPlan, { live, context, now, signal }: JudgePort
   }
 }
 
-/** One result for each policy: the first that is a finding, or else that of the creation. */
+/** One result for each policy: the first that does not pass, or else that needs an exception. */
 function mergeResults(created: readonly AppliedPolicy[], debugged: readonly AppliedPolicy[]) {
-  const isClean = ({ status }: AppliedPolicy) => status === 'pass' || status === 'skip'
+  const weigh = ({ status, exceptions }: AppliedPolicy) =>
+    status === 'pass' || status === 'skip' ? Math.min(exceptions.length, 1) : 2
   const results = new Map(created.map((each) => [each.policy, each]))
   for (const each of debugged) {
     const known = results.get(each.policy)
-    if (!isClean(each) && (known === undefined || isClean(known))) results.set(each.policy, each)
+    if (weigh(each) > (known ? weigh(known) : 0)) results.set(each.policy, each)
   }
   return [...results.values()]
 }
