@@ -1,4 +1,5 @@
 import { compileGlob } from '#shared/policy/glob.ts'
+import { escapeRegex } from '#shared/tools/escape-regex.ts'
 import { celList, or, quoted } from './expression.ts'
 
 /** In the patterns of this file, `*` is any text and `?` any one character. */
@@ -23,10 +24,6 @@ export function asGlob(pattern: string): string {
 
 export function fits(pattern: string, text: string): boolean {
   return pattern === '' ? text === '' : compileGlob(asGlob(pattern)).matches(text)
-}
-
-export function escapeRegex(text: string): string {
-  return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 }
 
 /** The pattern in RE2, anchored. */

@@ -11,6 +11,7 @@ import {
   required,
   text,
 } from '#shared/policy/document/shape.ts'
+import { escapeRegex } from '#shared/tools/escape-regex.ts'
 import { and, indented, not, or, quoted } from '../expression.ts'
 import type { Origin } from '../notes.ts'
 import { failClosed, type MigrationSettings, type PolicyPlan, requireSome } from '../plan.ts'
@@ -25,7 +26,7 @@ import {
   selectorShape,
   selectorTerm,
 } from '../terms.ts'
-import { escapeRegex, fitsCel, hasWildcard } from '../wildcards.ts'
+import { fitsCel, hasWildcard } from '../wildcards.ts'
 import { WORKLOADS } from '../workloads.ts'
 import { authorityDemand, authorityShape, NO_CUE } from './authorities.ts'
 
