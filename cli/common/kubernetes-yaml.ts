@@ -13,13 +13,25 @@ const UNPRINTABLE = /[\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069\ufeff\
  * would misread are quoted.
  */
 export function kubernetesYaml(value: unknown): string {
+  return toYaml(value, false)
+}
+
+/** As `kubernetesYaml`, with every string on one line, so that none can pass for lines of a report. */
+export function oneLineYaml(value: unknown): string {
+  return toYaml(value, true)
+}
+
+function toYaml(value: unknown, escapesBreaks: boolean): string {
   const document = new Document(value, { version: '1.1', aliasDuplicateObjects: false })
   visit(document, {
     Scalar: (_, node) => {
-      if (typeof node.value === 'string' && isMisread(node.value)) node.type = 'QUOTE_DOUBLE'
+      if (typeof node.value !== 'string') return
+      const hasBreak = escapesBreaks && node.value.includes('\n')
+      if (hasBreak || isMisread(node.value)) node.type = 'QUOTE_DOUBLE'
     },
   })
-  return withoutCommands(document.toString({ lineWidth: 0 }).replaceAll(UNPRINTABLE, escaped))
+  const text = document.toString({ lineWidth: 0, doubleQuotedAsJSON: escapesBreaks })
+  return withoutCommands(text.replaceAll(UNPRINTABLE, escaped))
 }
 
 function isMisread(text: string): boolean {

@@ -17,6 +17,7 @@ import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { createProgress } from './progress.ts'
 import { renderReports, saveReports, writeReportsOption } from './reports.ts'
+import { auditSigners, signersOption } from './signers/run.ts'
 import { renderText } from './text.ts'
 
 type Writer = (report: AuditReport, io: Io, options: AuditFlags) => Iterable<string>
@@ -53,6 +54,7 @@ export function auditCommand(cli: Cli): Command {
       ).conflicts('kubeconfig'),
     )
     .option('--policies <path>', 'list what would newly fail under these policies')
+    .addOption(signersOption())
     .addOption(formatOption(Object.keys(WRITERS)))
     .addOption(outputFileOption())
     .option('--html <file>', 'also write the findings as one self-contained page')
@@ -68,6 +70,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const outputs = [outputFile, html ?? '-'].filter((file) => file !== '-')
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
   await refuseOverwrite(outputs, inputs)
+  if (options.signers) return auditSigners(io, options)
   const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
@@ -123,12 +126,14 @@ Findings are listed by top owner:
 
 Exit codes: 0 clean, 1 findings, 2 bad input, or a cluster or result is unknown. Of what is not
 covered, only a break-glass namespace gives 1. With --policies, only new findings do. With
---write-reports, a report that could not be written gives 2.
+--write-reports, a report that could not be written gives 2. --signers gives 0, or 2 if something
+could not be told.
 
 Examples:
   $ countersign audit --html audit.html
   $ countersign audit --cluster prod-eu -o csv --output-file audit.csv
   $ countersign audit --write-reports
+  $ countersign audit --signers
   $ countersign audit --policies policies-next
   $ kubectl get pods,replicasets,jobs,namespaces -A -o json | countersign audit -f - --cluster prod-eu
 `

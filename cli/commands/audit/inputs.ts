@@ -32,6 +32,7 @@ export interface InputOptions {
   kubeconfig?: string
   filename?: string[]
   policies?: string
+  signers?: boolean
 }
 
 /** Reads everything that `auditClusters` needs. Throws for bad input, before any cluster is called. */
@@ -70,9 +71,10 @@ export async function loadInputs(io: Io, options: InputOptions) {
     true,
   )
   const hasNamespaces = dump?.some(({ kind }) => kind === 'Namespace') ?? true
-  const lacking = hasNamespaces
-    ? []
-    : ['the dump has no Namespaces, so break-glass labels are not seen']
+  const lacking =
+    hasNamespaces || options.signers
+      ? []
+      : ['the dump has no Namespaces, so break-glass labels are not seen']
   return {
     deployment,
     targets,
@@ -135,14 +137,14 @@ async function readDump(io: Io, names: readonly string[], clusters: readonly Clu
 /** Only a cluster whose policies are all about other objects can do without Pods. */
 function refuseIfNothingToJudge(
   dump: readonly JsonObject[],
-  { filename = [] }: InputOptions,
+  { filename = [], signers }: InputOptions,
   policies: readonly CompiledPolicy[],
   cluster: ClusterConfig,
 ): void {
   if (dump.some(({ apiVersion, kind }) => apiVersion === 'v1' && kind === 'Pod')) return
   const own = policies.filter((each) => cluster.policies?.includes(policyKey(each)) ?? true)
   const needs = listNeeds(own)
-  if (needs.length === 0 || own.some(isImagePolicy) || needs.some(needsPods))
+  if (signers || needs.length === 0 || own.some(isImagePolicy) || needs.some(needsPods))
     throw badInput(`no Pods in ${filename.join(', ')}: ${MAKE_DUMP}`)
   const { resources } = discoverInDump(dump)
   if (!needs.some((need) => resources.some((api) => matchesResource(need, api))))

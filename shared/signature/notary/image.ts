@@ -57,7 +57,7 @@ export function notaryLayout(
     source: 'notary',
     where: `referrers of ${subject.digest}`,
     maxAttempts: MAX_NOTARY_ATTEMPTS,
-    find: () => findSignatures(artifact, subject, registry),
+    find: () => findNotarySignatures(artifact, subject, registry),
     check: async (signature) => {
       const asked = await revocationOf(attestor, registry, revocation)
       return check(signature, policyOf(attestor, asked), now)
@@ -162,7 +162,8 @@ function detailOf(outcomes: readonly { detail: string }[]): string {
   return outcomes.map(({ detail }) => detail).join('; ')
 }
 
-async function findSignatures(
+/** The Notary Project signatures among the referrers of an image. Throws what the registry throws. */
+export async function findNotarySignatures(
   artifact: Descriptor,
   subject: Subject,
   registry: RegistrySession,

@@ -36,6 +36,9 @@ interface Found {
   json: JsonObject
 }
 
+/** The part of a policy that says how registries are logged in to. */
+export type Login = Pick<CompiledPolicy, 'credentials'>
+
 /** Looks tags up with a policy's credentials. */
 export class TagLookup {
   readonly #live: Live
@@ -51,16 +54,12 @@ export class TagLookup {
   }
 
   /** The digest that the tag points to now. Throws AdmissionError. */
-  async resolve(image: string, policy: CompiledPolicy, purpose: ResolvePurpose): Promise<string> {
+  async resolve(image: string, policy: Login, purpose: ResolvePurpose): Promise<string> {
     return (await this.#open(policy).resolve(parseReference(image), purpose)).descriptor.digest
   }
 
   /** Compares what the container runs with the image that its tag points to now. */
-  async compare(
-    container: Container,
-    policy: CompiledPolicy,
-    purpose: ResolvePurpose,
-  ): Promise<Comparison> {
+  async compare(container: Container, policy: Login, purpose: ResolvePurpose): Promise<Comparison> {
     const { image } = container
     const advice = `the node's digest may be that of another tag, so replace the Pod and do not sign that digest`
     let digest: string | undefined
@@ -85,7 +84,7 @@ export class TagLookup {
     }
   }
 
-  #open({ credentials }: CompiledPolicy) {
+  #open({ credentials }: Login) {
     const requester = { cluster: AUDIT_SCOPE, silent: [], timeMs: undefined }
     const session = this.#live.registry.session(this.#signal, requester)
     return credentials === undefined ? session : session.withCredentials(credentials)

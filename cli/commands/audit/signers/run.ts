@@ -1,0 +1,84 @@
+import { Option } from 'commander'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { writeOutput } from '#cli/common/output-file.ts'
+import { escapePlain } from '#cli/common/terminal.ts'
+import { readConfig } from '#cli/config/files.ts'
+import { normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
+import { printable } from '#shared/text.ts'
+import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { createApiSource, createDumpSource } from '#shared/tools/fleet/audit/resources.ts'
+import { listSigners } from '#shared/tools/fleet/signers/list.ts'
+import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
+import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
+import { type InputOptions, loadInputs } from '../inputs.ts'
+import { describeGaps, renderSigners } from './text.ts'
+
+interface SignersFlags extends InputOptions {
+  output: string
+  outputFile?: string
+  verbose?: boolean
+}
+
+type Writer = (report: SignersReport, io: Io, isVerbose: boolean) => string
+
+const WRITERS: Readonly<Record<string, Writer>> = {
+  text: renderSigners,
+  json: (report) => `${JSON.stringify(report, null, 2)}\n`,
+  yaml: (report) => kubernetesYaml(report),
+}
+
+export function signersOption(): Option {
+  return new Option(
+    '--signers',
+    'list who signed each running image, with attestors to copy, instead of judging',
+  ).conflicts(['policies', 'html', 'writeReports'])
+}
+
+/** `countersign audit --signers`. */
+export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitCode> {
+  const { output, outputFile = '-', verbose = false } = options
+  const write = WRITERS[output]
+  if (write === undefined)
+    throw badInput(`--signers cannot be written as ${output}: use -o text, json or yaml`)
+  const { deployment, targets, notes, live } = await loadInputs(io, options)
+  const { roots, warnings } = await loadRoots(options.config)
+  const say = (line: string) => io.err(escapePlain(`countersign audit: ${printable(line)}\n`))
+  for (const note of [...notes, ...warnings]) say(note)
+  const sources = targets.map((target) => ({
+    name: target.cluster.name,
+    open: async () =>
+      'objects' in target
+        ? createDumpSource(target.objects)
+        : createApiSource(await target.connect()),
+  }))
+  io.status?.(`auditing: listing the Pods of ${counted(targets.length, 'cluster')}`)
+  const report = await listSigners(sources, {
+    policies: deployment.policies,
+    roots,
+    live,
+    now: Date.now,
+    signal: io.signal,
+    onProgress: (done, total) =>
+      io.status?.(`auditing: ${numberText(done)} of ${counted(total, 'image')} examined`),
+  }).finally(() => io.status?.(''))
+  refuseInterrupted(io.signal)
+  io.presetExitCode(report.exitCode)
+  await writeOutput(io, outputFile, (to) => [write(report, to, verbose)])
+  if (output !== 'text' || outputFile !== '-') for (const line of describeGaps(report)) say(line)
+  return report.exitCode
+}
+
+/** The root of the public-good instance and those of the config, whether or not a policy uses them. */
+async function loadRoots(file: string): Promise<{ roots: NamedRoot[]; warnings: string[] }> {
+  const { config, trust } = await readConfig(file)
+  const others = (config.trust ?? [])
+    .map(({ mirror }) => mirror)
+    .filter((mirror) => normalizeMirror(mirror) !== PUBLIC_GOOD)
+  const roots = [undefined, ...others].flatMap((mirror) => {
+    const root = trust.options.trustedRoot(mirror)
+    return root === undefined ? [] : [{ mirror, root }]
+  })
+  return { roots, warnings: trust.notes().map(({ message }) => `warning: ${message}`) }
+}

@@ -1,0 +1,105 @@
+import type { Io } from '#cli/common/io.ts'
+import { oneLineYaml } from '#cli/common/kubernetes-yaml.ts'
+import { printable } from '#shared/text.ts'
+import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import {
+  type ListedImage,
+  type RepositoryOwner,
+  SIGNER_STATUSES,
+  type SignerStatus,
+  type SignersReport,
+  type SigningIdentity,
+} from '#shared/tools/fleet/signers/report.ts'
+import { groupsOf } from '#shared/tools/grouped.ts'
+
+/** The words for each status, and their colour. */
+const LABELS = {
+  keyless: ['signed keyless', 'green'],
+  'known-key': ['signed by a known key', 'green'],
+  unknown: ['could not tell', 'red'],
+  'unknown-key': ['signed by an unknown key', 'yellow'],
+  unverified: ['with no signature that verifies', 'yellow'],
+  unsigned: ['unsigned', 'yellow'],
+} as const satisfies Record<SignerStatus, readonly [string, string]>
+
+/** The characters of a digest that are shown without `--verbose`: `sha256:` and 12 digits. */
+const SHORT_DIGEST_CHARS = 19
+
+/** The report for people. All text from clusters, registries and certificates is made printable. */
+export function renderSigners(report: SignersReport, io: Io, isVerbose: boolean): string {
+  const { owners, identities, caution } = report
+  const parts = [
+    ...owners.map((owner) => renderOwner(owner, io, isVerbose)),
+    ...(identities.length > 0 ? [[io.colors.bold('Attestors to copy into spec.attestors:')]] : []),
+    ...identities.map(renderIdentity),
+    [summarize(report), ...describeGaps(report).map((line) => printable(line)), caution],
+  ]
+  return `${parts.map((lines) => lines.join('\n')).join('\n\n')}\n`
+}
+
+function renderOwner({ owner, images }: RepositoryOwner, { colors }: Io, isVerbose: boolean) {
+  const groups = SIGNER_STATUSES.flatMap((status) =>
+    groupsOf(
+      images.filter((each) => each.status === status),
+      describeSigners,
+    ),
+  )
+  const renderImage = ({ image, digest, pods, namespaces, notes, errors }: ListedImage) => {
+    const shown = isVerbose ? digest : digest?.slice(0, SHORT_DIGEST_CHARS)
+    const name = shown === undefined ? image : `${image.replace(/@.*/s, '')}@${shown}`
+    const places = isVerbose ? ` in ${namespaces.join(', ')}` : ''
+    return [
+      `    ${printable(name)}  ${colors.dim(printable(counted(pods, 'Pod') + places))}`,
+      ...notes.map((note) => `      ${printable(note)}`),
+      ...errors.map((error) => `      ${colors.red('error:')} ${printable(error)}`),
+    ]
+  }
+  return [
+    colors.bold(printable(owner)),
+    ...groups.flatMap((same) => {
+      const [label, color] = LABELS[same[0].status]
+      const heading = `  ${colors[color](label)}${printable(describeSigners(same[0]))}`
+      return [heading, ...same.flatMap(renderImage)]
+    }),
+  ]
+}
+
+function describeSigners({ identities, attestors }: ListedImage): string {
+  const by = identities.length > 0 ? ` by ${identities.join(', ')}` : ''
+  return attestors.length > 0 ? `${by} (verified by ${attestors.join(', ')})` : by
+}
+
+/** Valid YAML at the usual depth of `spec.attestors`, so that it can be pasted as it is. */
+function renderIdentity({ subjects, attestor, note }: SigningIdentity): string[] {
+  const comments = [...subjects.map((each) => `Seen: ${each}`), ...(note ? [note] : [])]
+  return [
+    ...comments.map((comment) => `# ${printable(comment)}`),
+    ...oneLineYaml([attestor]).trimEnd().split('\n'),
+  ].map((line) => `    ${line}`)
+}
+
+function summarize({ clusters, owners }: SignersReport): string {
+  const images = owners.flatMap((each) => each.images)
+  const read = clusters.filter(({ error }) => error === undefined)
+  const pods = read.reduce((sum, each) => sum + each.pods, 0)
+  const counts = SIGNER_STATUSES.flatMap((status) => {
+    const { length } = images.filter((each) => each.status === status)
+    return length > 0 ? [`${numberText(length)} ${LABELS[status][0]}`] : []
+  })
+  const total = `${counted(images.length, 'image')} of ${counted(pods, 'Pod')} in ${counted(read.length, 'cluster')}`
+  return counts.length > 0 ? `${total}: ${counts.join(', ')}.` : `${total}.`
+}
+
+/** What the list leaves out, one sentence each. */
+export function describeGaps({ clusters, owners, untriedAttestors }: SignersReport): string[] {
+  const { length } = owners.flatMap(({ images }) => images.filter(({ errors }) => errors.length))
+  return [
+    ...clusters.flatMap(({ name, error }) =>
+      error === undefined ? [] : [`Cluster ${name} was not read: ${error}`],
+    ),
+    ...(length > 0 ? [`Errors may hide signers of ${counted(length, 'image')}.`] : []),
+    ...untriedAttestors.map(
+      (name) => `Attestor ${name} was not tried, because it takes a value from an expression.`,
+    ),
+  ]
+}

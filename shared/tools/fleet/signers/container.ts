@@ -1,0 +1,78 @@
+import { toAdmissionError } from '../../../errors.ts'
+import { isPinned } from '../../../image/pin.ts'
+import { parseReference } from '../../../image/reference.ts'
+import { withOwnListeners } from '../../../timeout.ts'
+import type { Container } from '../audit/pod.ts'
+import { AUDIT_SCOPE, type Login, TagLookup } from '../audit/tags.ts'
+import { type Examined, type ExaminePorts, examineImage } from './examine.ts'
+import { SIGNER_STATUSES } from './report.ts'
+
+/** Finds who signed what a container runs, with the first login that can read it. Never throws. */
+export async function examineContainer(
+  container: Container,
+  given: ExaminePorts,
+): Promise<Examined> {
+  const { digest, configDigest, unreadableId } = container
+  if (digest === undefined && configDigest === undefined) {
+    return toUnknown(
+      unreadableId === undefined
+        ? "the Pod's status has no digest for it, as before a container starts or for an image volume"
+        : `the imageID ${JSON.stringify(unreadableId)} has no SHA-256 digest`,
+    )
+  }
+  const ports = { ...given, signal: withOwnListeners(given.signal) }
+  const own = await examineWith({}, container, ports)
+  for (const login of own.status === 'unknown' ? ports.trust.logins : []) {
+    const found = await examineWith(login, container, ports)
+    if (found.status !== 'unknown') return found
+  }
+  return own
+}
+
+/**
+ * A runtime reports any digest by which it knows an image, and the signature may be on another. So
+ * the tag's image is examined too, if it has the same content.
+ */
+async function examineWith(
+  login: Login,
+  container: Container,
+  ports: ExaminePorts,
+): Promise<Examined> {
+  const { live, signal } = ports
+  const requester = { cluster: AUDIT_SCOPE, silent: [], timeMs: undefined }
+  const root = live.registry.session(signal, requester)
+  const registry = login.credentials ? root.withCredentials(login.credentials) : root
+  const examine = async (digest: string) => {
+    try {
+      const image = await registry.resolve({ ...parseReference(container.image), digest })
+      return { found: await examineImage(image, registry, ports), isAbsent: false }
+    } catch (thrown) {
+      const { code, message } = toAdmissionError(thrown, `reading ${container.image}`)
+      return { found: { ...toUnknown(message), digest }, isAbsent: code === 'REGISTRY_NOT_FOUND' }
+    }
+  }
+  const { found, isAbsent } =
+    container.digest === undefined
+      ? {
+          found: toUnknown(`the node knows it only by its config ${container.configDigest}`),
+          isAbsent: true,
+        }
+      : await examine(container.digest)
+  if (isPinned(container.image) || isSigned(found)) return found
+  const tag = await new TagLookup(live, signal).compare(container, login, 'write')
+  if (tag.status === 'same') {
+    if (tag.digest === container.digest) return found
+    const { found: tagged } = await examine(tag.digest)
+    return isAbsent || rank(tagged) <= rank(found) ? tagged : found
+  }
+  return tag.status === 'different'
+    ? { ...found, notes: [...found.notes, tag.note] }
+    : { ...found, status: 'unknown', errors: [...found.errors, tag.note] }
+}
+
+const rank = ({ status }: Examined) => SIGNER_STATUSES.indexOf(status)
+const isSigned = ({ status }: Examined) => status === 'keyless' || status === 'known-key'
+
+function toUnknown(...errors: string[]): Examined {
+  return { status: 'unknown', signers: [], attestors: [], notes: [], errors: [...new Set(errors)] }
+}

@@ -1,0 +1,128 @@
+import type { Live } from '../../../engine/host-calls/types.ts'
+import type { RegistrySession, ResolvedImage } from '../../../registry/types.ts'
+import type { Attestor, Candidate } from '../../../signature/types.ts'
+import { describeTypes } from '../../../signature/verdict.ts'
+import { AUDIT_SCOPE } from '../audit/tags.ts'
+import type { KeylessSigner } from './attestor.ts'
+import { identifySigner, type Signature } from './identify.ts'
+import { type ListedImage, SIGNER_STATUSES, type SignerStatus } from './report.ts'
+import { searchSignatures } from './search.ts'
+import type { KnownAttestor, ProjectTrust } from './trust.ts'
+
+export interface ExaminePorts {
+  live: Live
+  trust: ProjectTrust
+  /** Epoch milliseconds. */
+  now: () => number
+  signal: AbortSignal
+}
+
+/** Who signed one image. */
+export type Examined = Pick<ListedImage, 'digest' | 'status' | 'attestors' | 'notes' | 'errors'> & {
+  signers: readonly KeylessSigner[]
+}
+
+/** Finds who signed one digest. */
+export async function examineImage(
+  image: ResolvedImage,
+  registry: RegistrySession,
+  ports: ExaminePorts,
+): Promise<Examined> {
+  const search = await searchSignatures(image, registry, (content) =>
+    identifySigner(content, ports.trust.keyless, ports.now()),
+  )
+  const results = await Promise.all(
+    ports.trust.attestors
+      .filter(({ attestor }) => search.signatures.size > 0 || looksElsewhere(attestor))
+      .map(async (known) => ({ ...known, verdict: await verify(image, known, registry, ports) })),
+  )
+  const verified = results.filter(({ verdict }) => verdict.status === 'verified')
+  const signers = [...search.signatures.values()].flatMap((each) =>
+    each.kind === 'keyless' ? [each.signer] : [],
+  )
+  const open = [...search.signatures].flatMap(([location, signature]) => {
+    const checked = results.flatMap((known) =>
+      known.verdict.candidates
+        .filter((each) => each.location === location)
+        .map((candidate) => ({ known, candidate })),
+    )
+    return explainSignature(signature, checked) ?? []
+  })
+  const isKeyless =
+    signers.length > 0 || verified.some(({ attestor }) => attestor.kind === 'cosign-keyless')
+  const isSigned = isKeyless || verified.length > 0
+  const errors = [
+    ...search.errors,
+    ...(search.sourceError === undefined || isSigned ? [] : [search.sourceError]),
+    // An attestor that cannot be asked hides nothing once every signature has its signer.
+    ...results.flatMap(({ attestor, names, verdict }) =>
+      verdict.status === 'inconclusive' &&
+      (open.length > 0 || (looksElsewhere(attestor) && !isSigned))
+        ? [`attestor ${names[0]}: ${verdict.error.message}`]
+        : [],
+    ),
+  ]
+  const applies: Record<SignerStatus, boolean> = {
+    keyless: isKeyless,
+    'known-key': isSigned,
+    unknown: errors.length > 0,
+    'unknown-key': open.some(({ kind }) => kind === 'key'),
+    unverified: open.length > 0,
+    unsigned: true,
+  }
+  const status = SIGNER_STATUSES.find((each) => applies[each]) ?? 'unknown'
+  const notes = open.flatMap((each) => {
+    if (each.kind === 'unverified') return [`a signature does not verify: ${each.reason}`]
+    return isSigned && errors.length === 0 ? ['it also has a signature by an unknown key'] : []
+  })
+  if (!isSigned && search.attestations.length > 0)
+    notes.push(`it has attestations of type ${describeTypes(search.attestations)}`)
+  return {
+    digest: image.descriptor.digest,
+    status,
+    signers,
+    attestors: verified.flatMap(({ names }) => names),
+    notes: [...new Set(notes)],
+    errors: [...new Set(errors)],
+  }
+}
+
+/** What remains to be said of a signature. Undefined if its signer is known and it verifies. */
+function explainSignature(
+  signature: Signature,
+  checked: readonly { known: KnownAttestor; candidate: Candidate }[],
+): Exclude<Signature, { kind: 'keyless' }> | undefined {
+  if (signature.kind === 'keyless' || checked.some(({ candidate }) => candidate.verified))
+    return undefined
+  const made = checked.find(({ known, candidate }) =>
+    candidate.checks?.some(({ check, passed }) => passed && check === PROOF[known.attestor.kind]),
+  )
+  if (made === undefined) return signature
+  const reason = `it is by the key of ${made.known.names[0]}, but ${made.candidate.detail}`
+  return { kind: 'unverified', reason }
+}
+
+/** The check that proves a signature to be the attestor's, whatever fails after it. */
+const PROOF: Readonly<Record<Attestor['kind'], string>> = {
+  'cosign-key': 'signature',
+  'cosign-keyless': 'certificate',
+  'cosign-certificate': 'certificate',
+  notary: 'authenticity',
+}
+
+/** True if the attestor accepts what a search for the image's own signatures does not find. */
+function looksElsewhere(attestor: Attestor): boolean {
+  return attestor.kind !== 'notary' && (attestor.source ?? attestor.predicateTypes) !== undefined
+}
+
+function verify(
+  image: ResolvedImage,
+  { attestor, credentials }: KnownAttestor,
+  session: RegistrySession,
+  { live, signal }: ExaminePorts,
+) {
+  const hasRepository = attestor.kind !== 'notary' && attestor.source?.repository !== undefined
+  const registry = hasRepository && credentials ? session.withCredentials(credentials) : session
+  const context = { cluster: AUDIT_SCOPE, registry, signal, thorough: true }
+  return live.verifier.verifyImage(image, attestor, context)
+}

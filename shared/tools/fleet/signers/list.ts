@@ -1,0 +1,95 @@
+import pLimit from 'p-limit'
+import { deduplicateCalls } from '../../../engine/host-calls/deduplicate.ts'
+import { isReference, parseReference } from '../../../image/reference.ts'
+import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
+import { grouped, groupsOf } from '../../grouped.ts'
+import { type KeylessSigner, suggestName } from './attestor.ts'
+import { examineContainer } from './container.ts'
+import type { ExaminePorts } from './examine.ts'
+import { SIGNERS_CAUTION, type SignersReport, type SigningIdentity } from './report.ts'
+import { type PodSource, RunningImages } from './running.ts'
+import { collectTrust, type NamedRoot } from './trust.ts'
+
+/** Clusters whose Pods are listed at once. Each holds a page of Pods in memory. */
+const CONCURRENT_LISTS = 3
+
+/** Images that are examined at once: hides latency, and does not flood a registry. */
+const CONCURRENT_IMAGES = 8
+
+export interface SignersOptions extends Omit<ExaminePorts, 'trust'> {
+  policies: readonly CompiledPolicy[]
+  roots: readonly NamedRoot[]
+  onProgress?: (examined: number, total: number) => void
+}
+
+/** Lists the running images of clusters by repository owner, with who signed each. */
+export async function listSigners(
+  sources: readonly PodSource[],
+  { policies, roots, onProgress, ...given }: SignersOptions,
+): Promise<SignersReport> {
+  const time = new Date(given.now()).toISOString()
+  const trust = await collectTrust(policies, roots)
+  const ports = { ...given, live: deduplicateCalls(given.live), trust }
+  const running = new RunningImages()
+  const clusters = await pLimit(CONCURRENT_LISTS).map(sources, (each) => running.addCluster(each))
+  const listed = running.list()
+  let done = 0
+  const examined = await pLimit(CONCURRENT_IMAGES).map(listed, async ({ container, ...places }) => {
+    const found = await examineContainer(container, ports)
+    onProgress?.(++done, listed.length)
+    return { found: { image: container.image, ...found }, ...places }
+  })
+  const identities = nameIdentities(examined.flatMap(({ found }) => found.signers))
+  // Nodes may report one image under different names and digests.
+  const images = groupsOf(examined, ({ found }) => JSON.stringify(found)).map((same) => {
+    const { signers, ...image } = same[0].found
+    const names = signers.flatMap((each) => identities.get(toKey(each))?.name ?? [])
+    return {
+      ...image,
+      identities: [...new Set(names)].sort(),
+      pods: same.reduce((sum, { pods }) => sum + pods, 0),
+      namespaces: [...new Set(same.flatMap(({ namespaces }) => namespaces))].sort(),
+    }
+  })
+  const isIncomplete =
+    clusters.some(({ error }) => error !== undefined) ||
+    images.some(({ errors }) => errors.length > 0)
+  return {
+    exitCode: isIncomplete ? 2 : 0,
+    time,
+    caution: SIGNERS_CAUTION,
+    clusters,
+    owners: [...grouped(images, ({ image }) => getOwner(image))]
+      .sort(([a], [b]) => compareTexts(a, b))
+      .map(([owner, own]) => ({ owner, images: own })),
+    identities: [...identities.values()],
+    untriedAttestors: trust.untried,
+  }
+}
+
+const toKey = ({ cosign }: KeylessSigner) => JSON.stringify(cosign)
+
+/** Signers that one attestor accepts, such as the releases of one workflow, are one identity. */
+function nameIdentities(signers: readonly KeylessSigner[]): Map<string, SigningIdentity> {
+  const taken = new Set<string>()
+  const groups = [...grouped(signers, toKey)].sort(([a], [b]) => compareTexts(a, b))
+  return new Map(
+    groups.map(([key, same]) => {
+      const [{ issuer, cosign, note }] = same
+      const suggested = suggestName(same[0])
+      let name = suggested
+      for (let count = 2; taken.has(name); count++) name = `${suggested}_${count}`
+      taken.add(name)
+      const subjects = [...new Set(same.map(({ subject }) => subject))].sort()
+      return [key, { name, issuer, subjects, attestor: { name, cosign }, note }]
+    }),
+  )
+}
+
+/** The registry, and the first part of the repository's path if it has several. */
+function getOwner(image: string): string {
+  if (!isReference(image)) return '(invalid names)'
+  const { registry, repository } = parseReference(image)
+  const host = registry.toLowerCase().replace(/^index\.(?=docker\.io$)/, '')
+  return [host, ...repository.split('/').slice(0, -1).slice(0, 1)].join('/')
+}

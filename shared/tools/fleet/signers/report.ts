@@ -1,0 +1,73 @@
+import type { CosignFields } from '../../../policy/document/attestors.ts'
+
+/** What is known about who signed an image. The first that applies is the image's status. */
+export const SIGNER_STATUSES = [
+  'keyless',
+  'known-key',
+  'unknown',
+  'unknown-key',
+  'unverified',
+  'unsigned',
+] as const
+
+export type SignerStatus = (typeof SIGNER_STATUSES)[number]
+
+/** Part of every output, because a list of signers is easily taken for a list of whom to trust. */
+export const SIGNERS_CAUTION =
+  'A signature shows who signed an image, not who should have. Before you trust an identity, compare it with the one that the publisher documents.'
+
+/** The result of `audit --signers`. */
+export interface SignersReport {
+  /** 2 if a cluster could not be read or something about an image could not be told. */
+  exitCode: 0 | 2
+  /** The start, RFC 3339. */
+  time: string
+  caution: string
+  clusters: readonly { name: string; pods: number; error?: string }[]
+  owners: readonly RepositoryOwner[]
+  identities: readonly SigningIdentity[]
+  /** The attestors, as `policy/name`, that take a value from an expression and were not tried. */
+  untriedAttestors: readonly string[]
+}
+
+/** A registry with the first part of a repository's path, such as `ghcr.io/fluxcd`. */
+export interface RepositoryOwner {
+  owner: string
+  images: readonly ListedImage[]
+}
+
+export interface ListedImage extends RunningPlaces {
+  /** As the spec names it. */
+  image: string
+  /** The digest whose signatures were examined. */
+  digest?: string | undefined
+  status: SignerStatus
+  /** The names of the report's `identities` that signed it. */
+  identities: readonly string[]
+  /** The project's attestors that verify it, as `policy/name`. */
+  attestors: readonly string[]
+  /** What else was found: signatures that did not verify, and attestations. */
+  notes: readonly string[]
+  /** What could not be read or checked, and may hide a signer. */
+  errors: readonly string[]
+}
+
+/** Where an image runs. */
+export interface RunningPlaces {
+  pods: number
+  /** `cluster/namespace`. */
+  namespaces: readonly string[]
+}
+
+/** The keyless signers that one attestor accepts. */
+export interface SigningIdentity {
+  /** That of the attestor, unique in the report. */
+  name: string
+  issuer: string
+  /** As the certificates have them. */
+  subjects: readonly string[]
+  /** An entry for `spec.attestors`. */
+  attestor: CosignFields
+  /** Set if the attestor is narrower or wider than one workflow with any release tag. */
+  note?: string | undefined
+}

@@ -1,0 +1,128 @@
+import { AdmissionError, toAdmissionError } from '../../../errors.ts'
+import type { RegistrySession, Repository, ResolvedImage } from '../../../registry/types.ts'
+import { type FoundSignatures, type SignedContent, toSubject } from '../../../signature/content.ts'
+import { findBundles } from '../../../signature/layouts/bundle-referrers.ts'
+import { findTagSignatures } from '../../../signature/layouts/cosign.ts'
+import { examineLayout } from '../../../signature/layouts/examine.ts'
+import { findNotarySignatures } from '../../../signature/notary/image.ts'
+import type { Candidate } from '../../../signature/types.ts'
+import { describeOmitted } from '../../../signature/verdict.ts'
+import type { Signature } from './identify.ts'
+
+/** The signatures that are stored with an image. */
+export interface Search {
+  /** By location, as `Candidate` has it. */
+  signatures: Map<string, Signature>
+  /** The quoted types of the attestations among its referrers. */
+  attestations: string[]
+  errors: string[]
+  /** Why not all of its mirrors and its origin have answered. One valid signature makes up for it. */
+  sourceError?: string
+}
+
+type Identify = (content: SignedContent) => Promise<Signature>
+
+/**
+ * Reads every signature of an image. As at admission, a mirror can only show that a valid one
+ * exists: that there is none takes the answers of all mirrors and of the origin. Never throws.
+ */
+export async function searchSignatures(
+  image: ResolvedImage,
+  registry: RegistrySession,
+  identify: Identify,
+): Promise<Search> {
+  if (registry.searchSources === undefined) return searchSource(image, registry, identify)
+  const all: Search = { signatures: new Map(), attestations: [], errors: [] }
+  let hasOriginAnswered = false
+  const searchOne = async (session: RegistrySession, mirror?: Repository) => {
+    // An image that its registry lacks is an error, and not unsigned.
+    if (mirror === undefined) await session.resolve(image.reference)
+    const found = await searchSource(image, session, identify)
+    if ([...found.signatures.values()].some(({ kind }) => kind === 'keyless')) return found
+    for (const [location, each] of found.signatures) all.signatures.set(location, each)
+    all.attestations.push(...found.attestations)
+    if (mirror === undefined) all.errors.push(...found.errors)
+    const [error] = found.errors
+    if (mirror !== undefined && error !== undefined)
+      throw new AdmissionError('REGISTRY_INCOMPLETE', error)
+    hasOriginAnswered ||= mirror === undefined
+    throw new AdmissionError('REGISTRY_NOT_FOUND', 'no keyless signature verifies')
+  }
+  try {
+    const found = await registry.searchSources(image.repository, searchOne, true)
+    return { ...found, signatures: new Map([...all.signatures, ...found.signatures]) }
+  } catch (thrown) {
+    const { code, message } = toAdmissionError(thrown, 'looking for signatures')
+    const isComplete = hasOriginAnswered && code === 'REGISTRY_NOT_FOUND'
+    return isComplete ? all : { ...all, sourceError: message }
+  }
+}
+
+async function searchSource(
+  image: ResolvedImage,
+  registry: RegistrySession,
+  identify: Identify,
+): Promise<Search> {
+  const subject = toSubject(image)
+  const signatures = new Map<string, Signature>()
+  const examine = <Content>(
+    source: Candidate['source'],
+    find: () => Promise<FoundSignatures<Content>>,
+    read: (content: Content) => Promise<Signature>,
+  ) =>
+    examineLayout<Located<Content>>(
+      {
+        source,
+        where: `${source} signatures of ${subject.digest}`,
+        find: async () => withLocations(await find()),
+        async check({ location, content }) {
+          signatures.set(location, await read(content))
+          // After a success, a signature that is listed but missing would no longer be an error.
+          return { kind: 'rejected', detail: '' }
+        },
+      },
+      true,
+    )
+  const results = await Promise.all([
+    examine('tag', () => findTagSignatures(subject, registry), identify),
+    examine('bundle', () => findBundles(subject, registry), identify),
+    examine(
+      'notary',
+      () => findNotarySignatures(image.descriptor, subject, registry),
+      async () => ({ kind: 'key' }),
+    ),
+  ])
+  const errors = results.flatMap(({ error }) => error?.message ?? [])
+  const omitted = results.flatMap((each) => each.omitted)
+  if (omitted.length > 0) errors.push(describeOmitted(omitted, subject))
+  for (const { error, candidates } of results) {
+    // Without an error, what could not be read is malformed, or is about another image.
+    for (const { location, detail } of error === undefined ? candidates : [])
+      if (!signatures.has(location))
+        signatures.set(location, { kind: 'unverified', reason: detail })
+  }
+  return { signatures, attestations: results.flatMap(({ others }) => others), errors }
+}
+
+interface Located<Content> {
+  location: string
+  content: Content
+}
+
+/** Hands each signature's location to its check, so that attestors' results can be matched to it. */
+function withLocations<Content>(
+  found: FoundSignatures<Content>,
+): FoundSignatures<Located<Content>> {
+  const signatures = found.signatures.map((each) => ({
+    location: each.location,
+    async nested() {
+      const inner = await each.nested?.()
+      return inner && withLocations(inner)
+    },
+    async read() {
+      const content = await each.read()
+      return content && { location: each.location, content }
+    },
+  }))
+  return { ...found, signatures }
+}

@@ -1,0 +1,94 @@
+import type { CosignSpec } from '../../../policy/document/attestors.ts'
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
+import type { CredentialNames } from '../../../registry/types.ts'
+import { createTrust } from '../../../signature/sigstore/trust.ts'
+import type { Trust } from '../../../signature/sigstore/types.ts'
+import type { Attestor, SigstoreTrust } from '../../../signature/types.ts'
+import { groupsOf } from '../../grouped.ts'
+import type { Login } from '../audit/tags.ts'
+
+/** A trusted root of the config. That of the public-good instance has no `mirror`. */
+export interface NamedRoot {
+  mirror?: string | undefined
+  root: string
+}
+
+/** What can vouch for a keyless signature, and the fields by which an attestor names it. */
+export interface KeylessTrust {
+  trust: readonly Trust[]
+  fields: CosignSpec
+}
+
+/** An attestor of the project, with each `policy/name` under which the policies have it. */
+export interface KnownAttestor {
+  attestor: Attestor
+  names: readonly string[]
+  credentials: CredentialNames | undefined
+}
+
+/** Whom and what a project trusts already. */
+export interface ProjectTrust {
+  /** The config's roots come first, so an attestor skips a check only where nothing else verifies. */
+  keyless: readonly KeylessTrust[]
+  attestors: readonly KnownAttestor[]
+  untried: readonly string[]
+  /** The registry logins that policies name in place of the config's own. */
+  logins: readonly Login[]
+}
+
+export async function collectTrust(
+  policies: readonly CompiledPolicy[],
+  roots: readonly NamedRoot[],
+): Promise<ProjectTrust> {
+  const written = policies.filter(({ autogen }) => autogen === undefined)
+  const all = written.flatMap((policy) =>
+    policy.attestors.map((attestor) => ({
+      attestor,
+      name: `${policyKey(policy)}/${attestor.name}`,
+      credentials: policy.credentials,
+    })),
+  )
+  const attestors = groupsOf(all, ({ attestor }) => attestor.hash).flatMap((same) => {
+    const [{ attestor, credentials }] = same
+    const names = same.map(({ name }) => name)
+    return attestor.kind === 'unresolved' ? [] : [{ attestor, names, credentials }]
+  })
+  const settings = distinct<SigstoreTrust>([
+    ...roots.map(({ root }) => ({ root })),
+    ...attestors.flatMap(({ attestor }) =>
+      attestor.kind === 'cosign-keyless' ? [attestor.trust] : [],
+    ),
+  ])
+  return {
+    keyless: await Promise.all(
+      settings.map(async (each) => ({
+        trust: await createTrust(each),
+        fields: toFields(each, roots),
+      })),
+    ),
+    attestors,
+    untried: all.filter(({ attestor }) => attestor.kind === 'unresolved').map(({ name }) => name),
+    logins: distinct(written.flatMap(({ credentials }) => (credentials ? [{ credentials }] : []))),
+  }
+}
+
+/** The fields of `cosign` that compile to this trust. */
+function toFields(trust: SigstoreTrust, named: readonly NamedRoot[]): CosignSpec {
+  const { root, roots, ignoreTlog, ignoreSct, ...keys } = trust
+  const known = named.find((each) => each.root === root)
+  const ctlog = {
+    ...keys,
+    ...(ignoreTlog && { insecureIgnoreTlog: true }),
+    ...(ignoreSct && { insecureIgnoreSCT: true }),
+  }
+  return {
+    ...(roots !== undefined && { keyless: { identities: [], roots } }),
+    ...(known?.mirror !== undefined && { tuf: { mirror: known.mirror } }),
+    ...(root !== undefined && known === undefined && { trustedRoot: { value: root } }),
+    ...(Object.keys(ctlog).length > 0 && { ctlog }),
+  }
+}
+
+function distinct<T>(items: readonly T[]): T[] {
+  return groupsOf(items, (each) => JSON.stringify(each)).map(([first]) => first)
+}

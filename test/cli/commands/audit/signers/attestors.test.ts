@@ -1,0 +1,150 @@
+import picocolors from 'picocolors'
+import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import { countersign } from '#test/cli/harness.ts'
+import { certificateOf, pasteAttestor, type SigningRun } from '#test/fakes/signers.ts'
+import { admit, type PushedImage, podWith } from '#test/fakes/world.ts'
+import {
+  audit,
+  byRun,
+  list,
+  MIRROR,
+  podOf,
+  push,
+  sigstore,
+  useProject,
+  world,
+  writeProject,
+} from './project.ts'
+
+useProject()
+
+const NEXT = { ref: 'refs/tags/v1.1.0' }
+const SHARED = 'https://github.com/tools/ci/.github/workflows/sign.yml'
+const OWN = 'https://github.com/acme/shop/.github/workflows'
+const OTHERS = {
+  repository: { repository: 'acme/shop-fork' },
+  workflow: { file: 'test.yml' },
+  branch: { ref: 'refs/heads/topic', trigger: 'push' },
+  'branch that is named like a tag': { ref: 'refs/heads/x@refs/tags/v1.0.0', trigger: 'push' },
+  issuer: { issuer: 'https://token.actions.githubusercontent.com.example.com' },
+}
+
+/** Pastes the attestor that is printed for the image into a policy, which has to pass lint. */
+async function paste(image: PushedImage, edit = (text: string) => text) {
+  const { out } = await audit([podOf(image)], { args: ['--signers'] })
+  const policy = edit(pasteAttestor(out))
+  const lint = await countersign(['lint', '--config', await writeProject({ policies: [policy] })])
+  expect(lint.code, lint.out + lint.err).toBe(0)
+  expect(lint.out + lint.err).not.toContain('keyless.identities')
+  const root = JSON.stringify(JSON.stringify(sigstore.trustedRoot()))
+  const engine = await world.engine([
+    policy.replace(/tuf:\n *mirror: .*/, `trustedRoot: {value: ${root}}`),
+  ])
+  const admits = async ({ tagged }: PushedImage) =>
+    (await admit(engine, podWith([tagged]))).validated.allowed
+  return { out, admits }
+}
+
+test.each<[string, SigningRun, Record<string, SigningRun>, boolean]>([
+  [
+    'a release workflow',
+    {},
+    {
+      'caller of it': { repository: 'evil/app', reusable: `${OWN}/release.yml@refs/tags/v1.0.0` },
+      'character for the dot': { file: 'releaseXyml' },
+      'file that is named like a tag': { file: 'release.yml@refs/tags/a', ref: 'refs/heads/b' },
+    },
+    true,
+  ],
+  ['an older certificate', { isOld: true }, {}, true],
+  [
+    'a file with characters of regular expressions',
+    { file: 'a+(b|c)[d]{1}^$.*?\\.yml' },
+    { 'match of the pattern': { file: 'abd.yml' } },
+    true,
+  ],
+  ['a file with characters of YAML', { file: `a: #b '" &c {{ d }} $(e).yml` }, {}, true],
+  ['a branch', { ref: 'refs/heads/main' }, {}, false],
+  ['a branch with a star and a tag in its name', { ref: 'refs/heads/*@refs/tags/v1' }, {}, false],
+  [
+    'a reusable workflow that a release calls',
+    { reusable: `${SHARED}@refs/tags/v3`, trigger: 'release' },
+    { 'version of it': { reusable: `${SHARED}@refs/tags/v4` } },
+    true,
+  ],
+  ['a reusable workflow that a push calls', { reusable: `${SHARED}@refs/tags/v3` }, {}, false],
+  [
+    'a reusable workflow in an older certificate',
+    { reusable: `${SHARED}@refs/heads/main`, isOld: true },
+    {},
+    false,
+  ],
+])('the attestor for %s admits it, and denies other signers', async (_, run, more, admitsNext) => {
+  const image = await push([byRun(run)])
+  const { admits } = await paste(image)
+  expect(await admits(image)).toBe(true)
+  expect(await admits(await push([byRun({ ...run, ...NEXT })], 'dsse'))).toBe(admitsNext)
+  for (const [name, other] of Object.entries({ ...OTHERS, ...more }))
+    expect(await admits(await push([byRun({ ...run, ...other })])), `another ${name}`).toBe(false)
+})
+
+test('the advice for a reusable workflow admits the next release, and still no other caller', async () => {
+  const at = (ref: string) => ({ ref, reusable: `${OWN}/build.yml@${ref}` })
+  const { out, admits } = await paste(await push([byRun(at('refs/tags/v1.0.0'))]), (text) =>
+    text.replaceAll(/^ *(buildConfigURI|sourceRepositoryRef): .*\n/gm, ''),
+  )
+  expect(out).toContain('Without buildConfigURI and sourceRepositoryRef it accepts later releases')
+  const next = at(NEXT.ref)
+  expect(await admits(await push([byRun(next)]))).toBe(true)
+  for (const other of [OTHERS.repository, OTHERS.workflow, { trigger: 'pull_request' }])
+    expect(await admits(await push([byRun({ ...next, ...other })]))).toBe(false)
+})
+
+test('the attestor for a person is exact', async () => {
+  const by = (email: string) =>
+    keylessSigner(sigstore, { leaf: { names: { email: [email] }, issuer: 'https://id.test' } })
+  const image = await push([by('1dev+ci@example.com')])
+  const { admits } = await paste(image)
+  expect(await admits(image)).toBe(true)
+  expect(await admits(await push([by('1dev+ci@example.com.test')]))).toBe(false)
+})
+
+test('the releases of a workflow are one identity, and equal names are told apart', async () => {
+  const runs = [{}, NEXT, { ref: 'refs/heads/main' }]
+  const images = await Promise.all(runs.map((run) => push([byRun(run)])))
+  const { identities } = await list(images.map((image) => podOf(image)))
+  expect(identities.map(({ name }) => name)).toEqual(['acme_shop_release', 'acme_shop_release_2'])
+  expect(identities[1]).toMatchObject({
+    subjects: [`${OWN}/release.yml@refs/tags/v1.0.0`, `${OWN}/release.yml@refs/tags/v1.1.0`],
+  })
+  expect(identities[1]?.attestor.cosign).toEqual({
+    keyless: {
+      identities: [
+        {
+          issuer: 'https://token.actions.githubusercontent.com',
+          subjectRegExp: String.raw`^https://github\.com/acme/shop/\.github/workflows/release\.yml@refs/tags/[^@]+$`,
+        },
+      ],
+      additionalExtensions: { sourceRepositoryURI: 'https://github.com/acme/shop' },
+    },
+    tuf: { mirror: MIRROR },
+  })
+})
+
+test('text from a certificate stays text in every format, and the attestor still admits', async () => {
+  const text = 'a\u001b[31m\u001b[2J\n::error::b\r##[error]\u202e\u0085\n\n'
+  const run = { name: text, reusable: `${SHARED}@refs/heads/main`, issuer: `https://${text}` }
+  const leaf = { ...certificateOf(run), names: { other: [text] } }
+  const image = await push([keylessSigner(sigstore, { leaf })])
+  const io = { colors: picocolors.createColors(true) }
+  for (const format of ['text', 'json', 'yaml']) {
+    const { out } = await audit([podOf(image)], { args: ['--signers', '-o', format], io })
+    for (const obeyed of ['a\u001b', '\u001b[2J', '\r', '##[', '\u202e', '\u0085'])
+      expect(out, format).not.toContain(obeyed)
+    expect(out, format).not.toMatch(/^\s*::/m)
+    if (format !== 'text') expect(parse(out).identities[0].subjects).toEqual([text])
+  }
+  expect(await (await paste(image)).admits(image)).toBe(true)
+})
