@@ -1,17 +1,25 @@
-import { chmodSync } from 'node:fs'
+import { chmodSync, readFileSync } from 'node:fs'
+import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { utf8 } from '#shared/bytes.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'
 import { EMAIL, type OidcIssuer, RUNNER_TOKEN, startIssuer } from '#test/fakes/oidc.ts'
+import { runningPod, writeAuditProject } from '#test/fakes/running.ts'
+import { pasteAttestor, type SigningRun } from '#test/fakes/signers.ts'
 import { signingConfigOf, startSigningServices, TIMESTAMP } from '#test/fakes/signing-services.ts'
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
+import { policyText } from '#test/fakes/world.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
+  CLI,
   cosign,
   countersign,
   describeSigning,
+  hosts,
   inTerminal,
   newImage,
   passes,
@@ -49,20 +57,30 @@ describeSigning(
     const STAMPED = '--use-signed-timestamps'
     let services: Awaited<ReturnType<typeof serveSigstore>>
     let keyless: string
-    let issuers: Record<'lenient' | 'spiffe', OidcIssuer>
+    let issuers: Record<'lenient' | 'spiffe' | 'actions', OidcIssuer>
 
     beforeAll(async () => {
       await prepare()
-      issuers = { lenient: await startIssuer(), spiffe: await startIssuer() }
+      issuers = {
+        lenient: await startIssuer(),
+        spiffe: await startIssuer(),
+        actions: await startIssuer(),
+      }
       for (const { close } of Object.values(issuers)) workspace.onClose(close)
       services = await serveSigstore(workspace, issuer.url, {
         [issuers.lenient.url]: { Type: 'email', SkipEmailVerification: true },
         [issuers.spiffe.url]: { Type: 'spiffe', SPIFFETrustDomain: 'example.com' },
+        [issuers.actions.url]: { Type: 'github-workflow' },
       })
       const { fulcio, rekor, timestamps: timestamp, trustedRoot } = services
       workspace.write('root.json', trustedRoot)
       const config = signingConfigOf({ fulcio, oidc: issuer.url, logs: [[rekor, 2]], timestamp })
       workspace.write('services.json', config)
+      workspace.write('unlogged.json', {
+        ...config,
+        rekorTlogUrls: undefined,
+        rekorTlogConfig: undefined,
+      })
       keyless = `${identity()} ${ROOT} --insecure-ignore-sct`
     })
 
@@ -128,6 +146,106 @@ describeSigning(
       const cosigns = `${STAMPED} --signature-digest-algorithm sha${bits}`
       const signer = `--key ${kind}.key ${urls} ${ROOT}`
       await roundTrip(await newImage(), signer, `--key ${kind}.pub ${ROOT}`, {}, cosigns)
+    })
+
+    /**
+     * Signs a new image with the token of a run of GitHub Actions. Rekor v2 has dropped the entry
+     * type that this cosign sends, so its signatures have only a timestamp.
+     */
+    async function signInRun(by: string, run: SigningRun) {
+      const {
+        repository = 'acme/shop',
+        file = 'release',
+        ref = 'refs/tags/v1.0.0',
+        trigger = 'push',
+      } = run
+      const workflow = `${repository}/.github/workflows/${file}.yml@${ref}`
+      const token = issuers.actions.token({
+        ...{ repository, ref, event_name: trigger, workflow: file, workflow_ref: workflow },
+        ...{ job_workflow_ref: run.reusable ?? workflow, runner_environment: 'github-hosted' },
+        ...{ sha: 'a', job_workflow_sha: 'a', workflow_sha: 'a', run_id: '1', run_attempt: '1' },
+        ...{ repository_id: '1', repository_owner: 'acme', repository_owner_id: '1' },
+        repository_visibility: 'public',
+        email: undefined,
+      })
+      const image = await newImage()
+      const env = { SIGSTORE_ID_TOKEN: token }
+      await passes(
+        by === 'cosign'
+          ? cosign(3, `sign --yes --signing-config unlogged.json ${ROOT} ${image}`, env)
+          : countersign(`sign ${image} --signing-config services.json ${ROOT}`, { env }),
+      )
+      return image
+    }
+
+    /** Audits a dump with one Pod for each image, named by its index. */
+    async function audit(images: readonly string[], policy: string, ...flags: string[]) {
+      const config = await writeAuditProject(workspace.folder, hosts['docker-registry'], [policy])
+      const items = images.map((image, at) => runningPod(`${at}`, [[image, image]]))
+      const dump = workspace.write('dump.json', { apiVersion: 'v1', kind: 'List', items })
+      return workspace.run(process.execPath, [
+        CLI,
+        'audit',
+        '--config',
+        config,
+        '-f',
+        dump,
+        ...flags,
+      ])
+    }
+
+    test.each<[string, string, SigningRun]>([
+      ['a workflow', 'cosign', {}],
+      ['a workflow', 'countersign', {}],
+      [
+        'a reusable workflow',
+        'cosign',
+        { reusable: 'tools/ci/.github/workflows/sign.yml@refs/tags/v3', trigger: 'release' },
+      ],
+    ])(
+      'audit --signers prints an attestor for only the releases of %s, signed by %s',
+      async (_, by, run) => {
+        const changes = [
+          {},
+          { ref: 'refs/tags/v1.1.0' },
+          { repository: 'acme/fork' },
+          { file: 'test' },
+          { ref: 'refs/heads/main', trigger: 'push' },
+        ]
+        const images = await Promise.all(changes.map((each) => signInRun(by, { ...run, ...each })))
+        // This Fulcio has no certificate log, so only an attestor can say how it is trusted.
+        const other = {
+          keyless: { identities: [{ issuer: issuer.url, subject: EMAIL }] },
+          trustedRoot: { value: JSON.stringify(services.trustedRoot) },
+          ctlog: { insecureIgnoreSCT: true, insecureIgnoreTlog: by === 'cosign' },
+        }
+        const before = pasteAttestor(
+          `spec.attestors:\n\n    - name: other\n      cosign: ${JSON.stringify(other)}\n`,
+        )
+        const printed = await passes(audit([images[0]!, await newImage()], before, '--signers'))
+        expect(printed).toContain('2 Pods in 1 cluster: 1 signed keyless, 1 unsigned.')
+        const judged = await audit(images, pasteAttestor(printed), '-o', 'json')
+        const { workloads } = (JSON.parse(judged.stdout) as AuditReport).clusters[0]!
+        expect(workloads.map(({ findings }) => findings[0]?.type ?? 'pass').join(' ')).toBe(
+          'pass pass fail fail fail',
+        )
+      },
+    )
+
+    test('audit --signers tells the known from the unknown keys of cosign 2', async () => {
+      const images = [await newImage(), await newImage()]
+      for (const [at, image] of images.entries()) {
+        await passes(cosign(2, `generate-key-pair --output-key-prefix signer${at}`))
+        await passes(cosign(2, `sign --yes --tlog-upload=false --key signer${at}.key ${image}`))
+      }
+      const release = readFileSync(path.join(workspace.folder, 'signer0.pub'), 'utf8')
+      const policy = policyText({ release, audit: '', other: '' })
+      const report: SignersReport = JSON.parse(
+        await passes(audit(images, policy, '--signers', '-o', 'json')),
+      )
+      const listed = report.owners.flatMap((owner) => owner.images)
+      const statuses = images.map((image) => listed.find((each) => each.image === image)?.status)
+      expect(statuses).toEqual(['known-key', 'unknown-key'])
     })
 
     test('what Fulcio and Rekor refuse is told, without the token', async () => {

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { parse, stringify } from 'yaml'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { AUDIT_RESOURCES } from '#shared/tools/fleet/audit/resources.ts'
+import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
@@ -137,6 +138,18 @@ describeCluster('audit', () => {
       expect.stringContaining('belong to cluster prod-eu'),
     ])
     expect(code).toBe(2)
+
+    const listed = await stage.project.shell(
+      'countersign audit --signers --config fleet.yaml -o json',
+    )
+    const { clusters, owners }: SignersReport = JSON.parse(listed.stdout)
+    expect(listed.code).toBe(2)
+    expect(clusters.map(({ error }) => !error)).toEqual(report.clusters.map(({ error }) => !error))
+    const running = owners.flatMap((owner) => owner.images)
+    expect(running.find(({ image }) => image === moved.tag)?.status).toBe('known-key')
+    expect(running.filter(({ status }) => status === 'unsigned')).toMatchObject([
+      { image: unsigned.tag, pods: 3, namespaces: ['prod-us/default'] },
+    ])
 
     const command = blockUnder(MANUAL, 'Audit').text.trim()
     for (const line of [command, command.replace('-o json', '-o yaml')])
