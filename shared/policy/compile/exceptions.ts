@@ -19,6 +19,8 @@ export interface LoadedException {
   refs: readonly PolicyRef[]
   /** Canonical JSON of name and spec. Part of the hash of each policy it is attached to. */
   content: string
+  /** It is attached to no policy. It stays in their hashes, so that the same files always give the same. */
+  hasExpired: boolean
 }
 
 /** A policy as an exception names it. */
@@ -28,7 +30,7 @@ export interface PolicyRef {
 }
 
 /**
- * Compiles a PolicyException. Undefined if it is invalid or has expired. Its expressions use the
+ * Compiles a PolicyException. Undefined if it is invalid. Its expressions use the
  * request environment and are not rewritten for Pod controllers. `source` is `file.yaml:12`.
  */
 export async function loadException(
@@ -53,11 +55,10 @@ export async function loadException(
   if (read === undefined || errors.count > 0) return undefined
   const { spec } = read
   const { name, namespace } = read.metadata
-  if (options.now !== undefined && isExpired(spec, options.now)) {
+  const hasExpired = options.now !== undefined && isExpired(spec, options.now)
+  if (hasExpired)
     addNote(notes, [...specPath, 'expiresAt'], 'the exception has expired, so it is left out')
-    return undefined
-  }
-  addScopeNote(spec, specPath, notes)
+  else addScopeNote(spec, specPath, notes)
   const conditions = (checked: ReadonlyMap<string, CheckedExpression>) =>
     spec.matchConditions.map((condition, index) => {
       const at = formatPath([...specPath, 'matchConditions', index, 'expression'])
@@ -77,7 +78,7 @@ export async function loadException(
   }
   // The cast holds: the input is JSON, and so are the defaults.
   const content = canonicalJson({ name: exception.name, spec: spec as unknown as JsonValue })
-  const loaded = { exception, namespace, refs, content }
+  const loaded = { exception, namespace, refs, content, hasExpired }
   if (!namesValidating) return loaded
   const again = isValidating
     ? compiled

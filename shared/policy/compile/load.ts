@@ -81,7 +81,8 @@ class Loader {
 
   async result(): Promise<LoadedPolicies> {
     const { exceptions = {} } = this.#options
-    for (const found of this.#exceptions) this.#addExceptionNotes(found, exceptions)
+    const current = this.#exceptions.filter(({ exception }) => !exception.hasExpired)
+    for (const found of current) this.#addExceptionNotes(found, exceptions, found === current[0])
     const loaded = this.#exceptions.map(({ exception }) => exception)
     const policies = await Promise.all(
       this.#policies
@@ -172,6 +173,7 @@ class Loader {
       this.#exceptions.push({ exception, file, object })
       return
     }
+    if (exception.hasExpired) return
     const message = `exceptions of namespace ${exception.namespace} are ignored: it is not in exceptions.namespaces of the config`
     addNote(found.notes, [...object.path, 'metadata'], message)
   }
@@ -196,10 +198,14 @@ class Loader {
   }
 
   /** Runs after all files are read, because an exception may refer to a policy in a later file. */
-  #addExceptionNotes({ exception, file, object }: FoundException, options: ExceptionOptions): void {
+  #addExceptionNotes(
+    { exception, file, object }: FoundException,
+    options: ExceptionOptions,
+    isFirst: boolean,
+  ): void {
     const { path, document } = object
     const notes = new Diagnostics()
-    if (exception === this.#exceptions[0]?.exception && options.namespaces === undefined) {
+    if (isFirst && options.namespaces === undefined) {
       const message =
         'exceptions from every namespace apply, as in Kyverno; set exceptions.namespaces in the config to restrict them'
       addNote(notes, [...path, 'metadata'], message)
