@@ -2,6 +2,7 @@ import type { MiddlewareHandler } from 'hono'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { EmitEvents } from '#functions/events/emit.ts'
+import { isProbe } from '#shared/admission/probe.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
 import type { EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'
@@ -112,7 +113,7 @@ export function toDecisionRecord(
     dryRun: request?.dryRun || undefined,
     user: username === undefined ? undefined : hashUser(cluster, username, hash),
     verdict: decision === undefined ? 'unreadable' : decision.allowed ? 'allow' : 'deny',
-    cause: decision && getCause(decision, error !== undefined),
+    cause: decision && getCause(decision, outcome),
     code: decision?.status?.code ?? httpStatus,
     message: decision?.status?.message,
     warnings: decision?.warnings.length || undefined,
@@ -130,14 +131,15 @@ const ERROR_CAUSES = ['ImageVerificationError', 'ValidationError']
  */
 function getCause(
   { status, audited }: EngineDecision,
-  hasError: boolean,
+  { error, request }: Outcome,
 ): 'rejected' | 'inconclusive' | undefined {
   const denial = status ?? audited
   if (denial === undefined) return undefined
+  if (error !== undefined) return 'inconclusive'
+  // Its image is in no registry, so each `status` or `sync` would raise the alarm.
+  if (request !== undefined && isProbe(request)) return 'rejected'
   const causes = denial.details?.causes ?? []
-  return hasError || causes.some(({ reason }) => ERROR_CAUSES.includes(reason))
-    ? 'inconclusive'
-    : 'rejected'
+  return causes.some(({ reason }) => ERROR_CAUSES.includes(reason)) ? 'inconclusive' : 'rejected'
 }
 
 function formatKind(group: string, version: string, kind: string): string {

@@ -1,12 +1,17 @@
 import { toHex, utf8 } from '../bytes.ts'
 import type { HashPort } from '../ports.ts'
+import type { AdmissionRequest } from './types.ts'
 
 /**
- * The name of the Pod with which `countersign sync` tests webhooks. A dry run of it is judged like
+ * The name of the Pod with which `countersign sync` and `status` test webhooks. A dry run of it is judged like
  * any other, and gets two more warnings: without them, an admission by the functions looks the same
  * as a webhook that failed open.
  */
 export const PROBE_POD = 'countersign-sync-probe'
+
+export function isProbe({ name, dryRun }: Pick<AdmissionRequest, 'name' | 'dryRun'>): boolean {
+  return name === PROBE_POD && dryRun === true
+}
 
 /** The start of the first of those warnings. */
 export function formatProbeAnswer(path: string, hash: HashPort): string {

@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { toDecisionRecord } from '#functions/middleware/log.ts'
+import { PROBE_POD } from '#shared/admission/probe.ts'
 import { admitted, denied } from '#shared/admission/response.ts'
+import { parseReview } from '#shared/admission/review.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { parseJson } from '#shared/json.ts'
 import { admitInAuditMode, decide } from '#shared/policy/decide.ts'
 import type { PolicyResult } from '#shared/policy/denial-message.ts'
+import { review } from '#test/fakes/review.ts'
 
 function result(status: PolicyResult['status'], policy: string): PolicyResult {
   return { policy, validationActions: ['Deny'], status, message: 'it is so' }
@@ -39,4 +43,19 @@ test.each<{ name: string; decision?: EngineDecision; error?: AdmissionError; cau
   const outcome = { policySet: '', error, ...(decision && { decision }) }
   const record = toDecisionRecord({ name: 'prod' }, 'validate', outcome, nodeHash)
   expect(record.cause).toBe(cause)
+})
+
+test.each([
+  ['rejected', 'the dry-run Pod, whose image no policy can verify', true, undefined],
+  ['inconclusive', 'a real Pod of that name', false, undefined],
+  [
+    'inconclusive',
+    'the dry-run Pod if the function fails',
+    true,
+    new AdmissionError('INTERNAL', 'x'),
+  ],
+])('the cause is %s for %s', (cause, _, dryRun, error) => {
+  const request = parseReview(parseJson(JSON.stringify(review({ name: PROBE_POD, dryRun }))))
+  const outcome = { policySet: '', request, error, decision: ruled([result('error', 'a')]) }
+  expect(toDecisionRecord({ name: 'prod' }, 'validate', outcome, nodeHash).cause).toBe(cause)
 })
