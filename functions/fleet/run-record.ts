@@ -1,5 +1,6 @@
 import { METRICS_NAMESPACE } from '#functions/middleware/metrics.ts'
-import type { SyncResult } from './sync.ts'
+import type { FunctionsState } from '#shared/tools/fleet/status/functions.ts'
+import type { SyncResult } from './sync-types.ts'
 
 /** What one run of the controller found and did in one cluster. What it did not get to is absent. */
 export interface ControllerRun {
@@ -10,6 +11,8 @@ export interface ControllerRun {
     SyncResult,
     'rollback'
   >
+  /** Whether the functions answer, and run the controller's policies. */
+  functions?: FunctionsState
   /** `findings` and `unknown` count workloads and other objects; `unknown` also failed lists. */
   audit?: { pods: number; findings: number; unknown: number }
   reports?: { created: number; updated: number; unchanged: number; removed: number }
@@ -18,16 +21,23 @@ export interface ControllerRun {
   errors: string[]
 }
 
+/** 1 if the functions are down or run other policies. Undefined if that is not known. */
+export function countUnhealthy({ functions = 'unknown' }: ControllerRun): number | undefined {
+  return functions === 'unknown' ? undefined : Number(functions !== 'current')
+}
+
 /** The log record of a run. With `metrics`, its numbers are also CloudWatch embedded metrics. */
 export function toRunRecord(
   run: ControllerRun,
   { ms, now, metrics }: { ms: number; now: number; metrics: boolean },
 ): Record<string, unknown> {
   const { sync, audit, errors } = run
+  const functionsUnhealthy = countUnhealthy(run)
   // A task that failed gives no number, because a zero would clear its alarm.
   const values = {
     controllerSuccess: Number(errors.length === 0),
     ...(sync && { webhookDrift: Number(sync.hadDrift) }),
+    ...(functionsUnhealthy !== undefined && { functionsUnhealthy }),
     ...(audit && { auditFindings: audit.findings, auditUnknown: audit.unknown }),
   }
   const Metrics = Object.keys(values).map((Name) => ({ Name, Unit: 'Count' }))

@@ -5,17 +5,19 @@ import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { formatProbeAnswer, PROBE_POD } from '#shared/admission/probe.ts'
 import { findProbeReports } from '#shared/admission/probe-report.ts'
 import type { Phase } from '#shared/admission/response.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
+import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { readResponseBody } from '#shared/http/body.ts'
 import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
-import type { FetchPort, HashPort } from '#shared/ports.ts'
+import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import {
   type AcceptedResponse,
   readAcceptedResponse,
 } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import type { FunctionsState } from '#shared/tools/fleet/status/functions.ts'
 import {
   describeMissingRoute,
   findUndeployed,
@@ -43,6 +45,25 @@ export interface PrecheckResult {
   warnings: string[]
   /** What each function runs. Empty if they cannot be asked from here. */
   deployed: Deployed[]
+}
+
+/** Stops a sync, and says what the functions were found to be. */
+export class PrecheckError extends AdmissionError {
+  readonly functions: FunctionsState
+
+  constructor(functions: FunctionsState, code: ErrorCode, message: string, cause?: unknown) {
+    super(code, message, { cause })
+    this.functions = functions
+  }
+}
+
+/** The fetch that trusts what the webhooks will trust. `caBundle` is base64 of PEM. */
+export async function getEndpointFetch(
+  { fetch, trustingFetch }: { fetch: FetchPort; trustingFetch?: TrustingFetch | undefined },
+  caBundle: string | undefined,
+): Promise<FetchPort> {
+  const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
+  return ca && trustingFetch ? trustingFetch(fromUtf8(ca)) : fetch
 }
 
 /** Without an image, so that no registry is asked. */
@@ -109,7 +130,7 @@ async function checkPolicies(check: Precheck, deployed: readonly Deployed[]): Pr
       : `not deployed: ${lacking.toSorted().join(', ')}`
   if (isEvaluated) return [`${found}; the deployed policies decide until you deploy these`]
   const message = `${found}; webhooks that name a missing policy deny everything: deploy first, or deploy staleWebhooks: evaluate`
-  throw new AdmissionError('CONFIG_INVALID', message)
+  throw new PrecheckError('other-policies', 'CONFIG_INVALID', message)
 }
 
 /** The endpoint has answered on another route, so it is neither out of reach nor refusing the token. */
@@ -119,7 +140,7 @@ async function checkRoute(check: Precheck, named: NamedPolicies): Promise<void> 
   } catch (thrown) {
     if (!(thrown instanceof Error && thrown.cause instanceof HttpStatusError)) throw thrown
     const { found, fix } = describeMissingRoute(named.scope, `HTTP ${thrown.cause.status}`)
-    throw new AdmissionError('CONFIG_INVALID', `${found}: ${fix}`)
+    throw new PrecheckError('down', 'CONFIG_INVALID', `${found}: ${fix}`)
   }
 }
 
@@ -145,7 +166,8 @@ async function readDeployed(check: Precheck, phase: Phase): Promise<Deployed> {
     answer === undefined
       ? 'is older than this command, so its webhooks cannot be tested: build and deploy'
       : `cannot evaluate${answer.slice(start.length)}: see its log`
-  throw new AdmissionError('CONFIG_INVALID', `the ${phase} function ${why}`)
+  const state = answer === undefined ? 'unknown' : 'down'
+  throw new PrecheckError(state, 'CONFIG_INVALID', `the ${phase} function ${why}`)
 }
 
 async function review(
@@ -181,6 +203,6 @@ async function review(
     const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown
     const reason = cause instanceof Error ? cause.message : String(cause)
     const message = `${what} does not answer: ${reason}; deploy this config, or run \`countersign doctor\``
-    throw new AdmissionError('HTTP_UNAVAILABLE', message, { cause })
+    throw new PrecheckError('down', 'HTTP_UNAVAILABLE', message, cause)
   }
 }

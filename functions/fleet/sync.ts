@@ -1,88 +1,29 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
-import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { type JsonObject, mapStrings } from '#shared/json.ts'
-import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
 import { wait } from '#shared/timeout.ts'
 import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
-import {
-  findInstallation,
-  listAdmissionObjects,
-  listUrls,
-  nameTaken,
-} from '#shared/tools/fleet/sync/installation.ts'
+import { listUrls } from '#shared/tools/fleet/sync/installation.ts'
 import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
 import {
   describeObject,
-  findObject,
   getContent,
   isPaused,
   PAUSED_ANNOTATION,
 } from '#shared/tools/fleet/sync/objects.ts'
-import { type Change, listChanges } from '#shared/tools/fleet/sync/plan.ts'
-import { listNamespaces, readProbeReports } from '#shared/tools/fleet/sync/probe.ts'
+import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
 import { findLosingPolicies } from '#shared/tools/fleet/sync/removed.ts'
-import { type Rollback, rollOut } from '#shared/tools/fleet/sync/roll-out.ts'
+import { rollOut } from '#shared/tools/fleet/sync/roll-out.ts'
+import { chooseAppliedToken, compareObjects, maskToken, readApplied } from './applied.ts'
+import { askDirectly, askThroughCluster } from './sync-functions.ts'
 import { type Deployed, explainMayBeNewer, refuseOlderBundle } from './sync-order.ts'
-import { checkDeployment } from './sync-precheck.ts'
-import {
-  chooseCaBundle,
-  chooseToken,
-  generateObjects,
-  getIdentity,
-  type Subject,
-} from './sync-wanted.ts'
+import type { SyncOptions, SyncResult, SyncRun } from './sync-types.ts'
+import { chooseCaBundle, generateObjects } from './sync-wanted.ts'
 
 /** How long all API servers of a cluster get to see a write, milliseconds. A watch takes far less. */
 const SETTLE_MS = 1000
-
-/** Stands for a token that a comparison can do without. */
-const UNKNOWN_TOKEN = '0'.repeat(40)
-
-export interface SyncOptions {
-  /** `check` only compares. `dry-run` also calls the deployment. Defaults to `apply`. */
-  mode?: 'apply' | 'dry-run' | 'check'
-  /** The cluster is to have none of our objects. */
-  remove?: boolean
-  /** Writes nothing to a paused cluster. The controller sets it; an operator's own run does not. */
-  obeyPause?: boolean
-  /**
-   * Takes nothing from the webhooks while the functions may run newer policies. The controller sets
-   * it. An operator's own run only warns, since files may be synced before they are deployed.
-   */
-  keepNeeded?: boolean
-  /** The sequence of the policy bundle that the policies are from. */
-  sequence?: number | undefined
-  /** Needed unless the applied webhooks have the newest one. */
-  token?: string | undefined
-  /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
-  caBundle?: string | undefined
-  fetch: FetchPort
-  trustingFetch?: TrustingFetch | undefined
-  hash: HashPort
-  signal: AbortSignal
-  settleMs?: number
-}
-
-/** What came of one cluster. It contains no token. */
-export interface SyncResult {
-  cluster: string
-  /** `drift`: the cluster still differs from the config, by `changes` or by a superseded token. */
-  status: 'unchanged' | 'synced' | 'drift' | 'paused' | 'failed'
-  /** What differed at the start. */
-  changes: Change[]
-  paused: boolean
-  /** True if a dry-run Pod was answered in every phase that has webhooks. */
-  tested: boolean
-  warnings: string[]
-  error?: string
-  /** Present if the functions run a newer policy bundle than `sequence`. */
-  isOutdated?: true
-  /** Present if writing or the dry-run Pod failed, so that a rollout should stop. */
-  rollback?: Rollback
-}
 
 /** Brings one cluster's webhooks to what the policies need. It reports failures and never throws. */
 export async function syncCluster(
@@ -125,19 +66,10 @@ export function createResult({ name }: ClusterConfig): SyncResult {
   }
 }
 
-interface Run extends Subject, SyncOptions {
-  client: KubeClient
-  mask: TokenMask
-  /** Filled in step by step, so that a failure reports what was found before it. */
-  result: SyncResult
-}
-
-async function run(context: Run): Promise<SyncResult['status']> {
+async function run(context: SyncRun): Promise<SyncResult['status']> {
   const { client, mask, result, hash, signal, mode = 'apply', settleMs = SETTLE_MS } = context
-  const identity = getIdentity(context)
-  const all = await listAdmissionObjects(client)
-  for (const { token } of listUrls(all)) mask.add(token)
-  const { own: stored, others } = findInstallation(all, identity)
+  const applied = await readApplied(context, client, mask)
+  const { own: stored, others } = applied
   for (const other of others)
     result.warnings.push(`${describeObject(other)} calls another deployment, and is left alone`)
   result.paused = stored.some(isPaused)
@@ -148,20 +80,19 @@ async function run(context: Run): Promise<SyncResult['status']> {
   const { wanted, isTokenCurrent, deployed } = context.remove
     ? { wanted: [], isTokenCurrent: true, deployed: [] }
     : await prepare(context, stored)
-  const taken = wanted.find((each) => findObject(all, each) && !findObject(stored, each))
-  if (taken !== undefined) throw nameTaken(taken)
-  const isChanged = result.changes.push(...listChanges(stored.map(getContent), wanted)) > 0
+  const isChanged = result.changes.push(...compareObjects(applied, wanted)) > 0
   if (mode !== 'apply') {
+    if (result.functions === undefined && !context.remove) await askThroughCluster(context, stored)
     if (deployed.length > 0) warnOfLoss(context, stored, wanted, deployed)
     return isChanged || !isTokenCurrent ? 'drift' : 'unchanged'
   }
 
   // Listed before any write, so that a missing right changes nothing.
   const namespaces = context.remove ? [] : await listNamespaces(client)
+  const isAsked = deployed.length > 0 || context.remove
+  const reports = isAsked ? deployed : await askThroughCluster(context, stored, namespaces)
   // Even without a change, the controller must not go on to audit with an older bundle.
   if (context.keepNeeded || (isChanged && !context.remove)) {
-    const reports =
-      deployed.length > 0 ? deployed : await readProbeReports(stored, { client, hash, namespaces })
     refuseOlderBundle(context.sequence, reports)
     if (warnOfLoss(context, stored, wanted, reports) && context.keepNeeded) return 'drift'
   }
@@ -170,7 +101,7 @@ async function run(context: Run): Promise<SyncResult['status']> {
     hash,
     namespaces,
     settle: () => wait(settleMs, signal),
-    read: async () => findInstallation(await listAdmissionObjects(client), identity).own,
+    read: async () => (await readApplied(context, client, mask)).own,
   })
   if ('error' in outcome) {
     Object.assign(result, outcome)
@@ -184,7 +115,7 @@ async function run(context: Run): Promise<SyncResult['status']> {
 
 /** Warns, and returns true, if the wanted webhooks take from policies that the functions may enforce. */
 function warnOfLoss(
-  { deployment, cluster, hash, sequence, keepNeeded, result }: Run,
+  { deployment, cluster, hash, sequence, keepNeeded, result }: SyncRun,
   stored: readonly JsonObject[],
   wanted: readonly JsonObject[],
   deployed: readonly Deployed[],
@@ -203,48 +134,28 @@ function warnOfLoss(
 }
 
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
-async function prepare(context: Run, stored: readonly JsonObject[]) {
+async function prepare(context: SyncRun, stored: readonly JsonObject[]) {
   const { cluster, mask, result, mode = 'apply' } = context
-  const applied = listUrls(stored).map(({ token }) => token)
-  const chosen = chooseToken(context, context.token, applied)
+  const chosen = chooseAppliedToken(context, context.token, stored)
   const give = 'give it with --token-file or --token-dir'
   if (chosen === undefined) {
-    const found = applied.length === 0 ? 'no webhooks are applied' : 'the applied token is revoked'
+    const found =
+      listUrls(stored).length === 0 ? 'no webhooks are applied' : 'the applied token is revoked'
     const message = `${found}, and the config has only the hash of the token: ${give}`
     if (mode === 'apply') throw new AdmissionError('CONFIG_INVALID', message)
     result.warnings.push(message)
   } else if (chosen.isSuperseded) {
     result.warnings.push(`a rotation has made a newer token: ${give}, before \`tokens revoke\``)
   }
-  const token = chosen?.token ?? UNKNOWN_TOKEN
-  mask.current = token
-  if (chosen !== undefined) mask.add(token)
   const caBundle = chooseCaBundle(cluster, context.caBundle, stored)
-  const { wanted, warnings } = await generateObjects(context, token, caBundle)
+  const { wanted, warnings } = await generateObjects(
+    context,
+    maskToken(mask, chosen?.token),
+    caBundle,
+  )
   result.warnings.push(...warnings)
   const unstated = findUnstatedChoices(stored, wanted, cluster.webhooks ?? {})
   if (unstated.length > 0) throw new AdmissionError('CONFIG_INVALID', unstated.join('; '))
-  const deployed =
-    chosen === undefined || mode === 'check' ? [] : await precheck(context, token, caBundle)
+  const deployed = chosen === undefined ? [] : await askDirectly(context, chosen.token, caBundle)
   return { wanted, isTokenCurrent: chosen?.isSuperseded === false, deployed }
-}
-
-async function precheck(
-  context: Run,
-  token: string,
-  caBundle: string | undefined,
-): Promise<Deployed[]> {
-  const { trustingFetch, result, mode } = context
-  const ca = caBundle === undefined ? undefined : fromBase64(caBundle)
-  const fetch = ca && trustingFetch ? await trustingFetch(fromUtf8(ca)) : context.fetch
-  try {
-    const { warnings, deployed } = await checkDeployment({ ...context, token, fetch })
-    result.warnings.push(...warnings)
-    return deployed
-  } catch (thrown) {
-    // A change is previewed before it is deployed.
-    if (mode !== 'dry-run' || !(thrown instanceof AdmissionError)) throw thrown
-    result.warnings.push(`a sync would stop: ${thrown.message}`)
-    return []
-  }
 }

@@ -1,3 +1,4 @@
+import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { formatProbeAnswer } from '#shared/admission/probe.ts'
 import { formatProbeReport, type ProbeReport } from '#shared/admission/probe-report.ts'
 import type { HashPort } from '#shared/ports.ts'
@@ -10,7 +11,11 @@ export type AnswerProbe = (problem: string | undefined) => string[]
 /** Prepares the answer to the dry-run Pod. Older commands compare the first warning exactly. */
 export function prepareProbeAnswer(
   path: string,
-  { phase, policySet }: Pick<ProbeReport, 'phase' | 'policySet'>,
+  {
+    phase,
+    policySet,
+    cluster,
+  }: Pick<ProbeReport, 'phase' | 'policySet'> & { cluster: ClusterConfig },
   bindings: Bindings,
   hash: HashPort,
 ): AnswerProbe {
@@ -21,6 +26,8 @@ export function prepareProbeAnswer(
     policySet,
     source: getSource(bindings),
     sequence: bindings.sequence,
+    cluster: cluster.name,
+    mode: cluster.mode ?? 'enforce',
   })
   return (problem) => [problem ? `${answer}: ${problem}` : answer, report]
 }

@@ -5,7 +5,7 @@ import {
   type Deployment,
   getClusterPolicies,
 } from '#functions/deployment/deployment.ts'
-import { PROBE_POD } from '#shared/admission/probe.ts'
+import { isProbe } from '#shared/admission/probe.ts'
 import { errorDecision, type Phase, toReview } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
@@ -84,9 +84,9 @@ export function review(
     c.set('policySet', granted.policySet)
     if ('request' in parsed) {
       c.set('request', parsed.request)
-      if (parsed.request.name === PROBE_POD && parsed.request.dryRun) {
+      if (isProbe(parsed.request)) {
         const { prepareProbeAnswer } = await loadProbe()
-        const about = { phase, policySet: granted.policySet }
+        const about = { phase, policySet: granted.policySet, cluster: c.get('cluster') }
         c.set('answerProbe', prepareProbeAnswer(c.req.path, about, c.env, hash))
       }
       const unknown = policies.filter((name) => !granted.names[scope].has(name))

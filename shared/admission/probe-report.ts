@@ -16,12 +16,19 @@ export interface ProbeReport {
   source: string
   /** The sequence of the policy bundle in use. */
   sequence?: number | undefined
+  /** The cluster that the function took the caller for. Absent in the first version of the report. */
+  cluster?: string | undefined
+  /** `enforce` or `audit`: the mode of that cluster. Absent likewise. */
+  mode?: string | undefined
 }
 
 /** Writes the warning for a request with this path. */
 export function formatProbeReport(path: string, hash: HashPort, report: ProbeReport): string {
   const fields = Object.entries(report).filter(([, value]) => value !== undefined)
-  return [getStart(path, hash), ...fields.map((field) => field.join('='))].join(' ')
+  return [
+    `countersign reports ${hashCaller(path, hash)}`,
+    ...fields.map((field) => field.join('=')),
+  ].join(' ')
 }
 
 /**
@@ -33,9 +40,18 @@ export function findProbeReports(
   hash: HashPort,
   warnings: string,
 ): ProbeReport[] {
-  return [...new Set(paths.map((path) => getStart(path, hash)))]
-    .flatMap((start) => [...warnings.matchAll(new RegExp(`${start} ([^"\n]*)`, 'g'))])
-    .flatMap(([, fields = '']) => parseFields(fields) ?? [])
+  const own = new Set(paths.map((path) => hashCaller(path, hash)))
+  return listProbeReports(warnings, (each) => own.has(each))
+}
+
+/** Like `findProbeReports`, for a reader that knows the reports by their `hashCaller`. */
+export function listProbeReports(
+  warnings: string,
+  isOwn: (hash: string) => boolean,
+): ProbeReport[] {
+  return [...warnings.matchAll(/countersign reports ([0-9a-f]+) ([^"\n]*)/g)].flatMap(
+    ([, hash = '', fields = '']) => (isOwn(hash) && parseFields(fields)) || [],
+  )
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
@@ -44,7 +60,8 @@ function parseFields(text: string): ProbeReport | undefined {
   const fields = new Map([...text.matchAll(/(\S+?)=(\S*)/g)].map(([, key, value]) => [key, value]))
   const [phase, version, policySet, source, sequence] = FIELDS.map((key) => fields.get(key))
   if (!phase || !version || !policySet || !source) return undefined
-  const report = { phase, version, policySet, source }
+  const [cluster, mode] = [fields.get('cluster'), fields.get('mode')]
+  const report = { phase, version, policySet, source, ...(cluster && mode && { cluster, mode }) }
   if (sequence === undefined) return report
   return /^\d+$/.test(sequence) ? { ...report, sequence: Number(sequence) } : undefined
 }
@@ -53,6 +70,6 @@ function parseFields(text: string): ProbeReport | undefined {
  * Only `/v1/<cluster>/<token>` is hashed, so that all webhooks of a function say the same. The API
  * server passes equal warnings on once, and drops all warnings past 4,096 characters.
  */
-function getStart(path: string, hash: HashPort): string {
-  return `countersign reports ${hashProbePath(path.split('/', 4).join('/'), hash)}`
+export function hashCaller(path: string, hash: HashPort): string {
+  return hashProbePath(path.split('/', 4).join('/'), hash)
 }

@@ -1,8 +1,10 @@
 import { MutateErrors } from '#cli/common/explanation.ts'
 import { newToken } from '#cli/common/token.ts'
+import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
+import { checkTls } from '#cli/common/webhooks/tls-check.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { Caller, type TimedResponse } from './caller.ts'
-import { checkDns, checkEgress, checkTls, checkUrl } from './connection.ts'
+import { checkDns, checkEgress, checkUrl } from './connection.ts'
 import { checkCoverage } from './coverage.ts'
 import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpoints.ts'
 import { checkImageEvaluated, NO_IMAGE } from './image.ts'
@@ -18,7 +20,7 @@ import {
   checkValidate,
 } from './reviews.ts'
 import { checkRoutes } from './routes.ts'
-import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
+import type { ProbeTarget } from './types.ts'
 
 /**
  * Clock skew that distorts seals and log times, milliseconds. The `Date` header has a resolution of
@@ -89,7 +91,9 @@ async function checkConnection(target: ProbeTarget, endpoint: Endpoint): Promise
   const url = checkUrl(target, endpoint)
   if (url.status === 'fail') return [url]
   const dns = await checkDns(endpoint, target)
-  return dns.status === 'fail' ? [url, dns] : [url, dns, ...(await checkTls(target, endpoint))]
+  return dns.status === 'fail'
+    ? [url, dns]
+    : [url, dns, ...(await checkTls(target, endpoint.url)).diagnoses]
 }
 
 /**

@@ -4,8 +4,10 @@ import { configOption } from '#cli/common/config-option.ts'
 import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { getCaFile, readCaBundle } from '#cli/common/webhooks/ca.ts'
+import type { Diagnosis, DiagnosisStatus } from '#cli/common/webhooks/diagnosis.ts'
 import { readToken, TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
 import { readText } from '#cli/files/read.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -19,17 +21,19 @@ import type { AdmissionError } from '#shared/errors.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/types.ts'
 import { loadAppliedWebhooks } from './applied.ts'
+import { readAppliedToken } from './applied-token.ts'
 import { runChecks } from './checks.ts'
 import { pickTestImage } from './image.ts'
 import { checkMirrors } from './mirrors.ts'
 import { checkPullSecrets } from './pull-secrets.ts'
 import { checkSecrets } from './secrets.ts'
-import type { ClientIdentity, Diagnosis, DiagnosisStatus, ProbeTarget } from './types.ts'
+import type { ProbeTarget } from './types.ts'
 
 interface DoctorOptions {
   cluster: string
   config: string
   tokenFile?: string
+  kubeconfig?: string
   endpoint?: string
   caBundle?: string
   bearerFile?: string
@@ -50,8 +54,9 @@ export function doctorCommand(cli: Cli): Command {
     .addOption(configOption('required'))
     .option(
       '--token-file <file>',
-      `the token of the cluster, - for standard input (default: $${TOKEN_VARIABLE})`,
+      `the token of the cluster, - for standard input (default: $${TOKEN_VARIABLE}, or that of its webhooks)`,
     )
+    .option(...KUBECONFIG_OPTION)
     .option('--endpoint <url>', 'call this URL instead of the endpoint in the config')
     .option('--ca-bundle <file>', 'PEM certificates to trust (default: those of the config)')
     .option('--bearer-file <file>', 'the bearer token, for clusters that require one')
@@ -98,12 +103,10 @@ async function toProbeTarget(
   const { deployment } = await loadDeployment(options.config, onStderr(io, 'doctor'))
   const { config } = deployment
   const cluster = findCluster(config, options.cluster, options.config)
-  const token = await readToken(io, options.tokenFile)
-  if (token === undefined || token === '') {
-    throw refusal(
-      `give the token of ${cluster.name} with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}`,
-    )
-  }
+  const token =
+    (await readToken(io, options.tokenFile)) ??
+    (await readAppliedToken(io, options, { deployment, cluster, hash: nodeHash }))
+  if (token === '') throw refusal(`${options.tokenFile} holds no token`)
   const caPath = getCaFile(options, cluster)
   const ca = caPath && (await readPem(caPath))
   const bearer = options.bearerFile && (await readBearer(options.bearerFile))
@@ -145,7 +148,7 @@ async function readPem(file: string): Promise<string> {
 async function readClientIdentity({
   clientCert,
   clientKey,
-}: DoctorOptions): Promise<ClientIdentity | undefined> {
+}: DoctorOptions): Promise<ProbeTarget['client']> {
   if (clientCert === undefined && clientKey === undefined) return undefined
   if (clientCert === undefined || clientKey === undefined) {
     throw refusal('--client-cert and --client-key must be used together')
@@ -182,9 +185,11 @@ const HELP = `
 For each host of endpoint it checks the API server's URL rules, DNS, the TLS chain and its expiry,
 HTTP, health, authentication, both phases with a dry run of a Pod, the deployed policies against
 these files, latency against the timeouts, the clock, the body size limit, and an ImageReview if the
-cluster has imageReview. It needs no access to a cluster and changes nothing. The token is sent only
-to a host with a trusted certificate. It cannot test whether the control plane may call out, and
-prints what to check for managed ones.
+cluster has imageReview. It changes nothing. The token is sent only to a host with a trusted
+certificate. It cannot test whether the control plane may call out, which \`countersign status\` does.
+
+Without a token, it reads the one in the cluster's webhooks, through the kubeconfig as sync does.
+With a token, it needs no access to the cluster.
 
 The Pod runs --image, or else an image in the first registry that matchImageReferences names. If
 there is neither, it has no image, and the functions call no registry. A policy that ends in an
@@ -211,6 +216,7 @@ warns if a webhook fails open, has a shorter timeout, or is not reinvoked.
 Exit codes: 0 no check failed (there may be warnings), 1 a check failed, 2 bad input.
 
 Examples:
+  $ countersign doctor --cluster prod-eu
   $ countersign doctor --cluster prod-eu --token-file prod-eu.token
   $ countersign doctor --cluster prod-eu --token-file prod-eu.token --applied applied.yaml
   $ countersign doctor --cluster prod-eu --endpoint https://localhost:8443 --ca-bundle .countersign/ca.pem --token-file -

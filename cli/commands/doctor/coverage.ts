@@ -1,3 +1,4 @@
+import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope } from '#shared/policy/types.ts'
 import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/gaps.ts'
@@ -5,7 +6,7 @@ import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
 import { formatNames } from './names.ts'
 import { excerpt } from './probe.ts'
-import { type AppliedWebhooks, type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
+import type { AppliedWebhooks, ProbeTarget } from './types.ts'
 
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }

@@ -1,6 +1,7 @@
+import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { truncateMiddle } from '#shared/truncate.ts'
 import type { Problem, ProblemKind } from './problems.ts'
-import { type Diagnosis, fail, ok, type ProbeTarget, warn } from './types.ts'
+import type { ProbeTarget } from './types.ts'
 
 const MAX_QUOTED_CHARS = 600
 const NAME_AN_IMAGE = 'pass one of your signed images with --image'

@@ -1,5 +1,6 @@
 import { askForExplanation, readExplanation } from '#cli/common/explanation.ts'
 import { newToken } from '#cli/common/token.ts'
+import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, type JsonObject, parseJson } from '#shared/json.ts'
@@ -11,7 +12,7 @@ import { createImageReviewBody } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { listProblems } from './problems.ts'
 import { diagnosePolicySet } from './reviews.ts'
-import { type Diagnosis, fail, type ProbeTarget } from './types.ts'
+import type { ProbeTarget } from './types.ts'
 
 const CHECK = 'image-review'
 /** The query that the API server's client appends: its per-request timeout. */

@@ -1,3 +1,4 @@
+import { type Diagnosis, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import { recordKey } from '#shared/engine/messages/reporting.ts'
 import { parseJson } from '#shared/json.ts'
@@ -7,7 +8,6 @@ import { createView } from '#shared/policy/request-view.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { createTestPod, getOutcomes } from './pods.ts'
-import { type Diagnosis, skip, warn } from './types.ts'
 
 /** The start of a glob up to its first wildcard, if that has a whole registry host. */
 const WITH_HOST = /^(?:[a-z0-9-]+(?:\.[a-z0-9-]+)+|localhost)(?::\d+)?\/[\w./:@-]*/

@@ -1,5 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
+import { type Diagnosis, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { createLive } from '#functions/adapters/live.ts'
 import { createKms } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
@@ -9,7 +10,6 @@ import { isReference, parseReference } from '#shared/image/reference.ts'
 import { createRouteFinder } from '#shared/registry/mirrors/rules.ts'
 import { toRepository } from '#shared/registry/session.ts'
 import { formatRepository } from '#shared/registry/types.ts'
-import { type Diagnosis, ok, skip, warn } from './types.ts'
 
 const FROM_HERE =
   "doctor uses this machine's network and variables: look for mirror-failed in the log of the functions"

@@ -1,3 +1,4 @@
+import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import {
   findUndeployed,
   isEvaluatedAsStale,
@@ -8,7 +9,7 @@ import { AUDIT_NOT_LOADED } from '#functions/middleware/stale-webhook.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'
-import { type AppliedWebhook, type Diagnosis, fail, ok, skip, warn } from './types.ts'
+import type { AppliedWebhook } from './types.ts'
 
 const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 

@@ -1,4 +1,5 @@
 import { type MutateErrors, readExplanation } from '#cli/common/explanation.ts'
+import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import type { Explanation } from '#functions/middleware/explanation.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { AUDIT_FINDINGS, AUDIT_MODE } from '#shared/policy/decide.ts'
@@ -8,7 +9,6 @@ import { readOlderFindings, readOlderProblems, readOlderWarnings } from './older
 import { getOutcomes } from './pods.ts'
 import { excerpt, type Probe, type Reviewed } from './probe.ts'
 import { listProblems, type Problem } from './problems.ts'
-import { type Diagnosis, fail } from './types.ts'
 
 /** Diagnoses one phase's response. `pod` is the test Pod after the mutate phase. */
 export function diagnosePhase(

@@ -1,11 +1,11 @@
 import pLimit from 'p-limit'
 import type { Io } from '#cli/common/io.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
+import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { PullSecretReader } from '#functions/adapters/pull-secrets/read.ts'
 import { readVariable, withSecrets } from '#functions/adapters/variables.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { withOwnListeners } from '#shared/timeout.ts'
-import { type Diagnosis, fail, ok, skip, warn } from './types.ts'
 
 const CHECK = 'pull secrets'
 

@@ -1,4 +1,5 @@
 import { askForExplanation } from '#cli/common/explanation.ts'
+import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
@@ -17,7 +18,7 @@ import { buildRouteUrl, findEndpoint } from './endpoints.ts'
 import { diagnosePhase } from './phase.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe, type Reviewed } from './probe.ts'
-import { type Diagnosis, fail, ok, type ProbeTarget, skip, warn } from './types.ts'
+import type { ProbeTarget } from './types.ts'
 
 /** Size of the largest object that the API server accepts and may send for review, characters. */
 const LARGE_OBJECT_CHARS = 3 * 1024 * 1024

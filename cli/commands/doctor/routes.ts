@@ -1,8 +1,8 @@
+import { type Diagnosis, fail, ok } from '#cli/common/webhooks/diagnosis.ts'
 import { describeMissingRoute, listRouteProbes } from '#functions/fleet/deployment-check.ts'
 import { createTestPod } from './pods.ts'
 import type { Probe } from './probe.ts'
 import { review } from './reviews.ts'
-import { type Diagnosis, fail, ok } from './types.ts'
 
 const CHECK = 'routes'
 

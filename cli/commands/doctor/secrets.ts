@@ -1,10 +1,10 @@
 import type { Io } from '#cli/common/io.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { findUnusableVariables } from '#cli/common/stored-variables.ts'
+import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { getVariables, listAdmissionVariables } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { type Diagnosis, fail, ok, warn } from './types.ts'
 
 /**
  * Reads the stored variables that this cluster depends on. It has the user's AWS credentials and

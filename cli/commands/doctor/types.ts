@@ -1,4 +1,4 @@
-import type { EnvVars } from '#functions/adapters/variables.ts'
+import type { TlsTarget } from '#cli/common/webhooks/tls-check.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
@@ -7,23 +7,6 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
 import type { WebhookPhase } from '#shared/tools/webhook/types.ts'
-
-/** `skip`: the check could not run, for the reason given in `found`. */
-export type DiagnosisStatus = 'ok' | 'warn' | 'fail' | 'skip'
-
-/** The result of one check, with a suggested fix. Never contains a token. */
-export interface Diagnosis {
-  check: string
-  status: DiagnosisStatus
-  found: string
-  fix?: string
-}
-
-/** A client certificate for an endpoint with mutual TLS, PEM. */
-export interface ClientIdentity {
-  cert: string
-  key: string
-}
 
 export interface AppliedWebhook extends NamedPolicies {
   phase: WebhookPhase
@@ -40,17 +23,12 @@ export interface AppliedWebhooks {
 }
 
 /** The endpoint to probe, the credentials to present, and the values to expect. */
-export interface ProbeTarget {
+export interface ProbeTarget extends TlsTarget {
   cluster: ClusterConfig
   /** The base URL of each function. */
   endpoints: Endpoints
   token: string
-  /** Has the variables that name a proxy. Calls are direct without it. */
-  env?: EnvVars
   bearer?: string
-  client?: ClientIdentity
-  /** PEM certificates to trust in place of public CAs. */
-  ca?: string
   /** What the audit annotation `image-policy-set` has to be. */
   policySet: string
   /** True if the local files have `staleWebhooks: evaluate`. */
@@ -67,26 +45,4 @@ export interface ProbeTarget {
   isImageNamed: boolean
   /** How many reviews the latency is taken from. */
   calls: number
-  /** Epoch milliseconds. */
-  now: () => number
-  signal: AbortSignal
-}
-
-export function ok(check: string, found: string): Diagnosis {
-  return { check, status: 'ok', found }
-}
-
-/** A problem that will break admission, and its fix. */
-export function fail(check: string, found: string, fix: string): Diagnosis {
-  return { check, status: 'fail', found, fix }
-}
-
-/** A possible problem, and its fix. */
-export function warn(check: string, found: string, fix: string): Diagnosis {
-  return { check, status: 'warn', found, fix }
-}
-
-/** A check that could not run, optionally with advice. */
-export function skip(check: string, found: string, fix?: string): Diagnosis {
-  return { check, status: 'skip', found, ...(fix !== undefined && { fix }) }
 }

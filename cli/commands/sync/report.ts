@@ -1,6 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
-import type { SyncResult } from '#functions/fleet/sync.ts'
+import type { SyncResult } from '#functions/fleet/sync-types.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { Change } from '#shared/tools/fleet/sync/plan.ts'
 import { formatUnifiedDiff } from '#shared/tools/scan/fix/diff.ts'

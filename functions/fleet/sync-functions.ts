@@ -1,0 +1,81 @@
+import { KubeStatusError } from '#shared/cluster/kube-client.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
+import {
+  getFunctionsState,
+  isAboutOtherFiles,
+  judgeOutcomes,
+  judgeReports,
+} from '#shared/tools/fleet/status/functions.ts'
+import type { Problem } from '#shared/tools/fleet/status/report.ts'
+import { listReports, probeGroups } from '#shared/tools/fleet/sync/probe.ts'
+import { groupWebhooks } from '#shared/tools/fleet/sync/probe-groups.ts'
+import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
+import { describeFiles } from './applied.ts'
+import type { Deployed } from './sync-order.ts'
+import { checkDeployment, getEndpointFetch, PrecheckError } from './sync-precheck.ts'
+import type { SyncRun } from './sync-types.ts'
+
+// How a sync learns what the functions run. Both ways set `functions` and add warnings in its result.
+
+/** Calls the functions directly. Under `apply`, throws if the webhooks must not be written. */
+export async function askDirectly(
+  context: SyncRun,
+  token: string,
+  caBundle: string | undefined,
+): Promise<Deployed[]> {
+  const { result, mode = 'apply' } = context
+  const fetch = await getEndpointFetch(context, caBundle)
+  try {
+    const { warnings, deployed } = await checkDeployment({ ...context, token, fetch })
+    result.warnings.push(...warnings)
+    const problems = judgeReports(deployed, describeFiles(context))
+    // The precheck has words of its own for other policies.
+    warnOf(
+      context,
+      problems.filter(({ type }) => type === 'other-mode'),
+    )
+    if (deployed.length > 0) result.functions = getFunctionsState(problems)
+    return deployed
+  } catch (thrown) {
+    if (thrown instanceof PrecheckError) result.functions = thrown.functions
+    // A change is previewed before it is deployed.
+    if (mode === 'apply' || !(thrown instanceof AdmissionError)) throw thrown
+    result.warnings.push(mode === 'check' ? thrown.message : `a sync would stop: ${thrown.message}`)
+    return []
+  }
+}
+
+/** Asks functions that cannot be called from here by a dry-run Pod. Empty unless validate reports. */
+export async function askThroughCluster(
+  context: SyncRun,
+  stored: readonly JsonObject[],
+  listed?: readonly Namespace[],
+): Promise<Deployed[]> {
+  const { client, hash, result } = context
+  if (stored.length === 0) return []
+  const namespaces = listed ?? (await listNamespaces(client).catch(assumeDefaultNamespace))
+  const outcomes = await probeGroups(groupWebhooks(stored, hash), { client, namespaces })
+  const problems = judgeOutcomes(outcomes, describeFiles(context))
+  result.functions = getFunctionsState(problems)
+  // A rollout reports what its own Pod meets.
+  const isRolledOut = listed !== undefined
+  warnOf(
+    context,
+    problems.filter((each) => !isRolledOut || isAboutOtherFiles(each)),
+  )
+  const reports = listReports(outcomes)
+  return reports.some(({ phase }) => phase === 'validate') ? reports : []
+}
+
+/** A login for `--check` alone need not have the right to list namespaces. */
+function assumeDefaultNamespace(thrown: unknown): Namespace[] {
+  if (!(thrown instanceof KubeStatusError && thrown.status === 403)) throw thrown
+  return [{ name: 'default', labels: { [NAMESPACE_NAME_LABEL]: 'default' } }]
+}
+
+function warnOf({ result }: SyncRun, problems: readonly Problem[]): void {
+  const told = problems.filter(({ level }) => level !== 'note')
+  result.warnings.push(...told.map(({ message, fix }) => (fix ? `${message}: ${fix}` : message)))
+}

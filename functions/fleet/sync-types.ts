@@ -1,0 +1,59 @@
+import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
+import type { FunctionsState } from '#shared/tools/fleet/status/functions.ts'
+import type { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
+import type { Change } from '#shared/tools/fleet/sync/plan.ts'
+import type { Rollback } from '#shared/tools/fleet/sync/roll-out.ts'
+import type { Subject } from './sync-wanted.ts'
+
+export interface SyncOptions {
+  /** `check` and `dry-run` write nothing. `dry-run` also warns of what would stop a sync. Defaults to `apply`. */
+  mode?: 'apply' | 'dry-run' | 'check'
+  /** The cluster is to have none of our objects. */
+  remove?: boolean
+  /** Writes nothing to a paused cluster. The controller sets it; an operator's own run does not. */
+  obeyPause?: boolean
+  /**
+   * Takes nothing from the webhooks while the functions may run newer policies. The controller sets
+   * it. An operator's own run only warns, since files may be synced before they are deployed.
+   */
+  keepNeeded?: boolean
+  /** The sequence of the policy bundle that the policies are from. */
+  sequence?: number | undefined
+  /** Needed unless the applied webhooks have the newest one. */
+  token?: string | undefined
+  /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
+  caBundle?: string | undefined
+  fetch: FetchPort
+  trustingFetch?: TrustingFetch | undefined
+  hash: HashPort
+  signal: AbortSignal
+  settleMs?: number
+}
+
+/** What came of one cluster. It contains no token. */
+export interface SyncResult {
+  cluster: string
+  /** `drift`: the cluster still differs from the config, by `changes` or by a superseded token. */
+  status: 'unchanged' | 'synced' | 'drift' | 'paused' | 'failed'
+  /** What differed at the start. */
+  changes: Change[]
+  paused: boolean
+  /** True if a dry-run Pod was answered in every phase that has webhooks. */
+  tested: boolean
+  /** Absent if the functions were not asked. */
+  functions?: FunctionsState
+  warnings: string[]
+  error?: string
+  /** Present if the functions run a newer policy bundle than `sequence`. */
+  isOutdated?: true
+  /** Present if writing or the dry-run Pod failed, so that a rollout should stop. */
+  rollback?: Rollback
+}
+
+export interface SyncRun extends Subject, SyncOptions {
+  client: KubeClient
+  mask: TokenMask
+  /** Filled in step by step, so that a failure reports what was found before it. */
+  result: SyncResult
+}

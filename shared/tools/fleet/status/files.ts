@@ -1,0 +1,83 @@
+import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
+import { type ClusterStatus, fail, note, type Problem } from './report.ts'
+
+/** What ends within this time gets a note: long enough to act in, short enough to matter. Milliseconds. */
+const ENDS_SOON_MS = 14 * 86_400_000
+
+/** The keys of a cluster's config that its status depends on. */
+export interface ClusterSettings {
+  mode?: string
+  notAfter?: string
+  exceptions?: readonly string[]
+  imageReview?: object
+  webhooks?: { forceIgnore?: boolean }
+}
+
+/** Sorts a cluster's policies into those that deny, and those that only audit or warn. */
+export function listActions(policies: readonly CompiledPolicy[], { mode }: ClusterSettings) {
+  const denies = (policy: CompiledPolicy) =>
+    mode !== 'audit' && policy.validationActions.includes('Deny')
+  return {
+    deny: policyKeys(policies.filter(denies)),
+    audit: policyKeys(policies.filter((policy) => !denies(policy))),
+  }
+}
+
+/** The cluster's exceptions that end soon, the earliest first. `now` is epoch milliseconds. */
+export function listEndingExceptions(
+  policies: readonly CompiledPolicy[],
+  { exceptions: enabled }: ClusterSettings,
+  now: number,
+): ClusterStatus['exceptions'] {
+  const all = policies.flatMap(({ exceptions }) => exceptions)
+  return [...new Map(all.map(({ name, expiresAt }) => [name, expiresAt]))]
+    .flatMap(([name, at]) =>
+      at !== undefined && at - now <= ENDS_SOON_MS && (enabled?.includes(name) ?? true)
+        ? { name, expiresAt: new Date(at).toISOString() }
+        : [],
+    )
+    .sort((a, b) => compareTexts(a.expiresAt, b.expiresAt))
+}
+
+/** What the files themselves leave open, or let end soon. */
+export function judgeFiles(
+  { files, exceptions }: Pick<ClusterStatus, 'files' | 'exceptions'>,
+  policies: readonly CompiledPolicy[],
+  { mode, notAfter, imageReview, webhooks }: ClusterSettings,
+  now: number,
+): Problem[] {
+  const ignoring = policyKeys(
+    policies.filter(({ failurePolicy }) => failurePolicy === 'Ignore'),
+  ).filter((key) => files.deny.includes(key))
+  const left = notAfter === undefined ? Number.POSITIVE_INFINITY : Date.parse(notAfter) - now
+  const extend = 'extend notAfter in the config, and deploy'
+  return [
+    mode === 'audit'
+      ? note('audit-only', 'the cluster has mode: audit, so nothing is denied')
+      : files.audit.length > 0 &&
+        note('audit-only', `these policies do not deny: ${files.audit.join(', ')}`),
+    webhooks?.forceIgnore
+      ? note(
+          'failing-open',
+          'webhooks.forceIgnore is set, so everything is admitted while the functions are down',
+        )
+      : ignoring.length > 0 &&
+        note(
+          'failing-open',
+          `with failurePolicy: Ignore, these policies admit while the functions are down: ${ignoring.join(', ')}`,
+        ),
+    imageReview !== undefined &&
+      note('not-tested', 'image reviews leave no mark on a Pod, so they were not tested'),
+    ...exceptions.map(({ name, expiresAt }) =>
+      note(
+        'exception-ends',
+        `exception ${name} ends at ${expiresAt}`,
+        'run `countersign audit` to see what depends on it',
+      ),
+    ),
+    left <= 0
+      ? fail('access-ends', `the cluster's access to the functions ended at ${notAfter}`, extend)
+      : left <= ENDS_SOON_MS &&
+        note('access-ends', `the cluster's access to the functions ends at ${notAfter}`, extend),
+  ].filter((problem) => problem !== false)
+}

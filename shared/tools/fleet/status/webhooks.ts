@@ -1,0 +1,143 @@
+import { getName, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import { matchesLabels } from '../../../policy/selector.ts'
+import type { LabelSelector } from '../../../policy/types.ts'
+import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '../../webhook/selectors.ts'
+import {
+  describeObject,
+  getKind,
+  getWebhooks,
+  isPaused,
+  PAUSED_ANNOTATION,
+  VALIDATING,
+} from '../sync/objects.ts'
+import type { Change } from '../sync/plan.ts'
+import type { Namespace } from '../sync/probe-pods.ts'
+import { fail, note, type Problem, type ProblemType, type WebhooksState } from './report.ts'
+
+/** The commands that reach one cluster. */
+export interface Commands {
+  /** `countersign sync --cluster NAME`. */
+  sync: string
+  /** `countersign doctor --cluster NAME`. */
+  doctor: string
+  /** `kubectl --context NAME`. */
+  kubectl: string
+}
+
+export interface Comparison {
+  stored: readonly JsonObject[]
+  wanted: readonly JsonObject[]
+  changes: readonly Change[]
+  /** What `findUnstatedChoices` gives. A sync stops until the config states these. */
+  unstated: readonly string[]
+  /** Whether the stored token is the config's newest, an older one of it, or neither. */
+  token: 'current' | 'superseded' | 'revoked'
+}
+
+/** Judges the stored webhooks of a cluster that has some. */
+export function judgeWebhooks(
+  { stored, wanted, changes, unstated, token }: Comparison,
+  { sync, kubectl }: Commands,
+): { state: WebhooksState; problems: Problem[] } {
+  const withToken = `\`${sync} --token-file FILE\` with the newest token`
+  const fix = [...unstated, `run ${token === 'revoked' ? withToken : `\`${sync}\``}`].join(
+    '; then ',
+  )
+  const missing = changes.filter(({ action }) => action === 'create')
+  const drifted = changes.filter(({ action }) => action !== 'create')
+  const opened = findOpened(stored, wanted)
+  const isRevoked = token === 'revoked'
+  const problems = [
+    missing.length > 0 &&
+      fail('webhooks-missing', `missing in the cluster: ${listObjects(missing)}`, fix),
+    opened.length > 0 &&
+      fail(
+        'failing-open',
+        `these webhooks fail open, although the files say failurePolicy: Fail: ${opened.join(', ')}`,
+        fix,
+      ),
+    isRevoked && fail('token', 'the webhooks have a token that the config does not list', fix),
+    // Another token makes every webhook differ.
+    !isRevoked &&
+      drifted.length > 0 &&
+      fail(
+        'webhooks-drifted',
+        `not as in the files: ${listObjects(drifted)}`,
+        `${fix} (add --dry-run to see the difference first)`,
+      ),
+    ...stored.filter(isPaused).map((object) => describePause(object, kubectl)),
+    token === 'superseded' &&
+      note(
+        'token',
+        'the webhooks have the older token of a rotation',
+        `run ${withToken}, before \`countersign tokens revoke\``,
+      ),
+  ].filter((problem) => problem !== false)
+  const worst = problems.find(({ level }) => level === 'fail')
+  return { state: (worst && STATES[worst.type]) ?? 'current', problems }
+}
+
+const STATES: Partial<Record<ProblemType, WebhooksState>> = {
+  'webhooks-missing': 'missing',
+  'failing-open': 'failing-open',
+  token: 'drifted',
+  'webhooks-drifted': 'drifted',
+  paused: 'paused',
+}
+
+function listObjects(changes: readonly Change[]): string {
+  return changes.map(({ kind, name }) => `${kind} ${name}`).join(', ')
+}
+
+function describePause(object: JsonObject, kubectl: string): Problem {
+  return fail(
+    'paused',
+    `${describeObject(object)} is paused, so the controller does not repair it`,
+    `run \`${kubectl} annotate ${getKind(object).toLowerCase()} ${getName(object)} ${PAUSED_ANNOTATION}-\``,
+  )
+}
+
+/** The names of the validating webhooks that fail open against the files. `--force-ignore` gives them other names. */
+function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]): string[] {
+  const closed = listValidating(wanted).filter((each) => !failsOpen(each))
+  const areAllClosed = closed.length === listValidating(wanted).length
+  return listValidating(stored)
+    .filter(
+      (each) => failsOpen(each) && (areAllClosed || closed.some(({ name }) => name === each.name)),
+    )
+    .map((each) => stringAt(each, 'name'))
+}
+
+function listValidating(objects: readonly JsonObject[]): JsonObject[] {
+  return objects.filter((each) => getKind(each) === VALIDATING).flatMap(getWebhooks)
+}
+
+function failsOpen({ failurePolicy }: JsonObject): boolean {
+  return failurePolicy === 'Ignore'
+}
+
+/** The namespaces that the webhooks would cover without their break-glass label. */
+export function listBreakGlass(
+  namespaces: readonly Namespace[],
+  {
+    safeSelectors = true,
+    namespaceSelector = {},
+  }: { safeSelectors?: boolean; namespaceSelector?: LabelSelector } = {},
+): string[] {
+  return namespaces
+    .filter(({ labels }) => safeSelectors && Object.hasOwn(labels, BREAK_GLASS_LABEL))
+    .filter(
+      ({ name, labels }) =>
+        !UNVERIFIED_NAMESPACES.includes(name) && matchesLabels(namespaceSelector, labels),
+    )
+    .map(({ name }) => name)
+}
+
+export function describeBreakGlass(namespace: string, { kubectl }: Commands): Problem {
+  return fail(
+    'break-glass',
+    `namespace ${namespace} is under break-glass, so nothing in it is checked`,
+    `run \`${kubectl} label namespace ${namespace} ${BREAK_GLASS_LABEL}-\``,
+  )
+}

@@ -1,0 +1,76 @@
+import { hashProbePath } from '../../../admission/probe.ts'
+import { hashCaller } from '../../../admission/probe-report.ts'
+import { stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import type { HashPort } from '../../../ports.ts'
+import { parseWebhookUrl, type WebhookUrl } from '../../webhook/url.ts'
+import { listUrls } from './installation.ts'
+import { getWebhooks } from './objects.ts'
+
+/** Webhooks of which one has to answer. A gateway can route one group and lack the other. */
+export interface WebhookGroup extends Pick<WebhookUrl, 'phase'> {
+  name: string
+  webhooks: readonly JsonObject[]
+  isStatic?: true
+  /** Tells the group's answers from those of other webhooks, by the hash in their warning. */
+  isOwnAnswer: (hash: string) => boolean
+  /** The same for the reports of the functions. */
+  isOwnReport: (hash: string) => boolean
+  /** True for the name of any of our webhooks, since one that fails ends the request. */
+  isOurWebhook: (name: string) => boolean
+}
+
+const GROUPS: readonly (Pick<WebhookGroup, 'name' | 'phase'> & { scopes: readonly string[] })[] = [
+  { name: 'mutate', phase: 'mutate', scopes: ['ivpol', 'nivpol'] },
+  { name: 'validate', phase: 'validate', scopes: ['ivpol', 'nivpol'] },
+  { name: 'ValidatingPolicy', phase: 'validate', scopes: ['vpol', 'nvpol'] },
+]
+
+/** Groups the webhooks of a cluster's stored configurations. */
+export function groupWebhooks(stored: readonly JsonObject[], hash: HashPort): WebhookGroup[] {
+  const callers = new Set(listUrls(stored).map(({ path }) => hashCaller(path, hash)))
+  const names = listNames(stored)
+  return GROUPS.flatMap(({ name, phase, scopes }) => {
+    const webhooks = stored.flatMap(getWebhooks).filter((webhook) => {
+      const url = parseWebhookUrl(webhook)
+      return url?.phase === phase && scopes.includes(url.scope)
+    })
+    const answers = new Set(listUrls([{ webhooks }]).map(({ path }) => hashProbePath(path, hash)))
+    if (webhooks.length === 0) return []
+    return {
+      name,
+      phase,
+      webhooks,
+      isOwnAnswer: (each: string) => answers.has(each),
+      isOwnReport: (each: string) => callers.has(each),
+      isOurWebhook: (each: string) => names.has(each),
+    }
+  })
+}
+
+/**
+ * Groups the webhooks that a cluster with manifest-based admission would have. Those are no objects,
+ * and their token is unknown, so whatever answers counts unless it is one of the `stored` webhooks.
+ */
+export function groupStaticWebhooks(
+  wanted: readonly JsonObject[],
+  { stored, baseName }: { stored: readonly JsonObject[]; baseName: string },
+  hash: HashPort,
+): WebhookGroup[] {
+  const paths = listUrls(stored).map(({ path }) => path)
+  const others = new Set(
+    paths.flatMap((path) => [hashProbePath(path, hash), hashCaller(path, hash)]),
+  )
+  const names = listNames(stored)
+  return groupWebhooks(wanted, hash).map((group) => ({
+    ...group,
+    isStatic: true,
+    isOwnAnswer: (each) => !others.has(each),
+    isOwnReport: (each) => !others.has(each),
+    isOurWebhook: (each) => each.includes(`.${baseName}`) && !names.has(each),
+  }))
+}
+
+function listNames(objects: readonly JsonObject[]): Set<string> {
+  return new Set(objects.flatMap(getWebhooks).map((webhook) => stringAt(webhook, 'name')))
+}
