@@ -10,7 +10,7 @@ import type { ClusterConfig, ControllerConfig } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
 import { auditClusters } from './fleet/audit.ts'
 import { logIn } from './fleet/login.ts'
-import { refuseOtherCluster } from './fleet/other-cluster.ts'
+import { checkWebhooks } from './fleet/other-cluster.ts'
 import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
 import { syncCluster } from './fleet/sync.ts'
 import { createPolicyReader } from './policy-bundle/current.ts'
@@ -98,6 +98,7 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
     const hadDrift = changed || compared.status !== 'unchanged'
     run.sync = { outcome: status, hadDrift, isPaused, ...(rollback && { rollback }) }
   }
+  if (compared.functions !== undefined) run.functions = compared.functions
   run.warnings.push(...compared.warnings)
   if (error !== undefined) run.errors.push(`sync: ${error}`)
   return result.isOutdated && 'outdated'
@@ -106,8 +107,7 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
 async function audit(job: Job): Promise<void> {
   const { deployment, cluster, controller, client, platform, signal, run } = job
   // Only sync's rights include the webhooks, and a refusal in every run would fill the audit log.
-  if (controller.sync)
-    await refuseOtherCluster(client, cluster, deployment.config, 'controller.server')
+  if (controller.sync) await checkWebhooks(client, cluster, deployment.config, 'controller.server')
   const target = { cluster, connect: async () => client }
   const report = await auditClusters(deployment, [target], { platform, signal })
   const [result] = report.clusters

@@ -40,6 +40,12 @@ function describeCluster(
           EvaluationPeriods: 3,
         },
       ),
+      // The controller can see a new policy bundle before the functions do.
+      [`${id}FunctionsAlarm`]: watch(
+        'functionsUnhealthy',
+        `The functions of ${name} are down, or run other policies`,
+        { EvaluationPeriods: 3 },
+      ),
     }),
     ...(audit && {
       [`${id}FindingsAlarm`]: watch(

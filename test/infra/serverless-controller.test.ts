@@ -75,6 +75,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
     expect(alarms).toEqual([
       ['prod-a', 'controllerSuccess', 'breaching'],
       ['prod-a', 'webhookDrift', 'ignore'],
+      ['prod-a', 'functionsUnhealthy', 'ignore'],
       ['prod.a', 'controllerSuccess', 'breaching'],
       ['prod.a', 'auditFindings', 'ignore'],
       ['prod.a', 'auditUnknown', 'ignore'],

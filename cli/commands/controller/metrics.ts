@@ -1,5 +1,5 @@
 import { Metrics, type Samples } from '#cli/common/metrics/samples.ts'
-import type { ControllerRun } from '#functions/fleet/run-record.ts'
+import { type ControllerRun, countUnhealthy } from '#functions/fleet/run-record.ts'
 
 /** The metrics of the runs, by cluster. A task that failed keeps its last values. */
 export class ControllerMetrics {
@@ -12,6 +12,10 @@ export class ControllerMetrics {
   )
   readonly #drift = this.#gauge('webhook_drift', '1 if the last run found the webhooks changed.')
   readonly #paused = this.#gauge('webhooks_paused', '1 if the webhooks are marked as paused.')
+  readonly #unhealthy = this.#gauge(
+    'functions_unhealthy',
+    '1 if the functions are down, or run other policies.',
+  )
   readonly #pods = this.#gauge('audit_pods', 'Pods in the last audit.')
   readonly #findings = this.#gauge('audit_findings', 'Workloads that fail or could not restart.')
   readonly #unknown = this.#gauge('audit_unknown', 'Workloads that could not be checked.')
@@ -23,13 +27,16 @@ export class ControllerMetrics {
     this.#lastSuccess.set({ cluster }, 0)
   }
 
-  count({ cluster, sync, audit, errors }: ControllerRun): void {
+  count(run: ControllerRun): void {
+    const { cluster, sync, audit, errors } = run
     this.#runs.inc({ cluster, outcome: errors.length === 0 ? 'success' : 'error' })
     if (errors.length === 0) this.#lastSuccess.setToCurrentTime({ cluster })
     if (sync) {
       this.#drift.set({ cluster }, Number(sync.hadDrift))
       this.#paused.set({ cluster }, Number(sync.isPaused))
     }
+    const unhealthy = countUnhealthy(run)
+    if (unhealthy !== undefined) this.#unhealthy.set({ cluster }, unhealthy)
     if (audit) {
       this.#pods.set({ cluster }, audit.pods)
       this.#findings.set({ cluster }, audit.findings)

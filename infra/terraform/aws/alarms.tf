@@ -137,6 +137,7 @@ locals {
       for kind, alarm in {
         run      = { is_on = true, metric = "controllerSuccess", periods = 3, text = "No run for ${cluster} has succeeded in three intervals", comparison = "LessThanThreshold", missing = "breaching" }
         drift    = { is_on = schedule.sync, metric = "webhookDrift", periods = 3, text = "The webhooks of ${cluster} keep differing from the policies" }
+        policies = { is_on = schedule.sync, metric = "functionsUnhealthy", periods = 3, text = "The functions of ${cluster} are down, or run other policies" }
         findings = { is_on = schedule.audit, metric = "auditFindings", periods = 1, text = "Workloads in ${cluster} fail a policy or could not start again" }
         unknown  = { is_on = schedule.audit, metric = "auditUnknown", periods = 3, text = "Workloads in ${cluster} cannot be checked" }
         } : "controller-${cluster}-${kind}" => merge({

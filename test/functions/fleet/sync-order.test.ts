@@ -5,6 +5,7 @@ import { createApp } from '#functions/app.ts'
 import { createController } from '#functions/controller.ts'
 import { getClusterPolicies } from '#functions/deployment/deployment.ts'
 import { logIn } from '#functions/fleet/login.ts'
+import { toRunRecord } from '#functions/fleet/run-record.ts'
 import { syncCluster } from '#functions/fleet/sync.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { PROBE_POD } from '#shared/admission/probe.ts'
@@ -175,9 +176,13 @@ test.each<[string, Setup, string]>([
   expect([world.listSent(), sync?.outcome]).toEqual([resources, 'synced'])
 })
 
-test.each<[string, Setup, RegExp]>([
-  ['directly', {}, /of bundle 5 is deployed, .*: publish them/],
-  ['through the API server', { isPrivate: true }, /only the dry-run Pod can test/],
+test.each<[string, Setup, RegExp[]]>([
+  ['directly', {}, [/of bundle 5 is deployed, .*: publish them/]],
+  [
+    'through the API server',
+    { isPrivate: true },
+    [/only the dry-run Pod can test/, /of bundle 5, .*: publish these/],
+  ],
 ])(
   "an operator's sync removes, and warns of the bundle it learns of %s",
   async (_, setup, first) => {
@@ -185,9 +190,27 @@ test.each<[string, Setup, RegExp]>([
     const { status, warnings } = await world.syncFiles('pods')
     expect([world.listSent(), status]).toEqual(['pods', 'synced'])
     expect(warnings).toEqual([
-      expect.stringMatching(first),
+      ...first.map((each) => expect.stringMatching(each)),
       expect.stringMatching(/enforce less for .*secrets, and the functions run .* of bundle 5/),
     ])
+  },
+)
+
+test.each<[string, Setup, number, string, string]>([
+  ['current', {}, 5, 'pods secrets', 'directly'],
+  ['current', { isPrivate: true }, 5, 'pods secrets', 'through the API server'],
+  ['other-policies', {}, 6, 'pods', 'directly'],
+  ['other-policies', { isPrivate: true }, 6, 'pods', 'through the API server'],
+  ['unknown', { isOld: true, isPrivate: true }, 5, 'pods secrets', 'as they are too old'],
+])(
+  'the controller finds the functions %s (%j, bundle %i of %s, %s)',
+  async (state, setup, sequence, resources) => {
+    const world = await start(setup)
+    await world.publish(sequence, resources)
+    const run = await world.runNewController()
+    const { functionsUnhealthy } = toRunRecord(run, { ms: 0, now: 0, metrics: true })
+    const metric = { current: 0, 'other-policies': 1 }[state]
+    expect([run.functions, functionsUnhealthy]).toEqual([state, metric])
   },
 )
 
@@ -202,7 +225,7 @@ test.each<[string, Setup, string, string]>([
   const policySet = await world.getPolicySet(resources)
   expect(await world.getWarnings(PATH)).toEqual([
     `countersign answered ${hashOf(PATH).slice(0, 12)}`,
-    `countersign reports ${HASH} phase=validate version=${packageVersion()} policySet=${policySet} ${end}`,
+    `countersign reports ${HASH} phase=validate version=${packageVersion()} policySet=${policySet} ${end} cluster=prod mode=enforce`,
   ])
 })
 

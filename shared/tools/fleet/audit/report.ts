@@ -18,6 +18,8 @@ export interface ClusterAudit {
   name: string
   /** Why the cluster could not be audited. Such a cluster is never clean. */
   error?: string | undefined
+  /** Whether it stores validating webhooks of ours. Absent for a dump. */
+  webhooks?: 'present' | 'missing' | 'unknown' | undefined
   pods: number
   /** Every top owner, those without findings too. */
   workloads: readonly AuditedWorkload[]
@@ -158,4 +160,14 @@ export function describeUnlisted({ clusters }: AuditReport): string[] {
         `cluster ${name}: ${resource} ${type === 'unknown' ? 'are unknown' : 'are not covered'} for ${policies.join(', ')}: ${message}`,
     ),
   )
+}
+
+/** Says that nothing may check a cluster's new Pods. Undefined if it has webhooks, or is a dump. */
+export function describeWebhooks({ name, webhooks }: ClusterAudit): string | undefined {
+  const status = `run \`countersign status --cluster ${name}\``
+  if (webhooks === 'unknown')
+    return `this login may not list the webhooks, so the audit cannot tell whether there are any: ${status}`
+  return webhooks === 'missing'
+    ? `the cluster has no Countersign webhooks, so new Pods are not checked unless it has static ones: ${status}`
+    : undefined
 }
