@@ -52,6 +52,10 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     'Bring the webhooks of all clusters up to date',
     async () => (await import('./commands/sync/command.ts')).syncCommand,
   ],
+  status: [
+    'Tell whether your clusters are protected',
+    async () => (await import('./commands/status/command.ts')).statusCommand,
+  ],
   migrate: [
     'Translate the policies of other image verifiers',
     async () => (await import('./commands/migrate/command.ts')).migrateCommand,

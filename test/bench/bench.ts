@@ -8,6 +8,7 @@ import { benchPeers } from './peers/peers.ts'
 import { printRegex, regexReport } from './regex.ts'
 import { printScan } from './scan.ts'
 import { signatureError, signatureRows } from './signature.ts'
+import { printStatus } from './status.ts'
 import { printValidating } from './validating.ts'
 
 // Speed as ratios within one run; absolute figures depend on the machine and on what else it does. Exit 1 when a target is missed.
@@ -16,6 +17,7 @@ const args = process.argv.slice(2)
 if (args.includes('--peers')) process.exitCode = await benchPeers(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1
+else if (args[0] === '--status') process.exitCode = (await printStatus()) ? 0 : 1
 else if (args[0] === '--validating') process.exitCode = (await printValidating()) ? 0 : 1
 else await benchAlone()
 
@@ -35,4 +37,5 @@ async function benchAlone(): Promise<void> {
   if (!printRegex(regexReport())) process.exitCode = 1
   if (!printScan()) process.exitCode = 1
   if (!(await printAudit())) process.exitCode = 1
+  if (!(await printStatus())) process.exitCode = 1
 }

@@ -35,9 +35,10 @@ export interface Decision {
 
 /**
  * By function: `down` cuts the connection, `slow` answers later than anybody waits, and
- * `unrouted` is a gateway from before ValidatingPolicy.
+ * `unrouted` is a gateway from before ValidatingPolicy. `0.3.0` and `0.2.0` take out the warnings to
+ * the dry-run Pod that those releases did not send.
  */
-export type Outage = Readonly<Record<string, 'down' | 'slow' | 'unrouted'>>
+export type Outage = Readonly<Record<string, 'down' | 'slow' | 'unrouted' | '0.3.0' | '0.2.0'>>
 
 export type Functions = Awaited<ReturnType<typeof startFunctions>>
 
@@ -67,7 +68,7 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
       headers: { 'content-type': incoming.headers['content-type'] ?? '' },
       body: body || null,
     })
-    const text = await answer.text()
+    const text = asRelease(await answer.text(), outage[phase])
     // All that the API server tells of a function that failed is "unknown".
     if (answer.status >= 500)
       console.error(phase, text, lambdas.get(phase)?.lines.slice(-20).join('\n'))
@@ -80,7 +81,8 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
       ms: performance.now() - start,
       ...review,
     })
-    outgoing.writeHead(answer.status, Object.fromEntries(answer.headers)).end(text)
+    const headers = [...answer.headers].filter(([name]) => name !== 'content-length')
+    outgoing.writeHead(answer.status, Object.fromEntries(headers)).end(text)
   }
 
   const server = createServer({ key, cert }, (incoming, outgoing) => {
@@ -136,4 +138,14 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
       }
     },
   }
+}
+
+function asRelease(text: string, release: string | undefined): string {
+  if (release !== '0.3.0' && release !== '0.2.0') return text
+  const review = JSON.parse(text)
+  const unsent = release === '0.3.0' ? 'countersign reports' : 'countersign '
+  review.response.warnings = review.response.warnings?.filter(
+    (each: string) => !each.startsWith(unsent),
+  )
+  return JSON.stringify(review)
 }

@@ -1,0 +1,65 @@
+import { Command } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
+import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
+import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
+import { formatOption, print } from '#cli/common/output.ts'
+import { readFleetStatus, STATUS_TIMEOUT_MS } from '#cli/common/status/fleet.ts'
+import { parseDuration } from '#functions/middleware/deadline.ts'
+import { renderText } from './text.ts'
+
+/** Longer than anybody waits, and short enough for a timer. Milliseconds. */
+const MAX_TIMEOUT_MS = 3_600_000
+
+interface Flags {
+  config: string
+  cluster?: string[]
+  kubeconfig?: string
+  timeout: string
+  output: Format
+}
+
+export function statusCommand(cli: Cli): Command {
+  return new Command('status')
+    .description('Tell whether the clusters are protected as these files say.')
+    .option('--cluster <names...>', 'only these clusters (default: all)')
+    .addOption(configOption('required'))
+    .option(...KUBECONFIG_OPTION)
+    .option('--timeout <duration>', 'the limit for each cluster', `${STATUS_TIMEOUT_MS / 1000}s`)
+    .addOption(formatOption())
+    .addHelpText('after', HELP)
+    .action(cli.action('status', (flags: Flags) => run(cli.io, flags)))
+}
+
+async function run(io: Io, flags: Flags): Promise<ExitCode> {
+  const { timeout } = flags
+  const timeoutMs = parseDuration(/^[\d.]+$/.test(timeout) ? `${timeout}s` : timeout)
+  if (timeoutMs === undefined || timeoutMs > MAX_TIMEOUT_MS)
+    throw badInput(`--timeout ${timeout}: expected a duration such as 10s, of at most 1h`)
+  const { deployment } = await loadDeployment(flags.config, onStderr(io, 'status'))
+  const clusters = findClusters(deployment.config, flags.cluster, flags.config)
+  if (clusters.length === 0) throw badInput(`${flags.config} has no cluster`)
+  io.status?.(`asking ${clusters.length === 1 ? 'the cluster' : `${clusters.length} clusters`}`)
+  const report = await readFleetStatus(io, deployment, clusters, { ...flags, timeoutMs })
+  io.status?.('')
+  refuseInterrupted(io.signal)
+  print(io, flags.output, report, () => renderText(report, io))
+  return report.exitCode
+}
+
+const HELP = `
+For all clusters at once, status compares the webhooks with the files, looks for break-glass
+namespaces, and creates a Pod as a dry run. The functions answer that Pod through the cluster's API
+server, and say which version, policies and mode they run. A cluster with static webhooks is judged
+by the Pod alone. Status writes nothing and needs no token.
+
+A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
+
+Exit codes: 0 every cluster is protected as the files say, 1 one is not, 2 it could not be told, or
+bad input. Audit mode, webhooks.forceIgnore and coming expiries are notes, and leave the code as it is.
+
+Examples:
+  $ countersign status
+  $ countersign status --cluster prod-eu prod-us -o json
+`

@@ -1,0 +1,62 @@
+import type { Io } from '#cli/common/io.ts'
+import { listStatusCells, STATUS_COLUMNS } from '#cli/common/status/table.ts'
+import { printable } from '#shared/text.ts'
+import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import type { ClusterStatus, Problem, StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { grouped } from '#shared/tools/grouped.ts'
+import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
+import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
+
+const STATUS_STYLES: Readonly<Record<ClusterStatus['status'], Style>> = {
+  protected: 'green',
+  'not-protected': 'red',
+  unknown: 'magenta',
+}
+
+const LEVELS: readonly [Problem['level'], Style][] = [
+  ['fail', 'red'],
+  ['unknown', 'magenta'],
+  ['note', 'yellow'],
+]
+
+/** Formats one row for each cluster, then the problems, the worst first, and a summary. */
+export function renderText({ clusters }: StatusReport, io: Io): string {
+  const out = new Printer({
+    hasColor: io.colors.isColorSupported,
+    columns: io.columns,
+    isVerbose: true,
+  })
+  const rows = clusters.map((cluster) =>
+    listStatusCells(cluster).map((cell, at) =>
+      STATUS_COLUMNS[at] === 'Status'
+        ? out.quote(STATUS_STYLES[cluster.status], cell)
+        : printable(cell),
+    ),
+  )
+  const table = formatTable([STATUS_COLUMNS.map((title) => title.toUpperCase()), ...rows])
+  const all = clusters.flatMap(({ name, problems }) => problems.map((each) => ({ name, ...each })))
+  for (const [level, style] of LEVELS) {
+    const own = all.filter((each) => each.level === level)
+    // What is true of many clusters is said once.
+    for (const same of grouped(own, ({ message, fix }) => `${message}\n${fix}`).values()) {
+      const [{ message, fix }] = same
+      const isAll = same.length > 1 && same.length === clusters.length
+      const names = isAll ? 'all clusters' : same.map(({ name }) => name).join(', ')
+      out.line([style, level.padEnd(7)], '  ', ['bold', names], `: ${message}`)
+      if (fix !== undefined) out.line(' '.repeat(9), ['dim', '→ '], fix)
+    }
+  }
+  out.gap()
+  out.line(['bold', summarize(clusters)])
+  return `${table.join('\n')}\n\n${out}`
+}
+
+function summarize(clusters: readonly ClusterStatus[]): string {
+  const count = (status: ClusterStatus['status']) =>
+    clusters.filter((each) => each.status === status).length
+  const idle = clusters.filter(
+    ({ status, files }) => status === 'protected' && files.deny.length === 0,
+  ).length
+  const auditing = idle === 0 ? '' : ` (${idle} only auditing)`
+  return `${counted(clusters.length, 'cluster')}: ${count('protected')} protected as the files say${auditing}, ${count('not-protected')} not protected, ${count('unknown')} unknown`
+}

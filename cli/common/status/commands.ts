@@ -1,0 +1,18 @@
+import { quoteForShell } from '#cli/common/shell.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Commands } from '#shared/tools/fleet/status/webhooks.ts'
+
+/** The commands that advice names. They repeat the flags of this run, so that they can be pasted. */
+export function listCommands(
+  { name, context = name }: ClusterConfig,
+  { config, kubeconfig }: { config: string; kubeconfig?: string },
+): Commands {
+  const login = kubeconfig === undefined ? [] : ['--kubeconfig', kubeconfig]
+  const target = ['--cluster', name, ...(config === 'countersign.yaml' ? [] : ['--config', config])]
+  const join = (...words: string[]) => words.map(quoteForShell).join(' ')
+  return {
+    sync: join('countersign', 'sync', ...target, ...login),
+    doctor: join('countersign', 'doctor', ...target, ...login),
+    kubectl: join('kubectl', ...login, '--context', context),
+  }
+}

@@ -1,0 +1,74 @@
+import pLimit from 'p-limit'
+import type { Io } from '#cli/common/io.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { getCaFile, readCaBundle } from '#cli/common/webhooks/ca.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { readStatus } from '#functions/fleet/status.ts'
+import { withOwnListeners } from '#shared/timeout.ts'
+import {
+  type ClusterStatus,
+  getStatusExitCode,
+  type StatusReport,
+} from '#shared/tools/fleet/status/report.ts'
+import { createCertificateReader } from './certificates.ts'
+import { listCommands } from './commands.ts'
+
+/** Clusters that are asked at once. Each costs a kubectl process, and perhaps a login plugin. */
+const CONCURRENT_CLUSTERS = 50
+
+/** For one cluster, milliseconds: an API server gives a creation 34 seconds, and a login needs some. */
+export const STATUS_TIMEOUT_MS = 45_000
+
+export interface FleetOptions {
+  config: string
+  kubeconfig?: string
+  timeoutMs?: number
+}
+
+/** Asks the clusters concurrently whether they are protected as the files say. */
+export async function readFleetStatus(
+  io: Io,
+  deployment: Deployment,
+  clusters: readonly ClusterConfig[],
+  options: FleetOptions,
+): Promise<StatusReport> {
+  const { timeoutMs = STATUS_TIMEOUT_MS } = options
+  const now = Date.now()
+  const readCertificates = createCertificateReader(io, deployment.config, timeoutMs)
+
+  async function readOne(cluster: ClusterConfig): Promise<ClusterStatus> {
+    const caFile = getCaFile(options, cluster)
+    const caBundle =
+      caFile === undefined ? undefined : readCaBundle(caFile, now).then(({ base64 }) => base64)
+    const [status, { certificates, problems }] = await Promise.all([
+      readStatus({
+        deployment,
+        cluster,
+        connect: async (signal) => ({
+          caBundle: await caBundle,
+          client: await connectCluster(cluster, { ...io, signal }, options),
+        }),
+        commands: listCommands(cluster, options),
+        fetch: nodeFetch,
+        trustingFetch,
+        hash: nodeHash,
+        now,
+        timeoutMs,
+        signal: withOwnListeners(io.signal),
+      }),
+      readCertificates(cluster, await caBundle?.catch(() => undefined)),
+    ])
+    return { ...status, certificates, problems: [...status.problems, ...problems] }
+  }
+
+  const limit = pLimit(CONCURRENT_CLUSTERS)
+  const results = await Promise.all(clusters.map((cluster) => limit(readOne, cluster)))
+  return {
+    exitCode: getStatusExitCode(results),
+    time: new Date(now).toISOString(),
+    clusters: results,
+  }
+}

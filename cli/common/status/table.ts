@@ -1,0 +1,39 @@
+import type { ClusterStatus } from '#shared/tools/fleet/status/report.ts'
+
+/** The columns of the status table, in a terminal and on the audit's page. */
+export const STATUS_COLUMNS = [
+  'Cluster',
+  'Status',
+  'Webhooks',
+  'Dry run',
+  'Version',
+  'Policies',
+  'Deny',
+  'Audit',
+  'Certificate',
+] as const
+
+/** One cluster's cells. What is not known is a dash. */
+export function listStatusCells(cluster: ClusterStatus): string[] {
+  const { name, status, webhooks, dryRun, functions, files, certificates } = cluster
+  const distinct = (texts: readonly string[]) => [...new Set(texts)].join(',') || '-'
+  const isCurrent =
+    functions.length > 0 &&
+    functions.every(({ policySet, mode }) => policySet === files.policySet && mode === files.mode)
+  const sets = functions.map(
+    ({ policySet }) => policySet + (policySet === files.policySet ? '' : ' (other)'),
+  )
+  // Only the files say what a policy does, so other policies cannot be counted.
+  const counts = [files.deny, files.audit].map(({ length }) => (isCurrent ? `${length}` : '-'))
+  const [ends = '-'] = certificates.map(({ expiresAt }) => expiresAt.slice(0, 10)).sort()
+  return [
+    name,
+    status,
+    webhooks,
+    dryRun,
+    distinct(functions.map(({ version }) => version)),
+    distinct(sets),
+    ...counts,
+    ends,
+  ]
+}

@@ -1,0 +1,38 @@
+import { writeFile } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { countersign } from '../harness.ts'
+import { CONFIG, config, useWebhooksProject } from './webhooks-setup.ts'
+
+useWebhooksProject()
+
+const status = (...args: string[]) =>
+  countersign(['status', '--config', config, ...args], { env: { PATH: '' } })
+
+test.each([
+  ['an unknown cluster', ['--cluster', 'nowhere'], /has no cluster nowhere/],
+  ['a timeout that is no duration', ['--timeout', 'soon'], /expected a duration/],
+  ['a timeout of zero', ['--timeout', '0'], /expected a duration/],
+])('status refuses %s', async (_, args, error) => {
+  expect(await status(...args)).toMatchObject({
+    code: 2,
+    out: '',
+    err: expect.stringMatching(error),
+  })
+})
+
+test('clusters that cannot be reached are unknown, and each still has its row', async () => {
+  const { code, out } = await status()
+  expect(out).toMatch(/^prod-eu +unknown +unknown +unknown +- /m)
+  expect(out).toMatch(/^unknown +prod-eu: .*kubectl.* is not on the PATH/m)
+  expect([code, out]).toEqual([2, expect.stringMatching(/: 0 protected as the files say, 0 not/)])
+})
+
+test('a cluster that is known to be unprotected decides the exit code, beside unknown ones', async () => {
+  await writeFile(
+    config,
+    CONFIG.replace(/^( +)- name: prod-eu\n/m, '$&$1  notAfter: 2020-01-01T00:00:00Z\n'),
+  )
+  const { code, out } = await status('-o', 'json')
+  const states = JSON.parse(out).clusters.map((each: { status: string }) => each.status)
+  expect([code, new Set(states)]).toEqual([1, new Set(['not-protected', 'unknown'])])
+})

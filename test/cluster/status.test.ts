@@ -1,0 +1,369 @@
+import { readFileSync } from 'node:fs'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { loadDeployment } from '#cli/common/deployment.ts'
+import { packageVersion } from '#cli/common/package.ts'
+import { listCommands } from '#cli/common/status/commands.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
+import { readStatus } from '#functions/fleet/status.ts'
+import { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import type { Outage } from './parts/functions.ts'
+import { exception, trusting } from './parts/policies.ts'
+import { MISSING } from './parts/programs.ts'
+import { ADMISSION, type Files, type Fleet, startFleet, TOKENS } from './parts/sync.ts'
+import { succeeded, Workspace } from './parts/workspace.ts'
+
+const MUTATING = `${ADMISSION}/mutatingwebhookconfigurations/mutate.countersign.dev`
+const VALIDATING = `${ADMISSION}/validatingwebhookconfigurations/validate.countersign.dev`
+const ANY_TOKEN = new RegExp(Object.values(TOKENS).join('|'))
+const OPEN = { webhooks: { forceIgnore: true } }
+
+let fleet: Fleet
+
+const shell = (line: string) => fleet.project.shell(line)
+const replace = (path: string, field: string, value: unknown) =>
+  fleet.one.send('PATCH', path, [{ op: 'add', path: field, value }], 'application/json-patch+json')
+const listProblems = ({ problems }: ClusterStatus) =>
+  problems.filter(({ type }) => type !== 'certificate').map(({ level, type }) => `${level} ${type}`)
+
+async function status(flags = '--cluster one') {
+  const { code, stdout, stderr } = await shell(`countersign status -o json ${flags}`)
+  expect(stdout + stderr).not.toMatch(ANY_TOKEN)
+  const report: StatusReport = JSON.parse(stdout)
+  expect(report.exitCode).toBe(code)
+  return { code, ...report.clusters[0]!, clusters: report.clusters }
+}
+
+async function install(files: Files = {}): Promise<void> {
+  fleet.write(files)
+  expect(await fleet.sync()).toMatchObject({ tested: true })
+}
+
+interface Break {
+  name: string
+  /** What the webhooks are synced for. */
+  synced?: Files
+  change?: () => unknown
+  outage?: Outage
+  code: number
+  problems: string[]
+  row?: Partial<ClusterStatus>
+  /** The command in the first problem's advice mends it. */
+  isMended?: true
+}
+
+const BREAKS: Break[] = [
+  {
+    name: 'no webhooks',
+    change: () => fleet.one.clear(),
+    code: 1,
+    problems: ['fail webhooks-missing'],
+    row: { webhooks: 'missing', dryRun: 'failed' },
+    isMended: true,
+  },
+  {
+    name: 'a deleted mutating configuration',
+    change: () => fleet.one.send('DELETE', MUTATING),
+    code: 1,
+    problems: ['fail webhooks-missing'],
+    isMended: true,
+  },
+  {
+    name: 'a selector that was changed by hand',
+    change: () => replace(VALIDATING, '/webhooks/0/objectSelector', { matchLabels: { a: 'b' } }),
+    code: 1,
+    problems: ['fail webhooks-drifted'],
+    row: { webhooks: 'drifted' },
+    isMended: true,
+  },
+  {
+    name: 'a webhook that was set to fail open',
+    change: () => replace(VALIDATING, '/webhooks/0/failurePolicy', 'Ignore'),
+    code: 1,
+    problems: ['fail failing-open', 'fail webhooks-drifted'],
+    row: { webhooks: 'failing-open' },
+  },
+  {
+    name: 'a pause',
+    change: () => replace(VALIDATING, '/metadata/annotations/countersign.dev~1paused', 'why'),
+    code: 1,
+    problems: ['fail paused'],
+    row: { webhooks: 'paused' },
+    isMended: true,
+  },
+  {
+    name: 'a namespace under break-glass',
+    change: () => fleet.one.kubectl('label namespace kube-public countersign.dev/break-glass=now'),
+    code: 1,
+    problems: ['fail break-glass'],
+    row: { breakGlass: ['kube-public'] },
+    isMended: true,
+  },
+  {
+    name: 'a revoked token',
+    change: () => fleet.write({ one: { tokens: [hashOf(TOKENS.rotated)] } }),
+    code: 1,
+    problems: ['fail token'],
+  },
+  {
+    name: 'a validate function that is down',
+    outage: { validate: 'down' },
+    code: 1,
+    problems: ['fail functions-down'],
+    row: { webhooks: 'current', dryRun: 'failed' },
+  },
+  {
+    name: 'a mutate function that is down behind webhooks that fail open',
+    synced: OPEN,
+    outage: { mutate: 'down' },
+    code: 1,
+    problems: ['fail functions-down', 'note failing-open'],
+  },
+  {
+    name: 'functions that still trust a key that the files have dropped',
+    async change() {
+      const attestors = trusting({ data: await fleet.registry.newKey('next') })
+      await install({ policies: [fleet.policy('signed', { attestors })] })
+    },
+    code: 1,
+    problems: ['fail other-policies'],
+    row: { webhooks: 'current', dryRun: 'answered' },
+  },
+  {
+    name: 'functions in another mode than the files',
+    synced: { one: { mode: 'audit' } },
+    code: 1,
+    problems: ['fail other-mode', 'note audit-only'],
+  },
+  {
+    name: 'the functions of 0.3.0',
+    outage: { mutate: '0.3.0', validate: '0.3.0' },
+    code: 2,
+    problems: ['unknown functions-too-old'],
+  },
+  {
+    name: 'the functions of 0.2.0',
+    outage: { mutate: '0.2.0', validate: '0.2.0' },
+    code: 2,
+    problems: ['unknown functions-too-old'],
+  },
+  {
+    name: 'the functions of 0.2.0 behind webhooks that fail open',
+    synced: OPEN,
+    outage: { mutate: '0.2.0', validate: '0.2.0' },
+    code: 2,
+    problems: ['unknown functions-too-old', 'note failing-open'],
+  },
+  ...['down', 'guest', 'second'].map((context) => ({
+    name: `the context ${context}`,
+    change: () => fleet.write({ one: { context } }),
+    code: 2,
+    problems: ['unknown cluster-unread'],
+  })),
+  { name: 'a configured forceIgnore', synced: OPEN, code: 0, problems: ['note failing-open'] },
+  {
+    name: 'the older token of a rotation',
+    change: () => fleet.write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) } }),
+    code: 0,
+    problems: ['note token'],
+  },
+]
+
+describe.skipIf(MISSING.length > 0)('status', () => {
+  const workspace = new Workspace()
+  beforeAll(async () => {
+    fleet = await startFleet(workspace)
+    fleet.write()
+    succeeded(await shell('countersign sync --token-dir tokens'))
+  })
+  afterAll(() => workspace.close())
+  beforeEach(async () => {
+    await fleet.one.clear()
+    await install()
+  })
+
+  test("the guide's command finds both clusters protected, and writes nothing", async () => {
+    const guide = readFileSync(new URL('../../docs/guides/status.md', import.meta.url), 'utf8')
+    const stored = async () =>
+      JSON.stringify([
+        await fleet.one.objects(),
+        await fleet.one.api('GET', '/api/v1/pods').then((text) => JSON.parse(text).items),
+      ])
+    const before = await stored()
+    const { code, stdout } = await shell(/```sh\n(.*?)```/s.exec(guide)![1]!)
+    expect(stdout).toContain(/^CLUSTER.*/m.exec(guide)![0].split(/ {2,}/).at(-1))
+    expect(stdout).toMatch(/^one +protected +current +answered +\S+ +\w{12} +1 +0 +\d{4}-/m)
+    expect(stdout).toContain('2 clusters: 2 protected as the files say, 0 not protected, 0 unknown')
+    expect([code, await stored()]).toEqual([0, before])
+    const { functions, files, certificates } = await status()
+    const running = { version: packageVersion(), policySet: files.policySet, mode: 'enforce' }
+    expect({ functions, files, certificates }).toMatchObject({
+      functions: [
+        { phase: 'mutate', ...running },
+        { phase: 'validate', ...running },
+      ],
+      files: { deny: ['signed'], audit: [] },
+      certificates: [{ host: new URL(fleet.functions.url).host }],
+    })
+  })
+
+  test.each(BREAKS)('exits with $code, and names $name', async (row) => {
+    if (row.synced) await install(row.synced)
+    await row.change?.()
+    let advice: string | undefined
+    const look = async () => {
+      const found = await status()
+      advice = found.problems[0]?.fix
+      return { ...found, problems: listProblems(found) }
+    }
+    const expected = { code: row.code, problems: row.problems, ...row.row }
+    // An API server needs a moment to see a change of its webhooks.
+    await fleet.functions.while(row.outage ?? {}, () =>
+      expect.poll(look, { timeout: 20_000 }).toMatchObject(expected),
+    )
+    if (!row.isMended) return
+    const command = /run `(.*?)`/.exec(advice!)![1]!.replace('FILE', 'tokens/one.token')
+    // The contexts of this kubeconfig have only the rights of a sync.
+    succeeded(
+      await (command.startsWith('kubectl')
+        ? fleet.one.kubectl(command.replace('kubectl --context one ', ''))
+        : shell(command)),
+    )
+    expect(await look()).toMatchObject({ code: 0, problems: [] })
+  })
+
+  test('notes audit mode and what ends soon, and exits with 0', async () => {
+    const soon = new Date(Date.now() + 86_400_000).toISOString()
+    const ending = (name: string, expiresAt: string) =>
+      exception(name, { images: ['a/b'], expiresAt })
+    const policies = [
+      fleet.policy('signed'),
+      ending('soon', soon),
+      ending('late', '2999-01-01T00:00:00Z'),
+    ]
+    const files = { policies, one: { mode: 'audit', notAfter: soon, policies: ['signed'] } }
+    onTestFinished(() => fleet.deploy())
+    fleet.write(files)
+    await fleet.project.deploy()
+    await install(files)
+    const found = await status()
+    expect({ ...found, problems: listProblems(found) }).toMatchObject({
+      code: 0,
+      files: { deny: [], audit: ['signed'] },
+      exceptions: [{ name: 'default/soon', expiresAt: soon }],
+      problems: ['note audit-only', 'note exception-ends', 'note access-ends'],
+    })
+  })
+
+  test('clusters whose functions hang end at the timeout, and keep what was found before', async () => {
+    await replace(VALIDATING, '/metadata/annotations/countersign.dev~1paused', 'why')
+    const { code, clusters } = await fleet.functions.while({ mutate: 'slow' }, () =>
+      status('--timeout 5s'),
+    )
+    expect([code, ...clusters.map(listProblems)]).toEqual([
+      1,
+      ['fail paused', 'unknown cluster-unread'],
+      ['unknown cluster-unread'],
+    ])
+  })
+
+  /** Kubernetes 1.34 has no manifest-based admission, so the client hides the stored webhooks. */
+  test.each<[string, Outage, string, string[]]>([
+    ['answer', {}, 'protected', []],
+    ['are down', { validate: 'down' }, 'not-protected', ['fail functions-down']],
+    [
+      'are too old',
+      { mutate: '0.3.0', validate: '0.3.0' },
+      'unknown',
+      ['unknown functions-too-old'],
+    ],
+  ])(
+    'judges static webhooks whose functions %s by the Pod alone',
+    async (_, outage, expected, problems) => {
+      const { deployment } = await loadDeployment(
+        `${workspace.folder}/countersign.yaml`,
+        () => undefined,
+      )
+      const cluster = deployment.config.clusters[0]!
+      const fetch = await trustingFetch(fleet.tls.ca)
+      const { signal } = new AbortController()
+      const client = new KubeClient(async (path, init) => {
+        if (path.startsWith(ADMISSION)) return Response.json({ items: [] })
+        const headers = { ...init.headers, authorization: `Bearer ${fleet.one.token}` }
+        return fetch(fleet.one.cluster.server + path, { ...init, headers })
+      }, signal)
+      const found = await fleet.functions.while(outage, () =>
+        readStatus({
+          deployment,
+          cluster,
+          connect: async () => ({ client, caBundle: undefined }),
+          commands: listCommands(cluster, { config: 'countersign.yaml' }),
+          fetch: nodeFetch,
+          hash: nodeHash,
+          now: Date.now(),
+          timeoutMs: 60_000,
+          signal,
+        }),
+      )
+      expect([found.webhooks, found.status, listProblems(found)]).toEqual([
+        'static',
+        expected,
+        problems,
+      ])
+    },
+  )
+
+  test.each<[string, Files, Outage, RegExp]>([
+    ['are down', {}, { validate: 'down' }, /warning: the validate function .* does not answer/],
+    [
+      'are in another mode',
+      { one: { mode: 'audit' } },
+      {},
+      /warning: the functions have mode: enforce/,
+    ],
+    [
+      'are down, and answer only the API server',
+      { one: { bearer: [hashOf('b')] } },
+      { validate: 'down' },
+      /warning: a dry-run Pod .* failed calling webhook/,
+    ],
+  ])('sync --check warns if the functions %s', async (_, files, outage, warning) => {
+    await install(files)
+    const { code, stdout } = await fleet.functions.while(outage, () =>
+      shell('countersign sync --check --cluster one'),
+    )
+    expect([code, stdout]).toEqual([0, expect.stringMatching(warning)])
+  })
+
+  test('doctor takes the token from the webhooks, and sends it only to the configured endpoint', async () => {
+    const { stdout } = await shell('countersign doctor --cluster one --calls 1')
+    expect(stdout).toMatch(/^ok +auth +the token is accepted/m)
+    expect(stdout).not.toMatch(ANY_TOKEN)
+    const elsewhere = await shell(
+      `countersign doctor --cluster one --endpoint ${fleet.functions.url}`,
+    )
+    expect(elsewhere).toMatchObject({ code: 2, stderr: expect.stringContaining('--token-file') })
+  })
+
+  test('the audit says that a cluster has no webhooks, and its page starts with the status', async () => {
+    const { clusters, users, contexts, ...rest } = JSON.parse(
+      readFileSync(`${workspace.folder}/.kube/config`, 'utf8'),
+    )
+    const admins = users.map(({ name, user }: { name: string; user: { token: string } }) => ({
+      name,
+      user: { token: user.token },
+    }))
+    workspace.write('admin.json', { ...rest, clusters, contexts, users: admins })
+    await fleet.one.clear()
+    const { stdout } = await shell('countersign audit --kubeconfig admin.json --html audit.html')
+    expect(stdout).toMatch(
+      /^one .*\n {2}the cluster has no Countersign webhooks.*^two [^\n]*\n\n.*^1 cluster without webhooks/ms,
+    )
+    const page = readFileSync(`${workspace.folder}/audit.html`, 'utf8')
+    expect(page).toMatch(
+      /<main class="report">\s*<section class="card" id="status">.*?>one<.*?>missing<.*?>two<.*?>protected</s,
+    )
+  })
+})
