@@ -7,12 +7,18 @@ import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
 import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
 import { formatOption } from '#cli/common/output.ts'
 import { outputFileOption, writeOutput } from '#cli/common/output-file.ts'
+import { readFleetStatus } from '#cli/common/status/fleet.ts'
 import { escapePlain } from '#cli/common/terminal.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { auditClusters } from '#functions/fleet/audit.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
 import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
-import { type AuditReport, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
+import {
+  type AuditReport,
+  describeUnlisted,
+  describeWebhooks,
+} from '#shared/tools/fleet/audit/report.ts'
+import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { createProgress } from './progress.ts'
@@ -20,14 +26,18 @@ import { renderReports, saveReports, writeReportsOption } from './reports.ts'
 import { auditSigners, signersOption } from './signers/run.ts'
 import { renderText } from './text.ts'
 
-type Writer = (report: AuditReport, io: Io, options: AuditFlags) => Iterable<string>
+type Writer = (
+  report: AuditReport,
+  io: Io,
+  options: AuditFlags & { status: StatusReport | undefined },
+) => Iterable<string>
 
 const WRITERS = {
   text: (report, io, { verbose = false }) => [renderText(report, io, verbose)],
   json: (report) => [`${JSON.stringify(report, null, 2)}\n`],
   yaml: renderYaml,
   csv: writeAuditCsv,
-  html: renderPage,
+  html: (report, _, { status }) => renderPage(report, status),
   openreports: (report) => renderReports('openreports', report),
   policyreport: (report) => renderReports('policyreport', report),
 } satisfies Record<string, Writer>
@@ -71,27 +81,36 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
   await refuseOverwrite(outputs, inputs)
   if (options.signers) return auditSigners(io, options)
-  const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
+  const { deployment, targets, notes, webhooks, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
-  const report = await auditClusters(deployment, targets, { ...ports, onProgress }).finally(() =>
+  const audited = await auditClusters(deployment, targets, { ...ports, onProgress }).finally(() =>
     io.status?.(''),
   )
+  const clusters = audited.clusters.map((each) => ({ ...each, webhooks: webhooks.get(each.name) }))
+  const report = { ...audited, clusters }
+  const hasStatus = (html !== undefined || output === 'html') && filename.length === 0
+  const asked = targets.map(({ cluster }) => cluster)
+  const status = hasStatus ? await readFleetStatus(io, deployment, asked, options) : undefined
   refuseInterrupted(io.signal)
   const isSaved = await saveReports(io, report, targets, options.writeReports)
   const exitCode = isSaved ? report.exitCode : 2
   io.presetExitCode(exitCode)
   const write: Writer = WRITERS[output]
   try {
-    if (html !== undefined) await writeOutput(io, html, () => renderPage(report))
+    if (html !== undefined) await writeOutput(io, html, () => renderPage(report, status))
   } finally {
     // An audit takes minutes, so its result is not lost with a page that cannot be written.
-    await writeOutput(io, outputFile, (to) => write(report, to, options))
+    await writeOutput(io, outputFile, (to) => write(report, to, { ...options, status }))
   }
   if (output !== 'text' || outputFile !== '-') {
     for (const { name, error } of report.clusters)
       if (error)
         io.err(escapePlain(`countersign audit: cluster ${name} was not audited: ${error}\n`))
+    for (const cluster of clusters.filter(({ webhooks }) => webhooks === 'missing'))
+      io.err(
+        escapePlain(`countersign audit: cluster ${cluster.name}: ${describeWebhooks(cluster)}\n`),
+      )
     for (const line of describeUnlisted(report)) io.err(escapePlain(`countersign audit: ${line}\n`))
     for (const { key, skipped } of report.policies)
       if (skipped) io.err(escapePlain(`countersign audit: policy ${key} is left out: ${skipped}\n`))

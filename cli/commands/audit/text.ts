@@ -11,6 +11,7 @@ import type {
   AuditReport,
   ClusterAudit,
 } from '#shared/tools/fleet/audit/report.ts'
+import { describeWebhooks } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
@@ -62,6 +63,8 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   const owners = workloads.filter((workload) => workload.pods.length > 0)
   const others = objects === undefined ? '' : `, ${counted(objects, 'other object')}`
   out.heading(name, `${counted(pods, 'Pod')} in ${counted(owners.length, 'workload')}${others}`)
+  const unprotected = describeWebhooks(cluster)
+  if (unprotected) out.line('  ', [cluster.webhooks === 'missing' ? 'red' : 'dim', unprotected])
   printUnlisted(out, cluster)
   const all = workloads.flatMap((workload) =>
     workload.findings.map((finding) => ({ workload, finding })),
@@ -164,5 +167,7 @@ function printSummary(out: Printer, { clusters, isWhatIf, exceptions }: AuditRep
     out.line(`${counted(old, noun)} with findings under the current policies too (--verbose)`)
   const unlisted = clusters.flatMap((cluster) => cluster.unlisted ?? []).length
   if (unlisted > 0) out.line(`${counted(unlisted, 'resource')} could not be listed`)
+  const bare = clusters.filter(({ webhooks }) => webhooks === 'missing').length
+  if (bare > 0) out.line(['red', `${counted(bare, 'cluster')} without webhooks`])
   if (unread > 0) out.line(['red', `${counted(unread, 'cluster')} could not be audited`])
 }

@@ -7,6 +7,7 @@ import {
   type ClusterAudit,
   describeUnlisted,
 } from '#shared/tools/fleet/audit/report.ts'
+import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import {
   renderFindingsPage,
@@ -22,6 +23,7 @@ import {
 } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 import { KINDS, listFindings } from './findings.ts'
+import { renderStatus, STATUS_STYLE } from './status.ts'
 
 type Findings = readonly WorkloadFinding[]
 
@@ -35,16 +37,17 @@ const STYLE =
   '#clusters .figure { width: 115px; } @container (width < 820px) { #clusters .figure { width: auto; } }'
 const advice = 'Use -o json to list them all.'
 
-/** Renders an audit as a self-contained page. */
-export function renderPage(report: AuditReport): Iterable<string> {
+/** Renders an audit as a self-contained page. A dump has no `status`. */
+export function renderPage(report: AuditReport, status?: StatusReport): Iterable<string> {
   const findings = listFindings(report)
-  const title = `${getOutcome(report).title}: ${describeScope(report)} · countersign audit`
+  const title = `${getOutcome(report, status).title}: ${describeScope(report)} · countersign audit`
   const statuses = listStatuses(report)
   const tiles = statuses.map((kind) => ({ ...kind, count: countOf(findings, kind) }))
   const renderBody = (drillDown: Markup | undefined) =>
     html`${renderMasthead('audit', renderTime(report.time))}
     <main class="report">
-      ${renderOutcome(report, findings)}
+      ${status && renderStatus(status)}
+      ${renderOutcome(report, findings, status)}
       ${renderTiles(tiles)}
       ${report.isWhatIf && renderNew(report, findings)}
       ${drillDown}
@@ -52,7 +55,7 @@ export function renderPage(report: AuditReport): Iterable<string> {
       ${renderAttestors(report)}
       ${renderExceptions(report)}
     </main>`
-  const head = { title, version: packageVersion(), style: STYLE }
+  const head = { title, version: packageVersion(), style: `${STYLE} ${STATUS_STYLE}` }
   return renderFindingsPage(head, statuses, findings, renderBody)
 }
 
@@ -61,7 +64,9 @@ function listStatuses({ exceptions }: AuditReport) {
 }
 
 /** Under `--policies`, exit code 0 says only that the other policies break nothing more. */
-function getOutcome({ exitCode, isWhatIf }: AuditReport) {
+function getOutcome({ exitCode, isWhatIf }: AuditReport, status: StatusReport | undefined) {
+  if (exitCode === 0 && !isWhatIf && status?.exitCode)
+    return { title: 'No findings', tone: 'passed' }
   return isWhatIf && exitCode === 0 ? { title: 'Nothing new', tone: 'passed' } : OUTCOMES[exitCode]
 }
 
@@ -77,8 +82,8 @@ function describeScope({ clusters }: AuditReport): string {
   return `${counted(pods, 'Pod')}${others} in ${read < clusters.length ? `${read} of ` : ''}${counted(clusters.length, 'cluster')}`
 }
 
-function renderOutcome(report: AuditReport, findings: Findings): Markup {
-  const { title, tone } = getOutcome(report)
+function renderOutcome(report: AuditReport, findings: Findings, status?: StatusReport): Markup {
+  const { title, tone } = getOutcome(report, status)
   const skipped = report.policies.filter(({ skipped }) => skipped !== undefined)
   const unread = report.clusters.filter(({ error }) => error !== undefined)
   const renderUnread = ({ name, error = '' }: ClusterAudit) =>

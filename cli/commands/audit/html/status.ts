@@ -1,0 +1,48 @@
+import { listStatusCells, STATUS_COLUMNS } from '#cli/common/status/table.ts'
+import { printable } from '#shared/text.ts'
+import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
+import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/html/summary.ts'
+import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
+
+export const STATUS_STYLE =
+  '#status .figure { width: auto; text-align: left; } #status .problems { margin: 0; padding: 8px 16px 14px; display: grid; gap: 6px; overflow-wrap: anywhere; }'
+
+/** The worst first. */
+const TONES: Readonly<Record<ClusterStatus['status'], string>> = {
+  'not-protected': 'failed',
+  unknown: 'undecided',
+  protected: 'passed',
+}
+
+/** The problems that are listed. A page of thirty clusters that are all down stays readable. */
+const MAX_PROBLEMS = 10
+
+/** Renders the table of `countersign status`, and what keeps clusters from being protected. */
+export function renderStatus({ clusters }: StatusReport): Markup {
+  const order = Object.keys(TONES)
+  const rows = clusters.toSorted((a, b) => order.indexOf(a.status) - order.indexOf(b.status))
+  const cells = (cluster: ClusterStatus) => {
+    const [name = '', ...figures] = listStatusCells(cluster).map((cell) => printable(cell))
+    const [, ...labels] = STATUS_COLUMNS
+    return html`<th scope="row">${name}</th>${labels.map((label, at) =>
+      renderFigure(label, figures[at] ?? '', label === 'Status' ? TONES[cluster.status] : ''),
+    )}`
+  }
+  const advice = 'Run countersign status to list them all.'
+  const problems = rows.flatMap(({ name, problems: own }) =>
+    own.flatMap(({ level, message, fix }) =>
+      level === 'note' ? [] : `${name}: ${message}${fix ? `: ${fix}` : ''}`,
+    ),
+  )
+  const left = problems.length - MAX_PROBLEMS
+  const lines =
+    left > 0 ? [...problems.slice(0, MAX_PROBLEMS), `${left} more. ${advice}`] : problems
+  const body = html`${renderTable({ columns: STATUS_COLUMNS, rows, cells, advice })}
+    ${renderList('problems', lines, (line) => printable(line, 1000))}`
+  return renderCard(
+    'status',
+    'Status',
+    'Whether each cluster is protected at admission, as the files say.',
+    body,
+  )
+}
