@@ -12,10 +12,10 @@ const CERTIFICATE = 'arn:aws:acm:eu-west-1:123456789012:certificate/0a1b-2c3d'
 
 /** What stands in for the commands that need a cloud or a cluster; nothing, where it is empty. */
 const WITHOUT_CLOUD: readonly [RegExp, string][] = [
-  [/^npx osls info .*|^\S*countersign doctor .*/, ''],
+  [/^npx osls info .*|^\S*countersign (doctor .*|status)/, ''],
   [/cdk deploy && osls deploy$/, 'cdk synth --quiet --no-notices --no-lookups && osls package'],
   [/^npm run deploy -- --secrets-file.*/, '$& --dry-run --outdir "$PWD/dist/uploaded"'],
-  [/\| kubectl apply -f -$/, '> dist/webhooks.yaml'],
+  [/ sync (.*)/, ' webhooks $1 > dist/webhooks.yaml'],
 ]
 
 /** Runs the commands that `init` prints as far as they go here, and returns what they wrote. */
@@ -109,8 +109,8 @@ test(
     const commands = await repository.init(
       `--target server --endpoint https://127.0.0.1:${await freePort()}`,
     )
-    const [install, certificate = '', serve = '', doctor = '', webhooks = '', ...more] = commands
-    expect([install, more]).toEqual(['npm install', []])
+    const [install, certificate = '', serve = '', doctor = '', sync = '', ...more] = commands
+    expect([install, more]).toEqual(['npm install', [expect.stringMatching(/ status$/)]])
     await repository.install()
     await succeeds(certificate)
     const served = shell(
@@ -123,7 +123,8 @@ test(
       await shell('kill $(cat .git/pid)')
     }
     expect(await served).toMatchObject({ code: 0 })
-    const registered = await succeeds(webhooks.replace(' | kubectl apply -f -', ''))
+    // Without a cluster, `webhooks` shows what that sync would write.
+    const registered = await succeeds(sync.replace(' sync ', ' webhooks '))
     expect(registered).toContain(`caBundle: ${btoa(await read('tls.crt')).slice(0, 40)}`)
     expect(await succeeds('git status --porcelain')).not.toMatch(/\.(key|token|env)$/m)
   },

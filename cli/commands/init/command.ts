@@ -24,6 +24,7 @@ import {
 import { checkOptions, type InitOptions, isOnAws, resolveRegion, TARGET_NAMES } from './options.ts'
 import { planDeployment } from './steps.ts'
 import { STACK_KEYS } from './targets/aws.ts'
+import { CERTIFICATE } from './targets/server.ts'
 import type { NextStep } from './targets/types.ts'
 import { type NewFile, SECRET_MODE, writeNew } from './write.ts'
 
@@ -67,6 +68,7 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
       ? STACK_KEYS
       : { signing: SIGNING_KEY, ...(!isLocal && { sealing: SEALING_KEY }) },
     ...(keys && { publicKey: keys.publicKey }),
+    ...(target === 'server' && { caFile: CERTIFICATE }),
   }
   const plan = target && (await planDeployment(target, { project, token, options }))
   const guide = (await hasReadme(folder)) ? STEPS_FILE : README_FILE

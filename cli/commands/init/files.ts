@@ -2,6 +2,8 @@ import { SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 
 /** The values substituted into the templates of a new project. */
 export interface Project {
+  /** The CA of the endpoint, if the target has a private one. */
+  caFile?: string | undefined
   cluster: string
   /** SHA-256 of the first token, in hex. */
   tokenHash: string
@@ -27,7 +29,14 @@ export const SEALING_KEY = 'awskms:///alias/countersign-seal'
 export const SEAL_VARIABLE = 'COUNTERSIGN_SEAL'
 
 /** Renders a config with one cluster and one token. */
-export function renderConfig({ cluster, tokenHash, endpoint, region, kms }: Project): string {
+export function renderConfig({
+  cluster,
+  tokenHash,
+  endpoint,
+  region,
+  kms,
+  caFile,
+}: Project): string {
   const key =
     kms.sealing !== undefined
       ? `kms: ${kms.sealing}
@@ -49,7 +58,9 @@ outcomes:
     ${key}
 clusters:
   - name: ${JSON.stringify(cluster)}
-    # SHA-256 hashes of the cluster's tokens. Add a new token with \`countersign tokens rotate\`.
+    # If the cluster's kubectl context has another name, give it here.
+    # context: NAME
+${caFile === undefined ? '' : `    # The CA of the endpoint's certificate. Remove this for a public CA.\n    webhooks:\n      caFile: ${caFile}\n`}    # SHA-256 hashes of the cluster's tokens. Add a new token with \`countersign tokens rotate\`.
     tokens:
       - "${tokenHash}"
     timeouts:
@@ -94,8 +105,10 @@ export function renderGuide({ cluster, publicKey, region }: Project): string {
 3. ${publicKey === undefined ? renderKmsStep(region) : LOCAL_KEY_STEP}
 4. Build the functions: \`countersign build --config ${CONFIG_FILE} --out dist\`. Deploy them (\`countersign init --target\` writes deployment templates), and set \`endpoint\` to their URL.
 5. Save the token that \`init\` printed as \`${cluster}.token\`, which Git ignores, or type it with \`--token-file -\`. Check the deployment: \`countersign doctor ${target} --token-file ${cluster}.token\`
-6. Register the webhooks: \`countersign webhooks ${target} --token-file ${cluster}.token | kubectl apply -f -\`
-7. When \`countersign report\` shows no failures for images that you need, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`, then build and deploy. Repeat step 6, so that the API server skips the webhooks for updates that do not change a Pod spec.
+6. Register the webhooks in the kubectl context \`${cluster}\`, or in the one that you set as the cluster's \`context\`: \`countersign sync ${target} --token-file ${cluster}.token\`
+7. See that the cluster is protected: \`countersign status --config ${CONFIG_FILE}\`
+8. Copy \`policies\` to \`policies-next\`, and set \`validationActions: [Deny]\` there. Sign or exempt what this lists, until it exits with 0: \`countersign audit --config ${CONFIG_FILE} --policies policies-next\`
+9. Put \`policies-next\` in the place of \`policies\`, then build and deploy. Repeat steps 6 and 7.
 
 The token is part of the cluster's webhook URLs, so keep it in a secret store. If you lose it, create another with \`countersign tokens rotate ${target}\`.
 `

@@ -1,4 +1,5 @@
 import {
+  CONFIG_FILE,
   GUIDE_INTRO,
   POLICY_FILE,
   PRIVATE_KEY_FILE,
@@ -28,18 +29,12 @@ export async function planDeployment(
   target: keyof typeof TARGETS,
   { project, token, options }: { project: Project; token: string; options: InitOptions },
 ): Promise<{ files: NewFile[]; ignored: string; steps: NextStep[] }> {
-  const {
-    files,
-    ignored,
-    redeploy,
-    clientFlags = '',
-    ...setup
-  } = await TARGETS[target](project, options)
+  const { files, ignored, redeploy, ...setup } = await TARGETS[target](project, options)
   const pin = await choosePin(options.package)
   const packageJson = await createPackageJson(pin.spec, setup.tools, setup.scripts)
   const packed = pin.files.map(({ name }) => name)
   const tokenFile = { name: `${project.cluster}.token`, text: `${token}\n`, mode: SECRET_MODE }
-  const cluster = `--cluster ${project.cluster} --token-file ${tokenFile.name}${clientFlags}`
+  const cluster = `--cluster ${project.cluster} --token-file ${tokenFile.name}`
   const steps = [
     {
       text: `Install the pinned versions, and commit ${[...packed, 'package-lock.json'].join(' and ')}.`,
@@ -48,9 +43,10 @@ export async function planDeployment(
     ...setup.steps,
     { text: 'Check the deployment.', commands: [`${COUNTERSIGN} doctor ${cluster}`] },
     {
-      text: 'Register the webhooks in the cluster of your current kubectl context.',
-      commands: [`${COUNTERSIGN} webhooks ${cluster} | kubectl apply -f -`],
+      text: `Register the webhooks in the kubectl context ${project.cluster}. If the cluster's context has another name, set context in ${CONFIG_FILE} first.`,
+      commands: [`${COUNTERSIGN} sync ${cluster}`],
     },
+    { text: 'See that the cluster is protected.', commands: [`${COUNTERSIGN} status`] },
   ]
   const secrets = [
     ...files.filter(({ mode }) => mode === SECRET_MODE).map(({ name }) => name),
@@ -102,9 +98,13 @@ ${steps.join('\n\n')}
 
 The policy starts in Audit mode. Limit its \`matchImageReferences\` to your registry, and sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
 
-When \`countersign report\` shows no failures for images that you need, set \`validationActions: [Deny]\`. After every change, deploy and then register the webhooks again:
+Copy \`policies\` to \`policies-next\`, and set \`validationActions: [Deny]\` there. \`countersign audit\` then lists what runs, or waits to run, and would be denied. Sign or exempt that, until it exits with 0:
 
-${block(parts.redeploy)}
+${block([`${COUNTERSIGN} audit --policies policies-next`])}
+
+Put \`policies-next\` in the place of \`policies\`. After this and every other change, deploy, update the webhooks, and check the result:
+
+${block([...parts.redeploy, `${COUNTERSIGN} sync`, `${COUNTERSIGN} status`])}
 
 ## Upgrade
 

@@ -4,7 +4,8 @@ import { COUNTERSIGN } from '../package-json.ts'
 import { createSecretsFile, SECRETS_FILE } from '../templates.ts'
 import type { TargetSetup } from './types.ts'
 
-const [CERTIFICATE, KEY] = ['tls.crt', 'tls.key']
+export const CERTIFICATE = 'tls.crt'
+const KEY = 'tls.key'
 /** The server listens here if the endpoint is on port 443, which needs privileges. */
 const DEFAULT_PORT = '8443'
 
@@ -28,7 +29,7 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
     ignored: [],
     steps: [
       {
-        text: `Create a self-signed certificate for ${host}, valid for a year. To use your own instead, save it as ${CERTIFICATE} and ${KEY}, and pass its CA to --ca-bundle below.`,
+        text: `Create a self-signed certificate for ${host}, valid for a year. To use your own instead, save it as ${CERTIFICATE} and ${KEY}, and name its CA in webhooks.caFile of ${CONFIG_FILE}.`,
         commands: [
           `openssl req -x509 -newkey rsa:3072 -nodes -days 365 -subj /CN=countersign -addext subjectAltName=${name} -keyout ${KEY} -out ${CERTIFICATE}`,
         ],
@@ -43,7 +44,6 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
       '# With Helm: npm run deploy. Otherwise stop the server, then:',
       serve,
     ],
-    clientFlags: ` --ca-bundle ${CERTIFICATE}`,
   }
 }
 

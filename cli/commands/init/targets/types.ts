@@ -19,6 +19,4 @@ export interface TargetSetup {
   steps: readonly NextStep[]
   /** The commands to run after a change to the config or the policies. */
   redeploy: readonly string[]
-  /** Additional flags for `doctor` and `webhooks`. */
-  clientFlags?: string
 }
