@@ -10,6 +10,7 @@ import { createApp } from '#functions/app.ts'
 import { generateObjects } from '#functions/fleet/sync-wanted.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { PROBE_POD } from '#shared/admission/probe.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { listUrls } from '#shared/tools/fleet/sync/installation.ts'
@@ -87,15 +88,16 @@ async function startApiServers(workspace: Workspace, config: string): Promise<st
   const env = { SEAL: btoa('s'.repeat(32)) }
   const platform = { env, log() {}, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
   const app = createApp(deployment, platform, ALL_PHASES)
+  const stored = new Map<string, JsonObject[]>()
+  for (const cluster of deployment.config.clusters) {
+    const subject = { deployment, cluster, hash: nodeHash }
+    const { wanted } = await generateObjects(subject, getToken(cluster.name), undefined)
+    stored.set(cluster.name, wanted)
+  }
 
   async function answer(request: IncomingMessage): Promise<[object, string[]]> {
     const [, name, ...rest] = new URL(request.url ?? '', 'http://api').pathname.split('/')
-    const cluster = deployment.config.clusters.find((each) => each.name === name)!
-    const { wanted } = await generateObjects(
-      { deployment, cluster, hash: nodeHash },
-      getToken(cluster.name),
-      undefined,
-    )
+    const wanted = stored.get(name!)!
     if (rest.at(-1) === 'namespaces') return [{ items: [storedNamespace('default')] }, []]
     if (request.method === 'GET')
       return [{ items: wanted.filter((each) => RESOURCES[getKind(each)] === rest.at(-1)) }, []]
