@@ -20,7 +20,11 @@ import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import { describePolicy, whySkipped } from '#shared/tools/fleet/audit/policies.ts'
 import type { AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
 import { createApiSource, createDumpSource } from '#shared/tools/fleet/audit/resources.ts'
-import { hasUnknownEffect, ignoreBackground } from '#shared/tools/fleet/audit/what-if.ts'
+import {
+  hasUnknownEffect,
+  ignoreBackground,
+  UNFORESEEN,
+} from '#shared/tools/fleet/audit/what-if.ts'
 
 /** Clusters that are audited at once. Each holds a page of Pods in memory. */
 const CONCURRENT_CLUSTERS = 3
@@ -69,10 +73,12 @@ export async function auditClusters(
       targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),
   )
   const unknown = proposed ? policies.filter((policy) => hasUnknownEffect(policy, own)) : []
+  const hasIdle = clusters.some(({ workloads }) => workloads.some(({ isIdle }) => isIdle))
   return {
     exitCode: unknown.length > 0 ? 2 : getExitCode(clusters),
     time,
     ...(proposed && { isWhatIf: true }),
+    ...((proposed || hasIdle) && { unforeseen: UNFORESEEN }),
     clusters,
     policies: policies.map((policy) => ({
       ...describePolicy(policy),

@@ -15,9 +15,11 @@ import type { ReportApi } from '#shared/events/policy-report.ts'
 import { writeAuditCsv } from '#shared/tools/fleet/audit/csv.ts'
 import {
   type AuditReport,
+  describeUnforeseen,
   describeUnlisted,
   describeWebhooks,
 } from '#shared/tools/fleet/audit/report.ts'
+import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
@@ -112,6 +114,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
         escapePlain(`countersign audit: cluster ${cluster.name}: ${describeWebhooks(cluster)}\n`),
       )
     for (const line of describeUnlisted(report)) io.err(escapePlain(`countersign audit: ${line}\n`))
+    for (const line of describeUnforeseen(report)) io.err(`countersign audit: ${line}\n`)
     for (const { key, skipped } of report.policies)
       if (skipped) io.err(escapePlain(`countersign audit: policy ${key} is left out: ${skipped}\n`))
   }
@@ -133,12 +136,13 @@ function* renderYaml({
 
 const HELP = `
 Each Pod is judged as if it were created now, with the digest in its spec or else the one that it
-runs. ValidatingPolicies also judge the other objects that they match, as those are stored.
+runs. Workloads are also judged by the Pod that they would make, even if they have none just now.
+ValidatingPolicies also judge the other objects that they match, as those are stored.
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
 Findings are listed by top owner:
   fail            it fails a policy, even one that only audits
-  cannot-restart  it passes, but a new Pod would not: its tag has moved or is gone
+  cannot-restart  it passes, but a new Pod would not: its tag or its template has changed
   not-covered     the webhooks leave it out
   unknown         the result could not be determined
   skip            it is admitted only because of an exception
@@ -154,5 +158,5 @@ Examples:
   $ countersign audit --write-reports
   $ countersign audit --signers
   $ countersign audit --policies policies-next
-  $ kubectl get pods,replicasets,jobs,namespaces -A -o json | countersign audit -f - --cluster prod-eu
+  $ ${DUMP_COMMAND} | countersign audit -f - --cluster prod-eu
 `

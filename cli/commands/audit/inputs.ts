@@ -25,6 +25,7 @@ import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
 import type { ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
+import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import { listNeeds, needsPods } from '#shared/tools/fleet/needs.ts'
 
 export interface InputOptions {
@@ -113,7 +114,7 @@ async function loadProposed(
   return policies
 }
 
-const MAKE_DUMP = 'make a dump with `kubectl get pods,replicasets,jobs,namespaces -A -o json`'
+const MAKE_DUMP = `make a dump with \`${DUMP_COMMAND}\``
 
 async function readDump(io: Io, names: readonly string[], clusters: readonly ClusterConfig[]) {
   if (clusters.length > 1) {

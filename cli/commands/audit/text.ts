@@ -11,7 +11,7 @@ import type {
   AuditReport,
   ClusterAudit,
 } from '#shared/tools/fleet/audit/report.ts'
-import { describeWebhooks } from '#shared/tools/fleet/audit/report.ts'
+import { describeUnforeseen, describeWebhooks } from '#shared/tools/fleet/audit/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { Printer, type Style } from '#shared/tools/reports/terminal/printer.ts'
@@ -32,7 +32,7 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
   const out = new Printer({ hasColor: io.colors.isColorSupported, columns: io.columns, isVerbose })
   for (const cluster of report.clusters) printCluster(out, cluster)
   if (report.attestors.length > 0) {
-    out.heading('Attestors', 'running images that each verifies, and that no other does')
+    out.heading('Attestors', 'images that each verifies, and that no other does')
     const rows = report.attestors.flatMap(({ policy, attestor, images, alone, versions = [] }) => [
       [policy, attestor, numberText(images), numberText(alone)],
       ...versions.map((each) => [
@@ -49,6 +49,7 @@ export function renderText(report: AuditReport, io: Io, isVerbose: boolean): str
   out.gap()
   for (const { key, skipped } of report.policies)
     if (skipped) out.line(['dim', `Policy ${key} is not audited: ${skipped}`])
+  for (const line of describeUnforeseen(report)) out.line(['dim', line])
   printSummary(out, report)
   return out.toString()
 }
@@ -61,7 +62,11 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
     return
   }
   const owners = workloads.filter((workload) => workload.pods.length > 0)
-  const others = objects === undefined ? '' : `, ${counted(objects, 'other object')}`
+  const idle = workloads.filter(({ isIdle }) => isIdle).length
+  const others = [
+    idle > 0 ? `, ${counted(idle, 'workload')} without Pods` : '',
+    objects === undefined ? '' : `, ${counted(objects, 'other object')}`,
+  ].join('')
   out.heading(name, `${counted(pods, 'Pod')} in ${counted(owners.length, 'workload')}${others}`)
   const unprotected = describeWebhooks(cluster)
   if (unprotected) out.line('  ', [cluster.webhooks === 'missing' ? 'red' : 'dim', unprotected])
@@ -159,7 +164,9 @@ function printSummary(out: Printer, { clusters, isWhatIf, exceptions }: AuditRep
     return `${numberText(count((each) => each.type === type && !isOld(each)))} ${newly}${summary}`
   })
   const unread = clusters.filter(({ error }) => error !== undefined).length
-  const noun = workloads.some(({ pods }) => pods.length === 0) ? 'object' : 'workload'
+  const noun = workloads.some(({ pods, isIdle }) => pods.length === 0 && !isIdle)
+    ? 'object'
+    : 'workload'
   const where = `${counted(workloads.length, noun)} in ${counted(clusters.length - unread, 'cluster')}`
   out.line(['bold', `${where}: ${parts.join(', ')}`])
   const old = count(isOld)

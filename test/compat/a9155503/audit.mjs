@@ -11,12 +11,23 @@ const LIVE = `${AUDIT} --kubeconfig audited.kubeconfig`
 const json = ({ out }) => JSON.parse(out)
 const yaml = ({ out }) => readYaml(out)
 
+const asReports = (answer) => yaml(answer).map(dropAddedResults)
+
+/** The release had no result for what an exception exempts, or for the images of an idle workload. */
+function dropAddedResults(report) {
+  const isAdded = ({ rule, policy }) =>
+    rule === 'exception' || (report.scope.name === 'idle' && policy === 'signed')
+  const summary = { ...report.summary }
+  for (const { result } of report.results.filter(isAdded)) summary[result]--
+  return { ...report, summary, results: report.results.filter((each) => !isAdded(each)) }
+}
+
 const OUTPUTS = [
   [`${LIVE} -o json`, json],
   [`${LIVE} --cluster prod -o yaml`, (answer) => Object.keys(yaml(answer)[0])],
   [`${LIVE} -o csv`, ({ out }) => readCsv(out)],
-  [`${LIVE} -o openreports`, yaml],
-  [`${LIVE} -o policyreport`, yaml],
+  [`${LIVE} -o openreports`, asReports],
+  [`${LIVE} -o policyreport`, asReports],
   [`${LIVE} --html audit.html`, () => read(work, 'audit.html').includes('legacy')],
   [`${LIVE} --policies fleet/policies-next -o json`, json],
   [`${LIVE} --policies fleet/policies -o json`, (answer) => json(answer).exitCode],
@@ -82,7 +93,7 @@ export async function checkAudit() {
 /** What may not change about reports. A new `resultID` would make Policy Reporter alert again. */
 function describeReports(reports) {
   const described = {}
-  for (const { kind, scope, metadata, results } of reports) {
+  for (const { kind, scope, metadata, results } of reports.map(dropAddedResults)) {
     const key = `${kind} of ${scope.kind} ${scope.name}`
     described[key in described ? `${key}, again` : key] = {
       name: metadata.name,

@@ -31,9 +31,20 @@ const listRights = ({ out }) =>
     ),
   )
 
+/**
+ * The audit now judges workloads without Pods, so it lists them. Under the release's roles it judges
+ * what it did, with the same exit code unless `--policies` is given, and names these.
+ */
+const ADDED_RIGHTS = [
+  ...['apps deployments', 'apps statefulsets', 'apps daemonsets', 'batch cronjobs'],
+  ' replicationcontrollers',
+].map((resource) => `countersign-controller ${resource} * list`)
+
 /** Clusters keep the roles that the release printed, so fewer rights are fine and more are not. */
 const findNewRights = (before, now) =>
-  now.kept.filter((right) => !before.kept.includes(right)).map((right) => `it needs ${right}`)
+  now.kept
+    .filter((right) => ![...before.kept, ...ADDED_RIGHTS].includes(right))
+    .map((right) => `it needs ${right}`)
 
 const readUrls = ({ out }) =>
   readYaml(out)

@@ -11,7 +11,9 @@ import type { JsonObject } from '#shared/json.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { readPod } from '#shared/tools/fleet/audit/pod.ts'
 import { createPodKey } from '#shared/tools/fleet/audit/reads.ts'
+import { AUDIT_RESOURCES } from '#shared/tools/fleet/audit/resources.ts'
 import { runningPod, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
+import { requireTeam } from '#test/fakes/validating.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
 let world: World
@@ -59,6 +61,7 @@ async function audit(
   {
     policy = policyText(world.keys),
     own = [] as object[],
+    isWhatIf = false,
     signal = new AbortController().signal,
     fetch = globalThis.fetch as FetchPort,
   } = {},
@@ -77,7 +80,8 @@ async function audit(
     hash: nodeHash,
     maxBodyBytes: 0,
   }
-  const report = await auditClusters(deployment, targets, { platform, signal })
+  const proposed = isWhatIf ? deployment.policies : undefined
+  const report = await auditClusters(deployment, targets, { platform, signal, proposed })
   const failing = report.clusters.map(({ workloads }) =>
     workloads
       .flatMap(({ findings }) =>
@@ -149,21 +153,54 @@ test('a list that a policy reads for every Pod is read once for each cluster', a
   expect(asked.sort()).toEqual(['web-0.test', 'web-2.test'])
 })
 
-test('everything is listed before anything is verified, and owners by their metadata', async () => {
-  const seen: string[] = []
-  const api: KubeTransport = (address, init) => {
-    const isMetadata = JSON.stringify(init.headers).includes('PartialObjectMetadataList')
-    seen.push(`${address.split('?')[0]} ${isMetadata} ${world.registry.requests.length}`)
-    return createApi()(address, init)
+test('each resource is listed once, before anything is verified', async () => {
+  const discovery: Record<string, object> = {
+    '/apis': { groups: [{ versions: [{ groupVersion: 'apps/v1' }] }] },
+    '/api/v1': { resources: [{ name: 'namespaces', kind: 'Namespace', verbs: ['list'] }] },
+    '/apis/apps/v1': {
+      resources: ['Deployment', 'ReplicaSet'].map((kind) => ({
+        name: `${kind.toLowerCase()}s`,
+        kind,
+        namespaced: true,
+        verbs: ['list'],
+      })),
+    },
   }
-  await audit([api])
-  expect([...new Set(seen)]).toEqual([
-    '/api/v1/pods false 0',
-    '/api/v1/namespaces false 0',
-    '/apis/apps/v1/replicasets true 0',
-    '/apis/batch/v1/jobs true 0',
-  ])
+  const seen: string[] = []
+  const api = createApi((address) => {
+    if (discovery[address]) return Response.json(discovery[address])
+    if (!address.includes('continue'))
+      seen.push(
+        `${address.replace(/\?.*/, '').split('/').at(-1)} ${world.registry.requests.length}`,
+      )
+    return undefined
+  })
+  const others = [requireTeam('a', ['pods']), requireTeam('b', ['namespaces'])]
+  const policy = [policyText(world.keys), ...others.map((each) => JSON.stringify(each))]
+  const { report } = await audit([api], { policy: policy.join('\n---\n') })
+  expect(report.clusters[0]?.objects).toBe(1)
+  expect(seen.sort()).toEqual(AUDIT_RESOURCES.map(({ resource }) => `${resource} 0`).sort())
 })
+
+test.each([
+  ['is named if it is forbidden', 403, false, 'not-covered', 1],
+  ['is unknown if it is forbidden under --policies', 403, true, 'unknown', 2],
+  ['is unknown if it fails', 500, false, 'unknown', 2],
+])(
+  'a list of workloads %s, and Pods are still judged',
+  async (_, code, isWhatIf, type, exitCode) => {
+    const api = createApi((address) => (address.includes('cronjobs') ? refusal(code) : undefined))
+    const { report, failing } = await audit([api], { isWhatIf })
+    const message = expect.stringContaining(code === 403 ? 'rbac --cluster prod-0 |' : 'refused')
+    expect(failing).toEqual(['web-1,web-3'])
+    expect(report).toMatchObject({
+      exitCode,
+      clusters: [
+        { unlisted: [{ type, resource: 'cronjobs.batch', policies: ['signed'], message }] },
+      ],
+    })
+  },
+)
 
 test.each([
   ['expires', 410],

@@ -28,7 +28,7 @@ export const KINDS: Readonly<Record<AuditFindingType, FindingKind>> = {
     name: 'cannot restart',
     tone: 'warned',
     label: 'Cannot restart',
-    note: 'The tag has moved or is gone',
+    note: 'A new Pod would fail',
   },
   'not-covered': {
     name: 'not covered',
@@ -58,6 +58,7 @@ export function listFindings({ clusters, policies }: AuditReport): WorkloadFindi
           images: images.map(shortenImage),
           facts: [
             ...(pods.length > 0 ? [counted(pods.length, 'Pod')] : []),
+            ...(finding.template ? ['template'] : []),
             ...(isBreakGlass ? ['break-glass'] : []),
             ...validationActions,
             ...(severity ? [severity] : []),

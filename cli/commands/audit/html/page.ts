@@ -5,6 +5,7 @@ import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptio
 import {
   type AuditReport,
   type ClusterAudit,
+  describeUnforeseen,
   describeUnlisted,
 } from '#shared/tools/fleet/audit/report.ts'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
@@ -78,7 +79,11 @@ function describeScope({ clusters }: AuditReport): string {
   const read = clusters.filter(({ error }) => error === undefined).length
   const pods = clusters.reduce((sum, cluster) => sum + cluster.pods, 0)
   const objects = clusters.reduce((sum, cluster) => sum + (cluster.objects ?? 0), 0)
-  const others = objects > 0 ? ` and ${counted(objects, 'other object')}` : ''
+  const idle = clusters.flatMap(({ workloads }) => workloads.filter(({ isIdle }) => isIdle)).length
+  const others = [
+    idle > 0 ? `${objects > 0 ? ',' : ' and'} ${counted(idle, 'workload')} without Pods` : '',
+    objects > 0 ? ` and ${counted(objects, 'other object')}` : '',
+  ].join('')
   return `${counted(pods, 'Pod')}${others} in ${read < clusters.length ? `${read} of ` : ''}${counted(clusters.length, 'cluster')}`
 }
 
@@ -95,6 +100,7 @@ function renderOutcome(report: AuditReport, findings: Findings, status?: StatusR
     </header>
     ${renderList('unread', unread, renderUnread)}
     ${renderList('unread', describeUnlisted(report), (line) => printable(`In ${line}`))}
+    ${renderList('muted', describeUnforeseen(report), (line) => line)}
     ${renderList('muted', skipped, ({ key, skipped }) => printable(`Policy ${key} is not audited: ${skipped}`))}
   </section>`
 }
@@ -135,7 +141,7 @@ function renderClusters(report: AuditReport, findings: Findings): Markup {
       return html`${heading}<td class="figure undecided" colspan="${columns.length - 1}">Could not be read</td>`
     }
     return html`${heading}
-      ${renderFigure('Pods', numberText(pods))}${renderFigure('Workloads', numberText(workloads.filter((each) => each.pods.length > 0).length))}
+      ${renderFigure('Pods', numberText(pods))}${renderFigure('Workloads', numberText(workloads.filter((each) => each.pods.length > 0 || each.isIdle).length))}
       ${statuses.map(({ label, tone }, at) => renderFigure(label, numberText(counts[at] ?? 0), counts[at] ? tone : 'none'))}`
   }
   const table = renderTable({ columns, rows, cells, advice })
@@ -159,7 +165,7 @@ function renderExceptions({ exceptions }: AuditReport): Markup | false {
 function renderAttestors({ attestors, exitCode }: AuditReport): Markup | false {
   if (attestors.length === 0) return false
   const note = [
-    'How many running digests each attestor verifies, and how many of them no other attestor does.',
+    'How many digests each attestor verifies, and how many of them no other attestor does.',
     exitCode === 2 ? 'The audit is incomplete, so more images may depend on an attestor.' : '',
   ]
   const table = renderTable({

@@ -26,9 +26,12 @@ interface Dependent {
 
 type ControllerView = Pick<ChainPorts, 'random' | 'startedAt'> & { cluster: ClusterState }
 
+/** What a controller needs to make an object. */
+type CreatorView = Omit<ControllerView, 'cluster'> & { cluster: Pick<ClusterState, 'get' | 'list'> }
+
 const MAX_NAME_CHARS = 253
 
-function replicaSet(owner: JsonObject, view: ControllerView): Dependent[] {
+function replicaSet(owner: JsonObject, view: CreatorView): Dependent[] {
   const hash = madeUpHash(view)
   const labels = { 'pod-template-hash': hash }
   const { replicas = 1, minReadySeconds, selector, template } = objectAt(owner, 'spec')
@@ -54,7 +57,7 @@ function replicaSet(owner: JsonObject, view: ControllerView): Dependent[] {
   return [{ object, template: '' }]
 }
 
-function scheduledJob(owner: JsonObject, { startedAt }: ControllerView): Dependent[] {
+function scheduledJob(owner: JsonObject, { startedAt }: CreatorView): Dependent[] {
   const minute = Math.floor(startedAt / 60_000)
   const annotations = {
     'batch.kubernetes.io/cronjob-scheduled-timestamp': toTimestamp(minute * 60_000),
@@ -108,7 +111,7 @@ const DAEMON_TAINTS = {
   unschedulable: 'NoSchedule',
 }
 
-function daemonPod(owner: JsonObject, view: ControllerView): Dependent[] {
+function daemonPod(owner: JsonObject, view: CreatorView): Dependent[] {
   const spec = objectAt(owner, 'spec', 'template', 'spec')
   const taints = {
     ...DAEMON_TAINTS,
@@ -137,7 +140,7 @@ function daemonPod(owner: JsonObject, view: ControllerView): Dependent[] {
 }
 
 /** The first Pod that does not exist yet, after those of its claims that do not. */
-function statefulReplica(owner: JsonObject, view: ControllerView): Dependent[] {
+function statefulReplica(owner: JsonObject, view: CreatorView): Dependent[] {
   const exists = (resource: string, name: string) =>
     view.cluster.get({ group: '', resource }, stringAt(owner, 'metadata', 'namespace'), name)
   let ordinal = Number(fieldAt(owner, 'spec', 'ordinals', 'start') ?? 0)
@@ -207,7 +210,7 @@ function ownedBy(owner: JsonObject, template: JsonObject): JsonObject {
 /**
  * Returns a fake template hash of realistic length. The real one depends on Go's struct printing.
  */
-function madeUpHash(view: ControllerView): string {
+function madeUpHash(view: CreatorView): string {
   return generatedName(generatedName('', view), view)
 }
 
@@ -216,7 +219,7 @@ interface Controller {
   account: string
   /** The controller creates nothing if the workload's spec has any of these values. */
   idleAt: JsonObject
-  creates(owner: JsonObject, view: ControllerView): Dependent[]
+  creates(owner: JsonObject, view: CreatorView): Dependent[]
 }
 
 const CONTROLLERS = new Map<string, Controller>([
@@ -262,6 +265,11 @@ function getController(owner: JsonObject): Controller | undefined {
 
 export function isWorkload(object: JsonObject): boolean {
   return getController(object) !== undefined
+}
+
+/** What the controller of a workload creates for one replica, also if it is idle just now. */
+export function listDependents(owner: JsonObject, view: CreatorView): JsonObject[] {
+  return (getController(owner)?.creates(owner, view) ?? []).map(({ object }) => object)
 }
 
 /** The field of a workload's spec, and its value, for which its controller creates nothing. */

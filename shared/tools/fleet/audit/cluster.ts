@@ -1,32 +1,36 @@
 import pLimit from 'p-limit'
-import type { Owner } from '../../../admission/owner.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import type { AttestorTally } from './attestors.ts'
+import { type Contents, listContents } from './contents.ts'
 import {
   EXCLUDED_BY_LABELS,
   type Exclusion,
-  Namespaces,
+  type Namespaces,
   OBJECT_EXCLUDED_BY_LABELS,
 } from './coverage.ts'
 import { createPodJudge, type JudgePorts, type PodVerdict } from './judge.ts'
 import { dropNeedlessSkips } from './needless-skips.ts'
 import { createObjectJudge } from './objects/judge.ts'
-import { listObjects } from './objects/list.ts'
 import type { StoredObject } from './objects/stored.ts'
 import { addObjects, type JudgedObject } from './objects/workloads.ts'
-import { listOwners, type Owned } from './owners.ts'
 import type { SharedPlan } from './plans.ts'
-import { type ListedPod, listPods, type PodGroup } from './pod-groups.ts'
+import type { ListedPod, PodGroup } from './pod-groups.ts'
 import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
 import type { ClusterAudit } from './report.ts'
 import type { ObjectSource } from './resources.ts'
+import type { Template } from './templates/list.ts'
+import { createPodMaker } from './templates/pods.ts'
+import { addTemplates, type JudgedTemplate } from './templates/workloads.ts'
 import { markNew } from './what-if.ts'
 import { groupByOwner, type JudgedPod } from './workloads.ts'
 
 /** Pods of one cluster that are judged at once: hides latency, and does not flood a registry. */
 const CONCURRENT_PODS = 8
+
+/** Templates whose Pods are made and wait at once: enough to keep those Pods' turns filled. */
+const CONCURRENT_TEMPLATES = 8 * CONCURRENT_PODS
 
 export interface ClusterOptions extends JudgePorts {
   getPlan: (cluster: AuditedCluster) => Promise<SharedPlan>
@@ -46,60 +50,48 @@ export async function auditCluster(
 ): Promise<ClusterAudit> {
   const shared = await options.getPlan(cluster)
   refuseIfAllSkipped([shared.plan, shared.objects.plan])
-  const contents = await listContents(cluster, source, shared, options)
-  const run = startRun(cluster, shared, contents.namespaces, options)
+  const onPods = (count: number) => options.onProgress?.('listed', count)
+  const contents = await listContents(cluster, source, shared, onPods)
+  const run = await startRun(cluster, shared, contents.namespaces, options)
   const pods = await judgePods(contents, run)
-  const objects = await judgeObjects(contents.listed?.objects ?? [], run)
+  const objects = contents.objects && (await judgeObjects(contents.objects, run))
+  const templates = await judgeTemplates(contents.templates, run)
   if (run.ports.signal.aborted)
     throw new AdmissionError('DEADLINE_EXCEEDED', 'the audit did not finish in time')
-  const audit = { name: cluster.name, pods: pods.length, workloads: groupByOwner(pods) }
-  if (contents.listed === undefined) return audit
   const validated = pods.flatMap((pod) =>
     pod.validated ? [{ ...pod, verdict: pod.validated }] : [],
   )
-  const workloads = addObjects(audit.workloads, validated, objects)
-  return { ...audit, workloads, objects: objects.length, unlisted: contents.listed.unlisted }
+  const running = groupByOwner(pods)
+  const stored = objects ? addObjects(running, validated, objects) : running
+  const { unlisted, notInDump } = contents
+  return {
+    name: cluster.name,
+    pods: pods.length,
+    workloads: addTemplates(stored, templates),
+    ...(objects && { objects: objects.length }),
+    ...((objects || unlisted.length > 0) && { unlisted }),
+    ...(notInDump.length > 0 && { notInDump }),
+  }
 }
 
-interface Contents {
-  pods: readonly ListedPod[]
-  /** Undefined without a ValidatingPolicy. */
-  listed: Awaited<ReturnType<typeof listObjects>> | undefined
-  namespaces: Namespaces
-  findTopOwner: (pod: Owned) => Owner
-}
-
-async function listContents(
-  cluster: AuditedCluster,
-  source: ObjectSource,
-  shared: SharedPlan,
-  { onProgress }: ClusterOptions,
-): Promise<Contents> {
-  const { plan } = shared.objects
-  const pods = await listPods(cluster, source, shared)
-  const listed = plan.routes.length > 0 ? await listObjects(plan, source) : undefined
-  await onProgress?.('listed', pods.length)
-  // These come after the Pods, so that the namespace and owner of a new Pod are among them.
-  const namespaces = await Namespaces.list(source)
-  return { pods, listed, namespaces, findTopOwner: await listOwners(source) }
-}
-
-/** What judging the Pods and judging the other objects share. */
+/** What judging the Pods, the templates and the other objects share. */
 interface AuditRun {
   cluster: AuditedCluster
   shared: SharedPlan
   ports: ClusterOptions
   isWhatIf: boolean
   findExclusion: (namespace: string) => Exclusion | undefined
+  judgeGroup: (group: PodGroup) => Promise<PodVerdict>
+  judgeReviewed: AuditRun['judgeGroup'] | undefined
   judgeObject: (object: StoredObject) => Promise<PodVerdict>
 }
 
-function startRun(
+async function startRun(
   cluster: AuditedCluster,
   shared: SharedPlan,
   namespaces: Namespaces,
   options: ClusterOptions,
-): AuditRun {
+): Promise<AuditRun> {
   const { plan, current } = shared.objects
   const client = namespaces.toClient(options.context.cluster?.(cluster.name))
   const context = { ...options.context, cluster: () => client }
@@ -115,28 +107,60 @@ function startRun(
     signal: withOwnListeners(ports.signal),
     onTurn: () => options.onProgress?.('judged', 0),
   })
-  return { cluster, shared, ports, isWhatIf: current !== undefined, findExclusion, judgeObject }
+  return {
+    cluster,
+    shared,
+    ports,
+    isWhatIf: current !== undefined,
+    findExclusion,
+    judgeGroup: createGroupJudge(shared, ports),
+    judgeReviewed: await createReviewJudge(cluster, ports),
+    judgeObject,
+  }
 }
 
 /** `verdict` is that of the image policies, and `validated` that of the ValidatingPolicies. */
-async function judgePods(
+async function judgePod(
+  pod: Pick<ListedPod, 'namespace' | 'group' | 'isSelected' | 'stored'>,
+  { isWhatIf, findExclusion, judgeGroup, judgeReviewed, judgeObject }: AuditRun,
+): Promise<{ verdict: PodVerdict; validated: PodVerdict | undefined }> {
+  const { namespace, group, isSelected, stored } = pod
+  const exclusion = isSelected ? findExclusion(namespace) : EXCLUDED_BY_LABELS
+  if (exclusion === undefined)
+    return { verdict: await judgeGroup(group), validated: stored && (await judgeObject(stored)) }
+  const verdict = exclude(group, exclusion, isWhatIf, await judgeReviewed?.(group))
+  return { verdict, validated: undefined }
+}
+
+function judgePods(
   { pods, findTopOwner }: Contents,
-  { cluster, shared, ports, isWhatIf, findExclusion, judgeObject }: AuditRun,
+  run: AuditRun,
 ): Promise<(JudgedPod & { validated: PodVerdict | undefined })[]> {
-  const judge = createGroupJudge(shared, ports)
-  const judgeReviewed = await createReviewJudge(cluster, ports)
   return Promise.all(
     pods.map(async (pod) => {
       const { name, namespace, group } = pod
-      const exclusion = pod.isSelected ? findExclusion(namespace) : EXCLUDED_BY_LABELS
-      const verdict = exclusion
-        ? exclude(group, exclusion, isWhatIf, await judgeReviewed?.(group))
-        : await judge(group)
-      const validated = pod.stored && !exclusion ? await judgeObject(pod.stored) : undefined
-      await ports.onProgress?.('judged', 1)
-      return { name, namespace, owner: findTopOwner(pod), images: group.images, verdict, validated }
+      const verdicts = await judgePod(pod, run)
+      await run.ports.onProgress?.('judged', 1)
+      return { name, namespace, owner: findTopOwner(pod), images: group.images, ...verdicts }
     }),
   )
+}
+
+function judgeTemplates(templates: readonly Template[], run: AuditRun): Promise<JudgedTemplate[]> {
+  const makePod = createPodMaker(run.shared)
+  const selector = run.cluster.webhooks?.objectSelector ?? {}
+  return pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
+    const { namespace, sample } = template
+    const { group, labels, stored, job } = makePod(template)
+    const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
+    const pod = await judgePod({ namespace, group, isSelected, stored }, run)
+    const jobs = await judgeObjects(job ? [job] : [], run)
+    const validated = [
+      ...(pod.validated ? [{ kind: 'Pod' as const, verdict: pod.validated }] : []),
+      ...jobs.map(({ verdict }) => ({ kind: 'Job' as const, verdict })),
+    ]
+    return { template, verdict: pod.verdict, validated }
+  })
 }
 
 function judgeObjects(

@@ -26,6 +26,7 @@ import { explainRestart, listRestartImages } from './restart.ts'
 import { toFindings } from './running.ts'
 import { type PodRun, type RunningResult, retryWithTags } from './same-content.ts'
 import { TagLookup } from './tags.ts'
+import { toTemplateFindings, withJudgedDigests } from './templates/findings.ts'
 
 /** The time for the calls about one Pod, milliseconds: two webhooks at the longest timeout. */
 const POD_TIMEOUT_MS = 60_000
@@ -102,6 +103,7 @@ function withEverySignature({ verifier, ...live }: Live): Live {
 
 async function judgePod(plan: AuditPlan, run: PodRun, keepsTags: boolean): Promise<PodVerdict> {
   const { pod, replay } = run
+  if (pod.isTemplate) return judgeTemplate(plan, run)
   const asRunning = await replay.run(pod.containers.map(getRunningReference))
   const images = listRestartImages(pod, keepsTags)
   const asRestarted = await replay.run(images)
@@ -158,6 +160,28 @@ function dropReported(finding: PodFinding, reported: readonly PodFinding[]): Pod
   const images = finding.images.filter(isNew)
   if (same.length > 0 && images.length === 0) return []
   return [{ ...finding, images, reasons: finding.reasons.filter(isNew) }]
+}
+
+/** A Pod that does not exist yet runs nothing, so only its creation counts. */
+async function judgeTemplate(plan: AuditPlan, run: PodRun): Promise<PodVerdict> {
+  const { pod, replay } = run
+  const passed: string[] = []
+  const findings: PodFinding[] = []
+  const evidence: Evidence[] = []
+  for (const [key, result] of await replay.run(pod.containers.map(({ image }) => image))) {
+    const planned = plan.policies.get(key)
+    if (planned === undefined || whySkipped(planned.policy) !== undefined) continue
+    const created = withJudgedDigests(result, run)
+    const own = await toTemplateFindings(result, planned.policy, run)
+    const found = [
+      ...markUserDependent(own, planned, created),
+      ...listSkips(result, pod.containers),
+    ]
+    findings.push(...found)
+    if (found.length === 0 && result.status === 'pass') passed.push(key)
+    evidence.push(...listEvidence(created, pod))
+  }
+  return { passed, findings, evidence }
 }
 
 /** A cluster does not record who created a Pod, so a result that depends on that is unknown. */

@@ -2,7 +2,7 @@ import { findController, type Owner, toOwner } from '../../../admission/owner.ts
 import { MIDDLE_OWNERS } from '../../../cluster/owners.ts'
 import { objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import type { ObjectSource } from './resources.ts'
+import type { SharedSource } from './shared-source.ts'
 
 /** What is needed to find a Pod's top owner. */
 export interface Owned {
@@ -22,26 +22,37 @@ export function readOwned(pod: JsonObject, namespace: string): Owned {
   }
 }
 
+/** A ReplicaSet or Job. */
+interface MiddleOwner {
+  uid: string
+  controller: Owner | undefined
+}
+
 /**
- * Lists ReplicaSets and Jobs, and returns the function that finds a Pod's top owner. Any other
- * owner is known by its reference only, and counts as the top.
+ * Reserves the lists of ReplicaSets and Jobs. Reading them gives the function that finds a Pod's top
+ * owner. Any other owner is known by its reference only, and counts as the top.
  */
-export async function listOwners(source: ObjectSource): Promise<(pod: Owned) => Owner> {
-  const known = new Map<string, { uid: string; controller: Owner | undefined }>()
-  for (const { apiVersion, kind } of MIDDLE_OWNERS) {
-    await source.list(kind, (object) => {
+export function reserveOwners(source: SharedSource): () => Promise<(pod: Owned) => Owner> {
+  const readers = MIDDLE_OWNERS.map(({ apiVersion, kind }) =>
+    source.reserve(kind, (object): [string, MiddleOwner] => {
       const metadata = objectAt(object, 'metadata')
       const self = { apiVersion, kind, name: stringAt(metadata, 'name') }
-      known.set(getOwnerKey(stringAt(metadata, 'namespace'), self), {
-        uid: stringAt(metadata, 'uid'),
-        controller: findController(object),
-      })
-    })
+      const key = getOwnerKey(stringAt(metadata, 'namespace'), self)
+      return [key, { uid: stringAt(metadata, 'uid'), controller: findController(object) }]
+    }),
+  )
+  return async () => {
+    const known = new Map<string, MiddleOwner>()
+    for (const read of readers) for (const [key, each] of await read()) known.set(key, each)
+    return createFinder(known, source.isDump)
   }
-  return (pod) => {
+}
+
+function createFinder(known: ReadonlyMap<string, MiddleOwner>, isDump: boolean) {
+  return (pod: Owned): Owner => {
     const { namespace, owner } = pod
     const found = known.get(getOwnerKey(namespace, owner))
-    if (found === undefined) return (source.isDump && inferDeployment(pod)) || owner
+    if (found === undefined) return (isDump && inferDeployment(pod)) || owner
     // An object that was created again under the same name is not the owner.
     const isOther = found.uid !== '' && owner.uid !== undefined && found.uid !== owner.uid
     return (!isOther && found.controller) || owner

@@ -33,21 +33,30 @@ export function createPlanner(
   const create = async (cluster: AuditedCluster) => ({
     ...(await sharePlan(
       await planAudit(policies, cluster),
-      current && (await planAudit(current, cluster)),
+      current && inMode(await planAudit(current, cluster), cluster),
     )),
     objects: {
-      plan: planObjectAudit(policies, cluster, current),
-      current: current && planObjectAudit(current, cluster),
+      plan: planObjectAudit(policies, cluster, current && cluster.mode === 'audit' ? [] : current),
+      current: current && inMode(planObjectAudit(current, cluster), cluster),
     },
   })
   return (cluster) => {
     const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
     const webhooks = [namespaceSelector, objectSelector, forceIgnore]
-    const key = JSON.stringify([cluster.policies, cluster.exceptions, webhooks])
+    const key = JSON.stringify([
+      cluster.policies,
+      cluster.exceptions,
+      webhooks,
+      current && cluster.mode,
+    ])
     const shared = known.get(key) ?? create(cluster)
     known.set(key, shared)
     return shared
   }
+}
+
+function inMode<Plan extends AuditPlan>(plan: Plan, { mode }: AuditedCluster): Plan {
+  return { ...plan, isAuditOnly: mode === 'audit' }
 }
 
 async function sharePlan(

@@ -1,4 +1,6 @@
 import { findController } from '../../../admission/owner.ts'
+import { fieldAt, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
 import { labelsIn, matchesLabels } from '../../../policy/selector.ts'
 import { needsPods } from '../needs.ts'
 import { PODS, readObject, type StoredObject } from './objects/stored.ts'
@@ -22,6 +24,10 @@ export interface ListedPod extends Owned {
   name: string
   group: PodGroup
   isSelected: boolean
+  /** Which version of a StatefulSet's or DaemonSet's template it was made from. */
+  revision: string
+  /** Its labels or its spec were changed after its creation. */
+  isEdited: boolean
   /** Kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
 }
@@ -50,9 +56,26 @@ export async function listPods(
       name: pod.name,
       group,
       isSelected,
+      revision: readRevision(stored),
+      isEdited: isEdited(stored),
       ...readOwned(stored, pod.namespace),
       stored: isNeeded ? readObject(stored, PODS) : undefined,
     }
   })
   return listed.filter((pod) => pod !== undefined)
+}
+
+function readRevision(pod: JsonObject): string {
+  const labels = objectAt(pod, 'metadata', 'labels')
+  return stringAt(labels, 'pod-template-generation') || stringAt(labels, 'controller-revision-hash')
+}
+
+/** What a webhook adds at the creation has no manager of its own. */
+function isEdited(pod: JsonObject): boolean {
+  const writers = objectsAt(pod, 'metadata', 'managedFields').filter(
+    ({ subresource, fieldsV1 }) =>
+      subresource === undefined &&
+      (fieldAt(fieldsV1, 'f:spec') ?? fieldAt(fieldsV1, 'f:metadata', 'f:labels')) !== undefined,
+  )
+  return writers.length > 1
 }

@@ -42,6 +42,8 @@ export interface RunningPod {
   /** The Pod without what a cluster adds after its creation. */
   object: JsonObject
   containers: readonly Container[]
+  /** It does not exist yet: a template would make it. */
+  isTemplate?: boolean
 }
 
 /** Reads a stored Pod. Undefined if it has finished, and so runs nothing. */

@@ -18,6 +18,7 @@ import type { AuditedPolicy } from './report.ts'
 export interface AuditedCluster {
   name: string
   pin?: string
+  mode?: string
   /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]
@@ -45,6 +46,8 @@ export interface AuditPlan {
   /** The webhooks that `kubectl debug` may call. Only a plan of image policies has them. */
   debugRoutes?: AuditPlan['routes']
   exceptions: ReadonlySet<string> | undefined
+  /** The cluster is in audit mode, so none of these policies denies. */
+  isAuditOnly?: boolean
 }
 
 /** Selects a cluster's image policies, and groups them as its webhooks do. */

@@ -8,6 +8,8 @@ export interface AuditReport {
   time: string
   /** Set with `--policies`: the report is about other policies than the project's own. */
   isWhatIf?: true
+  /** What the audit cannot know of Pods that do not exist yet. Set if its result depends on that. */
+  unforeseen?: readonly string[]
   clusters: readonly ClusterAudit[]
   policies: readonly AuditedPolicy[]
   attestors: readonly AttestorUse[]
@@ -25,8 +27,10 @@ export interface ClusterAudit {
   workloads: readonly AuditedWorkload[]
   /** With ValidatingPolicies: how many objects apart from Pods they match. */
   objects?: number
-  /** With ValidatingPolicies: what they match, and the audit could not list. */
+  /** The workloads, and what else ValidatingPolicies match, that the audit could not list. */
   unlisted?: readonly UnlistedResource[]
+  /** The resources of workloads of which a dump has no object. The cluster may have none either. */
+  notInDump?: readonly string[]
 }
 
 export interface UnlistedResource {
@@ -34,7 +38,7 @@ export interface UnlistedResource {
   type: 'unknown' | 'not-covered'
   /** `services`, `roles.rbac.authorization.k8s.io`, or with `*` for a wildcard. */
   resource: string
-  /** The keys of the ValidatingPolicies that match it. */
+  /** The keys of the policies that would judge it. */
   policies: readonly string[]
   message: string
 }
@@ -50,6 +54,8 @@ export interface AuditedWorkload {
   uid?: string | undefined
   /** The names of its Pods. */
   pods: readonly string[]
+  /** It has no Pod just now, and was judged by the Pod that it would make. */
+  isIdle?: true
   images: readonly RunningImage[]
   /** The keys of the image policies that all of its matching Pods pass. */
   passed: readonly string[]
@@ -66,8 +72,8 @@ export interface RunningImage {
 }
 
 /**
- * `fail`: what runs fails a policy. `cannot-restart`: it passes, but its tag has moved to an image
- * that fails, or is gone. `not-covered`: the webhooks exclude the namespace. `unknown`: the result
+ * `fail`: what runs fails a policy. `cannot-restart`: it passes, but a new Pod would not.
+ * `not-covered`: the webhooks exclude the namespace. `unknown`: the result
  * could not be determined. `skip`: it is admitted only because of an exception.
  */
 export type AuditFindingType = 'fail' | 'cannot-restart' | 'not-covered' | 'unknown' | 'skip'
@@ -86,6 +92,8 @@ export interface AuditFinding {
   reasons: readonly { image: string; attestor: string; reason: string }[]
   /** The workload's Pods that it is about. */
   pods: readonly string[]
+  /** Set if it is about no running Pod, but about what this workload would make. */
+  template?: { kind: string; name: string } | undefined
   /** Only with `--policies`: the project's own policies do not give this finding, or do not deny. */
   isNew?: boolean | undefined
   /** `not-covered` because of the break-glass label. Other exclusions are meant to last. */
@@ -170,4 +178,12 @@ export function describeWebhooks({ name, webhooks }: ClusterAudit): string | und
   return webhooks === 'missing'
     ? `the cluster has no Countersign webhooks, so new Pods are not checked unless it has static ones: ${status}`
     : undefined
+}
+
+/** Sentences about what is unknown of the Pods that do not exist yet. */
+export function describeUnforeseen({ clusters, unforeseen }: AuditReport): string[] {
+  const lacking = clusters.flatMap(({ notInDump }) =>
+    notInDump ? `The dump has no ${notInDump.join(', ')}: any without Pods are not judged` : [],
+  )
+  return [...lacking, ...(unforeseen ? [`Not foreseen: ${unforeseen.join('; ')}`] : [])]
 }

@@ -3,13 +3,27 @@ import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { type ApiResource, type Discovery, discoverInDump, discoverResources } from './discovery.ts'
 
+/** The workloads whose templates an audit judges. An owner comes before the kinds that it makes. */
+export const WORKLOAD_RESOURCES = [
+  { group: 'apps', resource: 'deployments', kind: 'Deployment', verbs: ['list'] },
+  { group: 'apps', resource: 'statefulsets', kind: 'StatefulSet', verbs: ['list'] },
+  { group: 'apps', resource: 'daemonsets', kind: 'DaemonSet', verbs: ['list'] },
+  { group: 'batch', resource: 'cronjobs', kind: 'CronJob', verbs: ['list'] },
+  { group: '', resource: 'replicationcontrollers', kind: 'ReplicationController', verbs: ['list'] },
+  { group: 'apps', resource: 'replicasets', kind: 'ReplicaSet', verbs: ['list'] },
+  { group: 'batch', resource: 'jobs', kind: 'Job', verbs: ['list'] },
+] as const
+
 /** What an audit lists in all namespaces. Image policies need no other access to a cluster. */
 export const AUDIT_RESOURCES = [
   { group: '', resource: 'pods', kind: 'Pod', verbs: ['list'] },
   { group: '', resource: 'namespaces', kind: 'Namespace', verbs: ['list'] },
-  { group: 'apps', resource: 'replicasets', kind: 'ReplicaSet', verbs: ['list'] },
-  { group: 'batch', resource: 'jobs', kind: 'Job', verbs: ['list'] },
+  ...WORKLOAD_RESOURCES,
 ] as const
+
+/** The command that dumps them. */
+export const DUMP_COMMAND =
+  'kubectl get pods,deploy,sts,ds,cronjobs,rc,rs,jobs,namespaces -A -o json'
 
 export type AuditedKind = (typeof AUDIT_RESOURCES)[number]['kind']
 
@@ -29,11 +43,8 @@ export interface ObjectSource {
   ): Promise<T[]>
 }
 
-const LIST_OPTIONS: Readonly<Record<AuditedKind, ListOptions>> = {
+const LIST_OPTIONS: Readonly<Partial<Record<AuditedKind, ListOptions>>> = {
   Pod: { fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed' },
-  Namespace: {},
-  ReplicaSet: { metadataOnly: true },
-  Job: { metadataOnly: true },
 }
 
 /** Lists from an API server. */
@@ -75,6 +86,11 @@ function findResource(kind: AuditedKind) {
   return found
 }
 
-function toApiVersion(group: string): string {
+/** A resource as kubectl names it. */
+export function formatResource(group: string, resource: string): string {
+  return group === '' || group === '*' ? resource : `${resource}.${group}`
+}
+
+export function toApiVersion(group: string): string {
   return group === '' ? 'v1' : `${group}/v1`
 }

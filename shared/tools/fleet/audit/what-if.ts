@@ -3,6 +3,15 @@ import type { PodVerdict } from './judge.ts'
 import { type AuditPlan, whySkipped } from './policies.ts'
 import type { PodFinding } from './report.ts'
 
+/** What may still make admission deny a Pod after an audit without findings. */
+export const UNFORESEEN = [
+  'what other webhooks and LimitRanges add to a new Pod, such as injected sidecars',
+  'Pods that operators, CI runners and people create',
+  'the volume claims of new replicas',
+  'rollbacks',
+  'tags that move and exceptions that end later',
+]
+
 /** `--policies` asks what admission would deny, so a policy cannot opt out of it. */
 export function ignoreBackground({ background: _, ...policy }: CompiledPolicy): CompiledPolicy {
   return policy
@@ -38,12 +47,12 @@ export interface Judgement {
 
 /**
  * Marks the findings that the current policies do not give. A policy that only audits today and
- * would deny makes its findings new.
+ * would deny makes its findings new, and so does a cluster in audit mode.
  */
 export function markNew(proposed: Judgement, current: Judgement): PodVerdict {
   const isKnown = (finding: PodFinding) =>
     finding.type === 'skip' ||
-    ((denies(current, finding) || !denies(proposed, finding)) &&
+    (((!current.plan.isAuditOnly && denies(current, finding)) || !denies(proposed, finding)) &&
       current.verdict.findings.some((old) => covers(old, finding)))
   const findings = proposed.verdict.findings.map((each) => ({ ...each, isNew: !isKnown(each) }))
   return { ...proposed.verdict, findings }

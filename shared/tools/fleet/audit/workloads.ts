@@ -18,10 +18,7 @@ export interface JudgedPod {
 
 /** Groups Pods by top owner, in the order of namespace, kind and name. */
 export function groupByOwner(pods: readonly JudgedPod[]): AuditedWorkload[] {
-  const groups = grouped(
-    pods,
-    ({ namespace, owner }) => `${getOwnerKey(namespace, owner)}${owner.uid ?? ''}`,
-  )
+  const groups = grouped(pods, ({ namespace, owner }) => getKey(namespace, owner))
   return [...groups]
     .sort(([a], [b]) => compareTexts(a, b))
     .map(([, own]) => {
@@ -56,4 +53,42 @@ function mergeFindings(byVerdict: ReadonlyMap<PodVerdict, readonly JudgedPod[]>)
 
 function listNames(pods: readonly JudgedPod[]): string[] {
   return [...new Set(pods.map(({ name }) => name))].sort()
+}
+
+/** The workloads of a cluster, to which results about other objects than Pods are added. */
+export class WorkloadIndex {
+  readonly #all: Map<string, AuditedWorkload>
+
+  constructor(workloads: readonly AuditedWorkload[]) {
+    this.#all = new Map(workloads.map((each) => [getKey(each.namespace, each), each]))
+  }
+
+  has(namespace: string, owner: Owner): boolean {
+    return this.#all.has(this.#findKey(namespace, owner))
+  }
+
+  /** An owner that is not there yet starts without Pods. */
+  update(
+    namespace: string,
+    owner: Owner,
+    change: (before: AuditedWorkload) => AuditedWorkload,
+  ): void {
+    const key = this.#findKey(namespace, owner)
+    const empty = { ...owner, namespace, pods: [], images: [], passed: [], findings: [] }
+    this.#all.set(key, change({ ...(this.#all.get(key) ?? empty), uid: owner.uid }))
+  }
+
+  toList(): AuditedWorkload[] {
+    return [...this.#all].sort(([a], [b]) => compareTexts(a, b)).map(([, workload]) => workload)
+  }
+
+  /** A dump of Pods gives a Deployment without its uid. */
+  #findKey(namespace: string, owner: Owner): string {
+    const [key, withoutUid] = [getKey(namespace, owner), getOwnerKey(namespace, owner)]
+    return !this.#all.has(key) && this.#all.has(withoutUid) ? withoutUid : key
+  }
+}
+
+function getKey(namespace: string, owner: Owner): string {
+  return `${getOwnerKey(namespace, owner)}${owner.uid ?? ''}`
 }

@@ -52,8 +52,11 @@ export const DERIVED_DEFAULTS: RewriteTable = {
   'apps/v1.StatefulSetUpdateStrategy': whenRolling({ partition: 0 }),
   'autoscaling/v2.HorizontalPodAutoscalerBehavior': (behavior) =>
     fillIn(fillIn(behavior, 'scaleUp', SCALE_UP), 'scaleDown', SCALE_DOWN),
-  'batch/v1.Job': (job) =>
-    fillIn(withTemplateLabels(job), 'spec', jobDefaults(objectAt(job, 'spec'))),
+  'batch/v1.Job': withJobDefaults,
+}
+
+export function withJobDefaults(job: JsonObject): JsonObject {
+  return fillIn(withTemplateLabels(job), 'spec', jobDefaults(objectAt(job, 'spec')))
 }
 
 function jobDefaults(spec: JsonObject): JsonObject {

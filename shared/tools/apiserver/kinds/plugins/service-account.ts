@@ -107,7 +107,7 @@ function withAccount(
 }
 
 /** A second round finds the volume of the first by its prefix, and mounts it into new containers. */
-function tokenFields(pod: JsonObject, context: ChainContext): JsonObject {
+export function tokenFields(pod: JsonObject, context: Pick<ChainContext, 'random'>): JsonObject {
   if (getContainers(pod, ['initContainers', 'containers']).every(hasToken)) return {}
   const volumes = objectsAt(pod, 'spec', 'volumes')
   const existing = volumes.find((volume) => stringAt(volume, 'name').startsWith(VOLUME_PREFIX))

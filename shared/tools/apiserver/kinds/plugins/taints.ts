@@ -1,4 +1,5 @@
 import { objectsAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
 import type { AdmissionPlugin } from '../../context.ts'
 import { withSpec, written } from './requests.ts'
 
@@ -22,12 +23,15 @@ export const DEFAULT_TOLERATION_SECONDS: AdmissionPlugin = {
   name: 'DefaultTolerationSeconds',
   mutate(request) {
     const pod = written(request, 'pods', 'CREATE', 'UPDATE')
-    if (pod === undefined) return undefined
-    const own = objectsAt(pod, 'spec', 'tolerations')
-    const evicting = own.filter(({ effect }) => !effect || effect === 'NoExecute')
-    const added = [NOT_READY, UNREACHABLE]
-      .filter((taint) => !evicting.some(({ key }) => !key || key === taint))
-      .map((key) => ({ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 }))
-    return added.length > 0 ? withSpec(pod, { tolerations: [...own, ...added] }) : pod
+    return pod && withDefaultTolerations(pod)
   },
+}
+
+export function withDefaultTolerations(pod: JsonObject): JsonObject {
+  const own = objectsAt(pod, 'spec', 'tolerations')
+  const evicting = own.filter(({ effect }) => !effect || effect === 'NoExecute')
+  const added = [NOT_READY, UNREACHABLE]
+    .filter((taint) => !evicting.some(({ key }) => !key || key === taint))
+    .map((key) => ({ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 }))
+  return added.length > 0 ? withSpec(pod, { tolerations: [...own, ...added] }) : pod
 }

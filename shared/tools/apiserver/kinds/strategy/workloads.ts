@@ -16,7 +16,7 @@ export function jobLabels(name: string, uid: string): Record<string, string> {
 }
 
 /** Generates the selector. Labels that were written stay, and fail validation if they differ. */
-export const createJob: Preparation = (job) => {
+export function createJob(job: JsonObject): JsonObject {
   if (fieldAt(job, 'spec', 'manualSelector')) return job
   const uid = stringAt(job, 'metadata', 'uid')
   const written = objectAt(job, 'spec', 'template', 'metadata', 'labels')

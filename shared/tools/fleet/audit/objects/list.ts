@@ -9,9 +9,10 @@ import { grouped } from '../../../grouped.ts'
 import { isTooWide, needsPods, type ResourceNeed } from '../../needs.ts'
 import type { ApiResource, Discovery } from '../discovery.ts'
 import type { UnlistedResource } from '../report.ts'
-import type { ObjectSource } from '../resources.ts'
+import { AUDIT_RESOURCES, formatResource } from '../resources.ts'
+import type { SharedSource } from '../shared-source.ts'
 import type { ObjectPlan } from './plan.ts'
-import { readObject, type StoredObject } from './stored.ts'
+import { type Api, readObject, type StoredObject } from './stored.ts'
 
 /** A report about a report would be judged in the next audit, and so on without end. */
 const REPORT_GROUPS = Object.values(REPORT_APIS).map(({ apiVersion }) => apiVersion.split('/')[0])
@@ -31,12 +32,13 @@ interface Listing {
 
 /**
  * Lists what ValidatingPolicies match apart from Pods, which the audit has already. Whatever cannot
- * be listed is in `unlisted`, and the rest is still returned.
+ * be listed is in `unlisted`, and the rest is still returned. What every audit lists is only
+ * reserved, and the returned function collects it.
  */
-export async function listObjects(
+export async function startListingObjects(
   plan: ObjectPlan,
-  source: ObjectSource,
-): Promise<{ objects: StoredObject[]; unlisted: UnlistedResource[] }> {
+  source: SharedSource,
+): Promise<() => Promise<{ objects: StoredObject[]; unlisted: UnlistedResource[] }>> {
   const needs = plan.needs.filter((need) => !isTooWide(need))
   const groups = new Set(needs.flatMap(({ rule }) => rule.apiGroups))
   const discovery = await source.discover(groups)
@@ -45,19 +47,28 @@ export async function listObjects(
     ...needs.flatMap((need) => findDiscoveryGaps(need, discovery, source.isDump)),
   ]
   const objects: StoredObject[][] = []
+  const reserved: (() => Promise<unknown>)[] = []
   for (const listing of planListings(needs, discovery.resources)) {
     const { api, needs } = listing
     const resource = formatResource(api.group, api.resource)
     const message = whyNotListed(api)
-    if (message !== undefined) gaps.push({ type: 'not-covered', resource, message, needs })
-    else {
-      await listOne(listing, source).then(
-        (listed) => objects.push(listed),
+    if (message !== undefined) {
+      gaps.push({ type: 'not-covered', resource, message, needs })
+      continue
+    }
+    const { read, isReserved } = prepareListing(listing, source)
+    const collect = () =>
+      read().then(
+        (listed) => objects.push(listed.flat()),
         (thrown) => gaps.push({ ...explainFailure(resource, thrown), resource, needs }),
       )
-    }
+    if (isReserved) reserved.push(collect)
+    else await collect()
   }
-  return { objects: objects.flat(), unlisted: mergeGaps(gaps, plan) }
+  return async () => {
+    for (const collect of reserved) await collect()
+    return { objects: objects.flat(), unlisted: mergeGaps(gaps, plan) }
+  }
 }
 
 /** Each policy sees a resource once, in the most preferred version that it matches. */
@@ -75,15 +86,12 @@ function planListings(needs: readonly ResourceNeed[], served: readonly ApiResour
   })
 }
 
-export function matchesResource({ policy, rule }: ResourceNeed, api: ApiResource): boolean {
+export function matchesResource({ policy, rule }: ResourceNeed, api: Api): boolean {
   const target = { ...api, operation: 'CREATE', subresource: '' }
   return (api.isNamespaced || policy.namespace === undefined) && !ruleMismatch(rule, target)
 }
 
-async function listOne(
-  { api, namespace, needs }: Listing,
-  source: ObjectSource,
-): Promise<StoredObject[]> {
+function prepareListing({ api, namespace, needs }: Listing, source: SharedSource) {
   const granted = new Set(needs.map(({ policy }) => policyKey(policy)))
   const keep = (item: JsonObject) => {
     const stored = readObject(item, api, granted)
@@ -95,7 +103,15 @@ async function listOne(
     )
     return isWanted ? [stored] : []
   }
-  return (await source.listResource(api, namespace, keep)).flat()
+  const listAlone = () => source.listResource(api, namespace, keep)
+  const audited = AUDIT_RESOURCES.find(
+    ({ group, resource }) => group === api.group && resource === api.resource,
+  )
+  if (audited === undefined || api.version !== 'v1') return { read: listAlone, isReserved: false }
+  const listShared = source.reserve(audited.kind, keep)
+  // A login may have the right in the policy's namespace alone.
+  const read = namespace === '' ? listShared : () => listShared().catch(listAlone)
+  return { read, isReserved: true }
 }
 
 function whyNotListed({ group, isListable }: ApiResource): string | undefined {
@@ -139,10 +155,6 @@ function findDiscoveryGaps(need: ResourceNeed, discovery: Discovery, isDump: boo
     ? 'a dump does not tell whether it has every resource of a wildcard'
     : 'the dump has none in a version that the policy matches'
   return [{ type: 'not-covered', resource, message, needs: [need] }]
-}
-
-function formatResource(group: string, resource: string): string {
-  return group === '' || group === '*' ? resource : `${resource}.${group}`
 }
 
 /** Under `--policies`, a gap hides what a changed policy would deny, unless its Pods show that. */

@@ -18,7 +18,7 @@ export interface StoredObject {
   granted: ReadonlySet<string> | undefined
 }
 
-type Api = Omit<ApiResource, 'isListable'>
+export type Api = Omit<ApiResource, 'isListable'>
 
 export const PODS: Api = {
   apiVersion: 'v1',
@@ -26,6 +26,15 @@ export const PODS: Api = {
   version: 'v1',
   resource: 'pods',
   kind: 'Pod',
+  isNamespaced: true,
+}
+
+export const JOBS: Api = {
+  apiVersion: 'batch/v1',
+  group: 'batch',
+  version: 'v1',
+  resource: 'jobs',
+  kind: 'Job',
   isNamespaced: true,
 }
 

@@ -1,10 +1,8 @@
 import type { Owner } from '../../../../admission/owner.ts'
-import { compareTexts } from '../../../../policy/types.ts'
 import { grouped } from '../../../grouped.ts'
 import type { PodVerdict } from '../judge.ts'
-import { getOwnerKey } from '../owners.ts'
 import type { AuditedWorkload, AuditFinding } from '../report.ts'
-import { groupByOwner, type JudgedPod } from '../workloads.ts'
+import { groupByOwner, type JudgedPod, WorkloadIndex } from '../workloads.ts'
 import type { StoredObject } from './stored.ts'
 
 export interface JudgedObject {
@@ -21,15 +19,10 @@ export function addObjects(
   pods: readonly JudgedPod[],
   objects: readonly JudgedObject[],
 ): AuditedWorkload[] {
-  const all = new Map(workloads.map((each) => [getKey(each.namespace, each), each]))
+  const index = new WorkloadIndex(workloads)
   const add = (namespace: string, owner: Owner, { passed, findings }: Result) => {
-    const { uid, ...named } = owner
-    // A dump of Pods gives a Deployment without its uid.
-    const key = [owner, named].map((each) => getKey(namespace, each)).find((each) => all.has(each))
-    if (key === undefined && passed.length + findings.length === 0) return
-    const empty = { ...owner, namespace, pods: [], images: [], passed: [], findings: [] }
-    const before = (key !== undefined && all.get(key)) || empty
-    all.set(key ?? getKey(namespace, owner), merge({ ...before, uid }, passed, findings))
+    if (passed.length + findings.length > 0 || index.has(namespace, owner))
+      index.update(namespace, owner, (before) => merge(before, passed, findings))
   }
   for (const each of groupByOwner(pods)) add(each.namespace, each, each)
   for (const { object, verdict } of objects) {
@@ -42,14 +35,10 @@ export function addObjects(
     }))
     add(namespace, owner, { passed: verdict.passed, findings })
   }
-  return [...all].sort(([a], [b]) => compareTexts(a, b)).map(([, workload]) => workload)
+  return index.toList()
 }
 
 type Result = Pick<AuditedWorkload, 'passed' | 'findings'>
-
-function getKey(namespace: string, owner: Owner): string {
-  return `${getOwnerKey(namespace, owner)}${owner.uid ?? ''}`
-}
 
 /** What a policy has found in the Pods is not repeated for their template. */
 function merge(

@@ -1,0 +1,70 @@
+import type { Owner } from '../../../admission/owner.ts'
+import { Namespaces } from './coverage.ts'
+import { startListingObjects } from './objects/list.ts'
+import type { StoredObject } from './objects/stored.ts'
+import { type Owned, reserveOwners } from './owners.ts'
+import type { SharedPlan } from './plans.ts'
+import { type ListedPod, listPods } from './pod-groups.ts'
+import type { AuditedCluster } from './policies.ts'
+import type { UnlistedResource } from './report.ts'
+import type { ObjectSource } from './resources.ts'
+import { shareSource } from './shared-source.ts'
+import { reserveTemplates, type Template } from './templates/list.ts'
+import { listTemplatePolicies } from './templates/pods.ts'
+
+/** What an audit has read of a cluster. */
+export interface Contents {
+  pods: readonly ListedPod[]
+  templates: readonly Template[]
+  /** Undefined without a ValidatingPolicy. */
+  objects: readonly StoredObject[] | undefined
+  unlisted: readonly UnlistedResource[]
+  notInDump: readonly string[]
+  namespaces: Namespaces
+  findTopOwner: (pod: Owned) => Owner
+}
+
+/** Lists each resource once. Throws if Pods, Namespaces, ReplicaSets or Jobs cannot be listed. */
+export async function listContents(
+  cluster: AuditedCluster,
+  given: ObjectSource,
+  shared: SharedPlan,
+  onPods: (count: number) => Promise<void> | undefined,
+): Promise<Contents> {
+  const source = shareSource(given)
+  const { plan, current } = shared.objects
+  const pods = await listPods(cluster, source, shared)
+  const finishObjects = plan.routes.length > 0 ? await startListingObjects(plan, source) : undefined
+  await onPods(pods.length)
+  // These come after the Pods, so that the namespace and owner of a new Pod are among them.
+  const policies = listTemplatePolicies(shared)
+  const options = { cluster: cluster.name, isWhatIf: current !== undefined }
+  const readTemplates = policies.length > 0 ? reserveTemplates(source, options) : undefined
+  const readOwners = reserveOwners(source)
+  const { templates = [], gaps = [], notInDump = [] } = (await readTemplates?.(pods)) ?? {}
+  const findTopOwner = await readOwners()
+  const namespaces = await Namespaces.list(source)
+  const listed = await finishObjects?.()
+  const unlisted = mergeUnlisted(
+    listed?.unlisted ?? [],
+    gaps.map((gap) => ({ ...gap, policies })),
+  )
+  const objects = listed?.objects
+  return { pods, templates, objects, unlisted, notInDump, namespaces, findTopOwner }
+}
+
+/** A list that failed for ValidatingPolicies and for templates is named once. */
+function mergeUnlisted(
+  ofObjects: readonly UnlistedResource[],
+  ofTemplates: readonly UnlistedResource[],
+): UnlistedResource[] {
+  const merged = [...ofObjects]
+  for (const gap of ofTemplates) {
+    const at = merged.findIndex((each) => each.resource === gap.resource && each.type === 'unknown')
+    const known = merged[at]
+    if (known === undefined) merged.push(gap)
+    else
+      merged[at] = { ...known, policies: [...new Set([...known.policies, ...gap.policies])].sort() }
+  }
+  return merged
+}

@@ -1,0 +1,164 @@
+import { findController, type Owner, toOwner } from '../../../../admission/owner.ts'
+import { KubeStatusError } from '../../../../cluster/kube-client.ts'
+import { isBelowTop } from '../../../../cluster/owners.ts'
+import { toAdmissionError } from '../../../../errors.ts'
+import { hashTexts } from '../../../../events/stored-report.ts'
+import { fieldAt, listAt, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
+import { canonicalJson } from '../../../../json/write.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { jobLabels, TEMPLATE_GENERATION } from '../../../apiserver/kinds/strategy/workloads.ts'
+import { grouped } from '../../../grouped.ts'
+import { getOwnerKey } from '../owners.ts'
+import type { ListedPod } from '../pod-groups.ts'
+import type { UnlistedResource } from '../report.ts'
+import { formatResource, toApiVersion, WORKLOAD_RESOURCES } from '../resources.ts'
+import type { SharedSource } from '../shared-source.ts'
+
+/** The conditions of a Job that makes no more Pods. */
+const JOB_ENDS = ['Complete', 'Failed', 'SuccessCriteriaMet', 'FailureTarget']
+
+/** What a controller adds to the template that it copies from its owner. */
+const ADDED_LABELS = ['pod-template-hash', ...Object.keys(jobLabels('', ''))]
+
+/** A workload that may make Pods. */
+interface Workload {
+  self: Owner
+  namespace: string
+  /** The controller of a ReplicaSet or Job, or else the workload itself. */
+  owner: Owner
+  object: JsonObject
+}
+
+/** One of the Pod templates of a top owner, which has several during a rollout. */
+export interface Template extends Workload {
+  /** A running Pod that was made from this very template, and so shows what admission adds. */
+  sample: ListedPod | undefined
+}
+
+export interface ListedTemplates {
+  templates: Template[]
+  gaps: Omit<UnlistedResource, 'policies'>[]
+  /** The resources of which a dump has no object. */
+  notInDump: string[]
+}
+
+/** Reserves the lists of workloads, and returns the function that reads their templates. */
+export function reserveTemplates(
+  source: SharedSource,
+  options: { cluster: string; isWhatIf: boolean },
+): (pods: readonly ListedPod[]) => Promise<ListedTemplates> {
+  const paused = new Set<string>()
+  const readers = WORKLOAD_RESOURCES.map(({ group, resource, kind }) => ({
+    resource: formatResource(group, resource),
+    read: source.reserve(kind, (item) => {
+      const workload = readWorkload(item, toApiVersion(group), kind)
+      const owner = getOwnerKey(workload.namespace, workload.owner)
+      if (fieldAt(item, 'spec', 'paused') === true) paused.add(owner)
+      return mayMakePods(item) && (!isOld(workload) || paused.has(owner)) ? [workload] : []
+    }),
+  }))
+  return async (pods) => {
+    const listed: Omit<ListedTemplates, 'templates'> = { gaps: [], notInDump: [] }
+    const workloads: Workload[][] = []
+    for (const { resource, read } of readers) {
+      try {
+        const found = await read()
+        if (source.isDump && found.length === 0) listed.notInDump.push(resource)
+        workloads.push(found.flat())
+      } catch (thrown) {
+        listed.gaps.push({ resource, ...explainFailure(resource, thrown, options) })
+      }
+    }
+    return { ...listed, templates: chooseTemplates(workloads.flat(), pods) }
+  }
+}
+
+function readWorkload(item: JsonObject, apiVersion: string, kind: string): Workload {
+  const { managedFields: _, ...metadata } = objectAt(item, 'metadata')
+  const self = toOwner({ ...metadata, apiVersion, kind })
+  const namespace = stringAt(metadata, 'namespace') || 'default'
+  const object = { ...item, apiVersion, kind, metadata: { ...metadata, namespace } }
+  return { self, namespace, owner: (isBelowTop(self) && findController(item)) || self, object }
+}
+
+function getTemplate(object: JsonObject): JsonObject {
+  const job = fieldAt(object, 'spec', 'jobTemplate')
+  return objectAt(job ?? object, 'spec', 'template')
+}
+
+function mayMakePods(object: JsonObject): boolean {
+  const hasEnded = objectsAt(object, 'status', 'conditions').some(
+    (each) => each.status === 'True' && JOB_ENDS.includes(stringAt(each, 'type')),
+  )
+  const isDeleted = stringAt(object, 'metadata', 'deletionTimestamp') !== ''
+  return !hasEnded && !isDeleted && listAt(getTemplate(object), 'spec', 'containers').length > 0
+}
+
+/** True for a ReplicaSet that its controller has scaled to zero. */
+function isOld({ self, owner, object }: Workload): boolean {
+  return self !== owner && fieldAt(object, 'spec', 'replicas') === 0
+}
+
+/** Roles from before the audit listed workloads must keep working, except as a gate. */
+function explainFailure(
+  resource: string,
+  thrown: unknown,
+  { cluster, isWhatIf }: { cluster: string; isWhatIf: boolean },
+): Pick<UnlistedResource, 'type' | 'message'> {
+  if (!(thrown instanceof KubeStatusError && thrown.status === 403))
+    return { type: 'unknown', message: toAdmissionError(thrown, `listing ${resource}`).message }
+  return {
+    type: isWhatIf ? 'unknown' : 'not-covered',
+    message: `the login may not list them, so those without Pods are not judged; apply the controller's roles again with \`countersign rbac --cluster ${cluster} | kubectl apply -f -\`, or give another login what \`countersign rbac --cluster ${cluster} --for audit\` prints`,
+  }
+}
+
+/** Equal templates of a top owner become one, which is named after the highest workload. */
+function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPod[]): Template[] {
+  const podsByOwner = grouped(pods, ({ namespace, owner }) => getOwnerKey(namespace, owner))
+  const findSamples = (workload: Workload) =>
+    (podsByOwner.get(getOwnerKey(workload.namespace, workload.self)) ?? []).filter((pod) =>
+      isMadeFrom(pod, workload),
+    )
+  const byOwner = grouped(workloads, ({ namespace, owner }) => getOwnerKey(namespace, owner))
+  return [...byOwner.values()].flatMap((own) =>
+    [...grouped(dropOld(own), hashTemplate).values()].map((same) => ({
+      ...same[0],
+      sample: same.flatMap(findSamples)[0],
+    })),
+  )
+}
+
+/** A paused Deployment without replicas is scaled up by its newest ReplicaSet, however old that is. */
+function dropOld(workloads: readonly Workload[]): Workload[] {
+  const kept = workloads.filter((each) => !isOld(each))
+  if (kept.some(({ self }) => self.kind === 'ReplicaSet')) return kept
+  const getTime = ({ object }: Workload) =>
+    Date.parse(stringAt(object, 'metadata', 'creationTimestamp')) || 0
+  const newestFirst = workloads.filter(isOld).sort((a, b) => getTime(b) - getTime(a))
+  return [...kept, ...newestFirst.slice(0, 1)]
+}
+
+function hashTemplate({ object }: Workload): string {
+  const template = getTemplate(object)
+  const labels = Object.entries(objectAt(template, 'metadata', 'labels')).filter(
+    ([key]) => !ADDED_LABELS.includes(key),
+  )
+  const annotations = objectAt(template, 'metadata', 'annotations')
+  return hashTexts(
+    canonicalJson([Object.fromEntries(labels), annotations, objectAt(template, 'spec')]),
+  )
+}
+
+/** The template of a bare ReplicaSet or a ReplicationController changes without a trace in its Pods. */
+function isMadeFrom({ revision, isEdited }: ListedPod, { self, owner, object }: Workload): boolean {
+  if (isEdited) return false
+  if (self.kind === 'Job' || self !== owner) return true
+  const isObserved =
+    fieldAt(object, 'status', 'observedGeneration') === fieldAt(object, 'metadata', 'generation')
+  const wanted =
+    self.kind === 'DaemonSet'
+      ? stringAt(object, 'metadata', 'annotations', TEMPLATE_GENERATION)
+      : stringAt(object, 'status', 'updateRevision')
+  return isObserved && revision !== '' && revision === wanted
+}

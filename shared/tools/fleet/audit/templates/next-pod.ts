@@ -1,0 +1,47 @@
+import { fieldAt, objectAt, stringAt, withMetadata } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { fixedRandom, generatedName, generateUid } from '../../../apiserver/generated.ts'
+import { listDependents } from '../../../apiserver/input/controllers.ts'
+import { withJobDefaults } from '../../../apiserver/kinds/defaults/derived.ts'
+import { withPodDefaults } from '../../../apiserver/kinds/defaults/pod.ts'
+import { withSpec } from '../../../apiserver/kinds/plugins/requests.ts'
+import { tokenFields } from '../../../apiserver/kinds/plugins/service-account.ts'
+import { withDefaultTolerations } from '../../../apiserver/kinds/plugins/taints.ts'
+import { createJob } from '../../../apiserver/kinds/strategy/workloads.ts'
+
+/**
+ * The Pod that a workload would make, as a webhook would get it, and for a CronJob the Job before
+ * it. Generated names are the same in every audit, so that a report does not change with them.
+ */
+export function createNextPod(workload: JsonObject): { pod: JsonObject; job?: JsonObject } {
+  const cluster = { get: () => undefined, list: () => [] }
+  const view = { random: fixedRandom(), startedAt: 0, cluster }
+  // A StatefulSet makes its claims first.
+  const create = (owner: JsonObject) =>
+    withMetadata(listDependents(owner, view).at(-1) ?? {}, { uid: generateUid(view) })
+  const made = create(workload)
+  if (made.kind === 'Pod') return { pod: complete(made, view) }
+  if (made.kind !== 'Job') return { pod: complete(create(made), view) }
+  const job = createJob(withJobDefaults(made))
+  return { pod: complete(create(job), view), job }
+}
+
+/** Adds what every API server does before it calls a webhook, for a default service account. */
+function complete(created: JsonObject, source: { random: () => number }): JsonObject {
+  const pod = withDefaultTolerations(withPodDefaults(created))
+  const prefix = stringAt(pod, 'metadata', 'generateName')
+  const name = stringAt(pod, 'metadata', 'name') || generatedName(prefix, source)
+  const account = stringAt(pod, 'spec', 'serviceAccountName') || 'default'
+  const hasToken = fieldAt(pod, 'spec', 'automountServiceAccountToken') !== false
+  const completed = withSpec(pod, {
+    serviceAccountName: account,
+    serviceAccount: account,
+    priority: 0,
+    ...(hasToken && tokenFields(pod, source)),
+  })
+  // The API server leaves out an empty list, which `has()` can tell.
+  const spec = Object.entries(objectAt(completed, 'spec')).filter(
+    ([, value]) => !Array.isArray(value) || value.length > 0,
+  )
+  return withMetadata({ ...completed, spec: Object.fromEntries(spec) }, { name })
+}

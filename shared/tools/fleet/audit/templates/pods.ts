@@ -1,0 +1,78 @@
+import { isReference, parseReference } from '../../../../image/reference.ts'
+import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
+import type { JsonObject } from '../../../../json.ts'
+import { labelsIn } from '../../../../policy/selector.ts'
+import { policyKey } from '../../../../policy/types.ts'
+import { needsPods, type ResourceNeed } from '../../needs.ts'
+import { matchesResource } from '../objects/list.ts'
+import { JOBS, PODS, readObject, type StoredObject } from '../objects/stored.ts'
+import type { SharedPlan } from '../plans.ts'
+import { readPod } from '../pod.ts'
+import type { PodGroup } from '../pod-groups.ts'
+import { toRunningImages } from '../replay.ts'
+import type { Template } from './list.ts'
+import { createNextPod } from './next-pod.ts'
+
+/** What has to pass before a template runs. */
+export interface NextPod {
+  /** For the image policies. */
+  group: PodGroup
+  labels: ReturnType<typeof labelsIn>
+  /** For the ValidatingPolicies, unless a running Pod shows better what they would get. */
+  stored: StoredObject | undefined
+  /** The Job that a CronJob makes first, if a ValidatingPolicy is about Jobs. */
+  job: StoredObject | undefined
+}
+
+/** The keys of the policies that judge what templates make. */
+export function listTemplatePolicies({ plan, objects }: SharedPlan): string[] {
+  const needs = objects.plan.needs.filter((need) => needsPods(need) || needsJobs(need))
+  const keys = plan.routes.flatMap(({ granted = [] }) => [...granted])
+  return [...new Set([...keys, ...needs.map(({ policy }) => policyKey(policy))])].sort()
+}
+
+function needsJobs(need: ResourceNeed): boolean {
+  return need.policy.autogen === undefined && matchesResource(need, JOBS)
+}
+
+/** Returns the function that gives a template's Pod. Those that policies cannot tell apart share a group. */
+export function createPodMaker({ getKey, objects }: SharedPlan): (template: Template) => NextPod {
+  const { needs } = objects.plan
+  const [hasPodPolicy, hasJobPolicy] = [needs.some(needsPods), needs.some(needsJobs)]
+  const groups = new Map<string, PodGroup>()
+  return ({ object, sample }) => {
+    const { pod, job } = createNextPod(object)
+    const read = readPod(sample ? withReplacedImages(pod, sample.group) : pod)
+    if (read === undefined) throw new TypeError('a new Pod cannot have finished')
+    const first = { ...read, isTemplate: true }
+    const key = `template${getKey(first)}`
+    const images = toRunningImages(first.containers)
+    const group = groups.get(key) ?? { key, first, images, keepsTags: false }
+    groups.set(key, group)
+    return {
+      group,
+      labels: labelsIn(pod),
+      stored: hasPodPolicy && sample === undefined ? readObject(pod, PODS) : undefined,
+      job: hasJobPolicy && job ? readObject(job, JOBS) : undefined,
+    }
+  }
+}
+
+/** Another webhook may point an image to a mirror, or fill in a placeholder such as Istio's `auto`. */
+function withReplacedImages(pod: JsonObject, { first }: PodGroup): JsonObject {
+  const replace = (container: JsonObject) => {
+    const own = stringAt(container, 'image')
+    const { image = own } = first.containers.find(({ name }) => name === container.name) ?? {}
+    return getRepository(image) === getRepository(own) ? container : { ...container, image }
+  }
+  const spec = { ...objectAt(pod, 'spec') }
+  for (const list of ['containers', 'initContainers'].filter((each) => spec[each]))
+    spec[list] = objectsAt(spec, list).map(replace)
+  return { ...pod, spec }
+}
+
+function getRepository(image: string): string {
+  if (!isReference(image)) return image
+  const { registry, repository } = parseReference(image)
+  return `${registry}/${repository}`
+}

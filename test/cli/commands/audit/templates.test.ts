@@ -1,0 +1,279 @@
+import { describe, expect, test } from 'vitest'
+import { type PodOptions, runningPod, storedMetadata } from '#test/fakes/running.ts'
+import { requireTeam } from '#test/fakes/validating.ts'
+import { policyText } from '#test/fakes/world.ts'
+import { runs, type Setup, startAudits } from './setup.ts'
+
+const { world, signed, unsigned, run, audit } = await startAudits()
+
+type Row = [string, object[], (string | number)[]]
+
+const TEAM = { team: 'a' }
+const GROUPS: Record<string, string> = {
+  CronJob: 'batch/',
+  Job: 'batch/',
+  ReplicationController: '',
+}
+const versionOf = (kind: string) => `${GROUPS[kind] ?? 'apps/'}v1`
+const of = (kind: string, name: string): PodOptions => ({ owner: [versionOf(kind), kind, name] })
+
+interface Options extends PodOptions {
+  spec?: object
+  status?: object
+  metadata?: object
+}
+
+/** A workload whose template passes both policies, or neither. */
+function workload(kind: string, name: string, is: 'good' | 'bad', options: Options = {}) {
+  const [image, labels] = is === 'good' ? [signed.tagged, TEAM] : [unsigned.tagged, {}]
+  const template = { metadata: { labels }, spec: { containers: [{ name: 'c0', image }] } }
+  const spec = kind === 'CronJob' ? { jobTemplate: { spec: { template } } } : { template }
+  return {
+    apiVersion: versionOf(kind),
+    kind,
+    metadata: { ...storedMetadata(name, options), ...options.metadata },
+    spec: { ...spec, ...options.spec },
+    status: options.status ?? {},
+  }
+}
+
+const goodPod = (options: PodOptions = {}) =>
+  runningPod('running', [runs(signed)], { ...options, labels: { ...TEAM, ...options.labels } })
+const withoutAutogen = { autogen: { podControllers: { controllers: [] } } }
+const team = (validation = {}) =>
+  requireTeam('team', ['pods'], { validation, spec: withoutAutogen })
+const ZERO = { replicas: 0 }
+const child = (name: string, is: 'good' | 'bad', spec = {}, metadata = {}) =>
+  workload('ReplicaSet', name, is, { ...of('Deployment', 'web'), spec, metadata })
+
+describe.each<[string, Setup]>([
+  ['an image policy', {}],
+  ['a ValidatingPolicy', { policies: [team()] }],
+])('under %s', (_, setup) => {
+  test.each<Row>([
+    ...[
+      'Deployment',
+      'StatefulSet',
+      'ReplicaSet',
+      'ReplicationController',
+      'DaemonSet',
+      'CronJob',
+      'Job',
+    ].map(
+      (kind): Row => [
+        `a ${kind} without Pods is judged`,
+        [
+          workload(kind, 'bad', 'bad', { spec: { ...ZERO, suspend: true } }),
+          workload(kind, 'good', 'good'),
+        ],
+        ['bad fail', 1],
+      ],
+    ),
+    [
+      'a Deployment whose Pods are all refused fails once',
+      [workload('Deployment', 'web', 'bad'), child('web-1', 'bad')],
+      ['web fail', 1],
+    ],
+    [
+      'an old ReplicaSet is not judged',
+      [workload('Deployment', 'web', 'good', { spec: ZERO }), child('web-1', 'bad', ZERO)],
+      [0],
+    ],
+    [
+      'a finished Job is not judged',
+      [
+        workload('Job', 'done', 'bad', {
+          status: { conditions: [{ type: 'Failed', status: 'True' }] },
+        }),
+      ],
+      [0],
+    ],
+    [
+      'a workload that is being deleted is not judged',
+      [
+        workload('CronJob', 'gone', 'bad', {
+          metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' },
+        }),
+      ],
+      [0],
+    ],
+    [
+      "a CronJob's unfinished Job is judged by its own template",
+      [
+        workload('CronJob', 'nightly', 'good'),
+        workload('Job', 'nightly-1', 'bad', of('CronJob', 'nightly')),
+      ],
+      ['nightly fail', 1],
+    ],
+    [
+      'a paused Deployment is also judged by the ReplicaSet that it would scale up',
+      [
+        workload('Deployment', 'web', 'good', { spec: { ...ZERO, paused: true } }),
+        child('web-1', 'good', ZERO, { creationTimestamp: '2026-01-01T00:00:00Z' }),
+        child('web-2', 'bad', ZERO, { creationTimestamp: '2026-01-02T00:00:00Z' }),
+      ],
+      ['web fail', 1],
+    ],
+    [
+      'a rollout that has not reached the Pods cannot restart',
+      [
+        workload('Deployment', 'web', 'bad'),
+        child('web-1', 'good'),
+        goodPod(of('ReplicaSet', 'web-1')),
+      ],
+      ['web cannot-restart', 1],
+    ],
+    [
+      'a StatefulSet under OnDelete cannot restart',
+      [
+        workload('StatefulSet', 'db', 'bad', { status: { updateRevision: 'db-2' } }),
+        goodPod({ ...of('StatefulSet', 'db'), labels: { 'controller-revision-hash': 'db-1' } }),
+      ],
+      ['db cannot-restart', 1],
+    ],
+    [
+      'a CronJob whose running Job is older cannot restart',
+      [
+        workload('CronJob', 'nightly', 'bad'),
+        workload('Job', 'nightly-1', 'good', of('CronJob', 'nightly')),
+        goodPod(of('Job', 'nightly-1')),
+      ],
+      ['nightly cannot-restart', 1],
+    ],
+    [
+      'a finding in the Pods is not repeated for their template',
+      [
+        workload('DaemonSet', 'agent', 'bad'),
+        runningPod('agent-a', [runs(unsigned)], of('DaemonSet', 'agent')),
+      ],
+      ['agent fail', 1],
+    ],
+    [
+      'what another webhook has changed in the Pods of the same template counts',
+      [
+        workload('Deployment', 'web', 'bad'),
+        child('web-1', 'bad'),
+        goodPod(of('ReplicaSet', 'web-1')),
+      ],
+      [0],
+    ],
+    [
+      'a change by hand to a Pod does not count for its template',
+      [
+        workload('Job', 'once', 'bad'),
+        {
+          ...goodPod(),
+          metadata: {
+            ...storedMetadata('running', { ...of('Job', 'once'), labels: TEAM }),
+            managedFields: ['controller', 'kubectl'].map((manager) => ({
+              manager,
+              fieldsV1: { 'f:spec': {} },
+            })),
+          },
+        },
+      ],
+      ['once cannot-restart', 1],
+    ],
+    [
+      'a workload in kube-system is not covered',
+      [workload('CronJob', 'own', 'bad', { namespace: 'kube-system' })],
+      ['own not-covered', 0],
+    ],
+  ])('%s', async (_, objects, expected) => {
+    const other = runningPod('other', [runs(signed)], { labels: TEAM })
+    expect((await audit([other, ...objects], setup)).found).toEqual(expected)
+  })
+})
+
+const idle = (is: 'good' | 'bad') => [goodPod(), workload('CronJob', 'nightly', is)]
+
+test('the finding has the digest to sign, and what passes is named', async () => {
+  const { workloads } = await audit([...idle('bad'), workload('Job', 'once', 'good')])
+  const images = [{ image: unsigned.tagged, digest: unsigned.digest }]
+  expect(workloads.slice(0, 2)).toMatchObject([
+    {
+      isIdle: true,
+      findings: [{ images, pods: [], template: { kind: 'CronJob', name: 'nightly' } }],
+    },
+    { isIdle: true, passed: ['signed'] },
+  ])
+})
+
+test.each([
+  ['whose tag is gone cannot restart', `${signed.reference}:gone`, ['once cannot-restart', 1]],
+  ['whose image is no reference is unknown', 'no image', ['once unknown', 2]],
+])('a template %s', async (_, image, expected) => {
+  const spec = { template: { spec: { containers: [{ name: 'c0', image }] } } }
+  expect((await audit([goodPod(), workload('Job', 'once', 'good', { spec })])).found).toEqual(
+    expected,
+  )
+})
+
+test.each([
+  ['its owner', "object.metadata.ownerReferences[0].kind == 'Job'"],
+  ['its name', "object.metadata.name.startsWith('nightly-')"],
+  ["its controller's labels", "'batch.kubernetes.io/job-name' in object.metadata.labels"],
+  ['its service account', "object.spec.serviceAccountName == 'default'"],
+  ['its token', 'object.spec.volumes.exists(v, has(v.projected))'],
+  ['no empty list', '!has(object.spec.initContainers)'],
+])('the Pod that a CronJob would make has %s', async (_, expression) => {
+  const { workloads } = await audit(idle('good'), { policies: [team({ expression })] })
+  expect(workloads[0]).toMatchObject({ name: 'nightly', findings: [], passedValidating: ['team'] })
+})
+
+test('a policy about Jobs judges the Job that a CronJob would make', async () => {
+  const validation = { expression: 'object.spec.backoffLimit < 6' }
+  const policies = [requireTeam('retries', ['jobs.batch'], { validation }), team()]
+  const { workloads } = await audit(idle('good'), { policies })
+  expect(workloads[0]?.findings).toMatchObject([{ message: 'a new Job would fail: no team' }])
+})
+
+test('an exception for an idle workload is a skip', async () => {
+  const expression = "object.metadata.name.startsWith('nightly')"
+  const exception = {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: { name: 'waiver', namespace: 'shop' },
+    spec: {
+      policyRefs: [{ name: 'signed', kind: 'ImageValidatingPolicy' }],
+      matchConditions: [{ name: 'nightly', expression }],
+    },
+  }
+  const { found } = await audit(idle('bad'), { policies: [policyText(world.keys), exception] })
+  expect(found).toEqual(['nightly skip', 0])
+})
+
+describe('under --policies', () => {
+  const acting = (action: string) => [
+    policyText(world.keys, { spec: `  validationActions: [${action}]` }),
+  ]
+  const proposed = acting('Deny')
+
+  test.each<[string, Setup, (string | number)[]]>([
+    [
+      'is new if its policy only audits today',
+      { policies: acting('Audit') },
+      ['nightly fail new', 1],
+    ],
+    ['is new in a cluster in audit mode', { cluster: { mode: 'audit' } }, ['nightly fail new', 1]],
+    ['is not new if its policy denies today', {}, ['nightly fail', 0]],
+  ])('the failure of an idle workload %s', async (_, setup, expected) => {
+    expect((await audit(idle('bad'), { ...setup, proposed })).found).toEqual(expected)
+  })
+
+  test.each(['text', 'json', 'yaml', 'csv', 'html', 'openreports'])(
+    '-o %s has the idle workload, what is not foreseen and what the dump lacks',
+    async (format) => {
+      const { out, err } = await run(
+        idle('bad'),
+        { policies: acting('Audit'), proposed },
+        '-o',
+        format,
+      )
+      expect(out).toContain('a new Pod would fail')
+      const said = ['csv', 'openreports'].includes(format) ? err : out
+      for (const text of ['injected sidecars', 'statefulsets.apps']) expect(said).toContain(text)
+      expect(said).not.toContain('cronjobs.batch')
+    },
+  )
+})
