@@ -7,14 +7,17 @@ import { AUDIT_RESOURCES } from '#shared/tools/fleet/audit/resources.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
+import { Random } from '#test/generator/random.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { Namespace } from './parts/namespace.ts'
 import { pod, workload } from './parts/objects.ts'
-import { DENIED, trusting, UNSIGNED } from './parts/policies.ts'
+import { DENIED, exception, trusting, UNSIGNED } from './parts/policies.ts'
 import type { Image } from './parts/registry.ts'
 import { describeCluster, images, ns, stage } from './parts/suite.ts'
+import { createMix, MEMBERS, toPatch, wakeMix } from './parts/workload-mix.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
 
+const CONTROLLER = 'system:serviceaccount:kube-system:countersign-controller'
 const MANUAL = readPage('docs/guides/fleet.md')
 
 const read = ({ folder }: Workspace, name: string) => readFileSync(path.join(folder, name), 'utf8')
@@ -69,19 +72,20 @@ describeCluster('audit', () => {
         { ...us.clusters[0], name: 'us' },
         { name: 'down', cluster: { server: 'https://127.0.0.1:1' } },
       ],
-      users: [...eu.users, as('auditor'), as('stranger')],
+      users: [...eu.users, as('auditor'), as('stranger'), as(CONTROLLER)],
       contexts: [
         ...eu.contexts,
         context('prod-eu', 'test', 'test'),
         context('prod-us', 'us', 'auditor'),
         context('forbidden', 'us', 'stranger'),
+        context('older', 'us', CONTROLLER),
         context('down', 'down', 'test'),
       ],
     })
   })
 
   async function deleteWorkloads(): Promise<void> {
-    await ns.kubectl('delete deployments,replicasets,jobs,cronjobs,pods --all --force')
+    await ns.kubectl('delete deploy,sts,ds,rc,rs,cronjobs,jobs,pods --all --force')
     await vi.waitFor(async () => expect(await ns.list('Pod')).toEqual([]), 60_000)
   }
 
@@ -151,9 +155,11 @@ describeCluster('audit', () => {
       { image: unsigned.tag, pods: 3, namespaces: ['prod-us/default'] },
     ])
 
-    const command = blockUnder(MANUAL, 'Audit').text.trim()
+    const command = blockUnder(MANUAL, 'Audit', 1).text.trim()
     for (const line of [command, command.replace('-o json', '-o yaml')])
-      expect((await audit(line)).report.clusters).toEqual([report.clusters[0]])
+      expect((await audit(line)).report.clusters).toEqual([
+        { ...report.clusters[0], notInDump: expect.arrayContaining(['cronjobs.batch']) },
+      ])
     await deleteWorkloads()
   })
 
@@ -177,6 +183,136 @@ describeCluster('audit', () => {
     const kinds = 'pods,rc,deploy,rs,sts,ds,jobs,cronjobs,services,namespaces'
     const dumped = await audit(`kubectl get ${kinds} -A -o json | countersign audit -f -`)
     expect(dumped.report.clusters[0]?.workloads).toEqual(report.clusters[0]?.workloads)
+    await deleteWorkloads()
+  })
+
+  test('roles that may list no workloads are named, and the command in the message mends them', async () => {
+    const us = new Namespace('default', other, stage.functions)
+    await us.create(workload('CronJob', images.unsigned.tag, { name: 'monthly' }))
+    const controller = { server: 'https://127.0.0.1:1', tokenEnv: 'TOKEN', audit: true }
+    stage.project.write({
+      policies: [stage.policy('signed')],
+      cluster: { context: 'older', controller },
+    })
+    const grant = (line: string) => other.kubectl(line).then(succeeded)
+    const [name, account] = ['countersign-controller', 'kube-system:countersign-controller']
+    await grant(
+      `create clusterrole ${name} --verb=list --resource=pods,namespaces,replicasets,jobs`,
+    )
+    await grant(
+      `create clusterrolebinding ${name} --clusterrole=${name} --serviceaccount=${account}`,
+    )
+
+    const plain = await audit('countersign audit')
+    const [gap, ...more] = plain.report.clusters[0]?.unlisted ?? []
+    expect([gap?.type, more.length]).toEqual(['not-covered', 4])
+    expect([plain.code, plain.found[0]]).toEqual([
+      1,
+      ['CronJob nightly fail 1', 'Deployment web fail 2'],
+    ])
+    expect((await audit('countersign audit --policies policies')).code).toBe(2)
+
+    const [, command] = gap?.message.split('`') ?? []
+    const kubeconfig = path.join(second.folder, '.kube/config')
+    succeeded(await stage.project.shell(`export KUBECONFIG=${kubeconfig}\n${command}`))
+    const mended = await audit('countersign audit')
+    expect(mended.report.clusters[0]?.unlisted).toBeUndefined()
+    expect(mended.found[0]).toContain('CronJob monthly fail 0')
+  })
+
+  test('once the what-if ends with 0, enforcing denies no Pod of any workload', async () => {
+    const pushed = new Map([[images.signed.tag, images.signed]])
+    const pushUnsigned = async (name: string) => {
+      const image = await stage.registry.push(name)
+      pushed.set(image.tag, image)
+      return image.tag
+    }
+    const startPods = async () => {
+      await ns.atRest()
+      for (const { metadata, spec, status } of await ns.list('Pod')) {
+        if (status?.phase !== 'Pending') continue
+        const image = pushed.get(spec.containers?.[0]?.image ?? '') ?? images.signed
+        const container = {
+          name: 'app',
+          image: image.tag,
+          imageID: idOf(image),
+          ready: true,
+          restartCount: 0,
+        }
+        await stage.plane.api('PATCH', `${ns.pathOf('Pod')}/${metadata.name}/status`, {
+          status: { phase: 'Running', containerStatuses: [container] },
+        })
+      }
+    }
+    const exempt = new Set<string>()
+    // Without autogen, nothing but the Pod that a template would make shows a missing label.
+    const autogen = { podControllers: { controllers: [] } }
+    const listPolicies = (action: string) => [
+      stage.policy('signed', { validationActions: [action] }),
+      requireTeam('team', ['pods'], { spec: { validationActions: [action], autogen } }),
+      ...[...exempt].map((name) =>
+        exception(name, {
+          policyRefs: [{ kind: 'ValidatingPolicy', name: 'team' }],
+          matchConditions: [{ name: 'app', expression: `object.metadata.labels.app == '${name}'` }],
+        }),
+      ),
+    ]
+    await stage.install({ policies: listPolicies('Audit'), cluster: { context: 'prod-eu' } })
+    await stage.beforeWebhooks(async () => {
+      const changeTemplates = await createMix(ns, new Random(39), {
+        signed: images.signed.tag,
+        pushUnsigned,
+      })
+      await startPods()
+      await changeTemplates()
+    })
+
+    const mended = new Set<string>()
+    await vi.waitFor(async () => {
+      await startPods()
+      const next = listPolicies('Deny').map((each) => stringify(each))
+      stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
+      const { code, found, report } = await audit('countersign audit --policies policies-next')
+      const unsigned = new Set<string>()
+      for (const { name, findings } of report.clusters[0]?.workloads ?? []) {
+        for (const {
+          type,
+          policy,
+          images: [image],
+          template,
+        } of findings) {
+          if (type !== 'fail' && type !== 'cannot-restart') continue
+          mended.add(name)
+          if (policy === 'signed') {
+            unsigned.add(`${image?.image.replace(/[:@][^/]*$/, '')}@${image?.digest}`)
+          } else if (template === undefined || template.kind === 'Job') exempt.add(name)
+          else {
+            const patch = toPatch(template.kind, { metadata: { labels: { team: 'a' } } })
+            await ns.kubectl(`patch ${template.kind} ${template.name} ${patch}`)
+          }
+        }
+      }
+      const sign = `COSIGN_PASSWORD= countersign sign ${[...unsigned].join(' ')} --key team.key`
+      if (unsigned.size > 0) succeeded(await stage.project.shell(sign))
+      expect(code, found.join()).toBe(0)
+    }, 120_000)
+
+    await stage.install({ policies: listPolicies('Deny'), cluster: { context: 'prod-eu' } })
+    const before = new Set((await ns.list('Pod')).map(({ metadata }) => metadata.uid))
+    const listDenials = () =>
+      ns.calls().flatMap(({ response }) => (response?.allowed === false ? [response] : []))
+    await wakeMix(ns)
+    const names = MEMBERS.map(({ name }) => name).sort()
+    await vi.waitFor(async () => {
+      const made = (await ns.list('Pod')).filter(({ metadata }) => !before.has(metadata.uid))
+      const owners = new Set(made.map(({ metadata }) => metadata.labels?.app))
+      if (listDenials().length === 0) expect([...owners].sort()).toEqual(names)
+    }, 60_000)
+    await ns.atRest()
+    expect(listDenials()).toEqual([])
+    expect([...mended].sort()).toEqual(names)
+    const labels = { app: 'other', team: 'a' }
+    expect(await ns.refusal('create -f -', pod(images.unsigned.tag, { labels }))).toContain(DENIED)
     await deleteWorkloads()
   })
 
@@ -216,6 +352,7 @@ describeCluster('audit', () => {
       succeeded(await run(2))
 
       await stage.install({ policies: [denying] })
+      succeeded(await run(3))
       await replacePod()
       expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(DENIED)
       await deleteWorkloads()
