@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { type PodOptions, runningPod, storedMetadata } from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { policyText } from '#test/fakes/world.ts'
@@ -276,4 +277,38 @@ describe('under --policies', () => {
       expect(said).not.toContain('cronjobs.batch')
     },
   )
+})
+
+test.each([
+  ['Audit', 0, 'bad', false],
+  ['From Audit to Deny', 2, 'good', true],
+] as const)('the guide shows the real output under "%s"', async (heading, at, is, isWhatIf) => {
+  const exception = {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: { name: 'legacy-builds', namespace: 'shop' },
+    spec: {
+      policyRefs: [{ name: 'signed', kind: 'ImageValidatingPolicy' }],
+      matchConditions: [{ name: 'legacy', expression: "request.name == 'legacy'" }],
+      expiresAt: '2099-01-01T00:00:00Z',
+    },
+  }
+  const acting = (action: string) => [
+    policyText(world.keys, { spec: `  validationActions: [${action}]` }),
+    exception,
+  ]
+  const objects = [
+    goodPod(),
+    runningPod('legacy', [runs(unsigned)]),
+    workload('CronJob', 'invoices', is),
+  ]
+  const { out } = await run(objects, {
+    policies: acting('Audit'),
+    ...(isWhatIf && { proposed: acting('Deny') }),
+    cluster: { name: 'prod-eu' },
+  })
+  // The guide audits a cluster and not a dump.
+  const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^The dump .*\n/m, '')
+  const { output = /no output/ } = blockUnder(readPage('docs/guides/fleet.md'), heading, at)
+  expect(shown).toMatch(output)
 })
