@@ -21,6 +21,7 @@ jobs:
         job: [check, bundles, cluster, package]
     runs-on: ubuntu-24.04
     # .ci/programs and .ci/browser install Debian's packages, whose versions its release pins.
+    # These runners have cgroup v2, so the cluster job skips test:node and says so.
     container: node:20-bookworm
     timeout-minutes: 90
     env:

@@ -11,7 +11,7 @@ const read = (file: string) => readFileSync(`${ROOT}/${file}`, 'utf8')
 test.each([
   ['actionlint', [WORKFLOW, RELEASE]],
   ['shellcheck', ['--external-sources', '.ci/run', '.ci/steps.sh', '.ci/programs', '.ci/browser']],
-  ['shellcheck', ['infra/scripts/release.sh']],
+  ['shellcheck', ['infra/scripts/release.sh', 'test/node/parts/sandbox.sh']],
 ])('%s finds nothing in the files of CI', (program, args) => {
   expect(execFileSync(program, args, { cwd: ROOT, encoding: 'utf8' })).toBe('')
 })

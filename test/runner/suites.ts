@@ -7,5 +7,6 @@ export const SUITES = [
   'compat',
   'contract',
   'infra',
+  'node',
   'package',
 ]

@@ -147,7 +147,7 @@ async function startEtcd(workspace: Workspace): Promise<string> {
   return clients
 }
 
-function kubeconfig(server: string, ca: string, token: string): object {
+export function kubeconfig(server: string, ca: string, token: string): object {
   const name = 'test'
   return {
     apiVersion: 'v1',

@@ -20,5 +20,10 @@ export const SEARCH_PATH = [process.env.KUBEBUILDER_ASSETS, process.env.PATH]
 export const MISSING = PROGRAMS.filter(isMissing)
 
 export function isMissing(name: string): boolean {
-  return !SEARCH_PATH.split(path.delimiter).some((folder) => existsSync(path.join(folder, name)))
+  return findProgram(name) === undefined
+}
+
+export function findProgram(name: string): string | undefined {
+  const files = SEARCH_PATH.split(path.delimiter).map((folder) => path.join(folder, name))
+  return files.find((file) => existsSync(file))
 }
