@@ -61,20 +61,26 @@ export function fleetPod(index: number, images: readonly PushedImage[]) {
   }
 }
 
+/** A Deployment of `fleetPod`, or its ReplicaSet. */
+function fleetWorkload(index: number, images: readonly PushedImage[], isReplicaSet: boolean) {
+  const { metadata, spec } = fleetPod(index * REPLICAS, images)
+  const [name, { namespace, labels }] = [`app-${index}`, metadata]
+  const containers = spec.containers.map(({ volumeMounts: _, ...container }) => container)
+  return {
+    metadata: isReplicaSet
+      ? storedMetadata(`${name}-1`, { namespace, owner: ['apps/v1', 'Deployment', name] })
+      : storedMetadata(name, { namespace }),
+    spec: { replicas: REPLICAS, template: { metadata: { labels }, spec: { containers } } },
+  }
+}
+
 /** Serves the lists of a cluster with this many Pods in pages, under any path prefix. */
 export async function startFleetApi(pods: number, images: readonly PushedImage[]) {
   const lists: Record<string, [count: number, item: (index: number) => object]> = {
     pods: [pods, (index) => fleetPod(index, images)],
     namespaces: [NAMESPACES, (index) => storedNamespace(`team-${index}`)],
-    replicasets: [
-      pods / REPLICAS,
-      (index) => ({
-        metadata: storedMetadata(`app-${index}-1`, {
-          namespace: `team-${index % NAMESPACES}`,
-          owner: ['apps/v1', 'Deployment', `app-${index}`],
-        }),
-      }),
-    ],
+    deployments: [pods / REPLICAS, (index) => fleetWorkload(index, images, false)],
+    replicasets: [pods / REPLICAS, (index) => fleetWorkload(index, images, true)],
   }
   const pages = new Map<string, string>()
   const server = createServer(({ url = '' }, response) => {

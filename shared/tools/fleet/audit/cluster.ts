@@ -21,7 +21,7 @@ import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
 import type { ClusterAudit } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import type { Template } from './templates/list.ts'
-import { createPodMaker } from './templates/pods.ts'
+import { createPodMaker, isShownBySample } from './templates/pods.ts'
 import { addTemplates, type JudgedTemplate } from './templates/workloads.ts'
 import { markNew } from './what-if.ts'
 import { groupByOwner, type JudgedPod } from './workloads.ts'
@@ -146,11 +146,19 @@ function judgePods(
   )
 }
 
-function judgeTemplates(templates: readonly Template[], run: AuditRun): Promise<JudgedTemplate[]> {
+async function judgeTemplates(
+  templates: readonly Template[],
+  run: AuditRun,
+): Promise<JudgedTemplate[]> {
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
-  return pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
+  const judged = await pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
     const { namespace, sample } = template
+    if (sample && isShownBySample(template)) {
+      // A finding in what runs hides whether the Pod could restart.
+      const { verdict } = await judgePod({ ...sample, stored: undefined }, run)
+      if (verdict.findings.length === 0) return []
+    }
     const { group, labels, stored, job } = makePod(template)
     const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
     const pod = await judgePod({ namespace, group, isSelected, stored }, run)
@@ -159,8 +167,9 @@ function judgeTemplates(templates: readonly Template[], run: AuditRun): Promise<
       ...(pod.validated ? [{ kind: 'Pod' as const, verdict: pod.validated }] : []),
       ...jobs.map(({ verdict }) => ({ kind: 'Job' as const, verdict })),
     ]
-    return { template, verdict: pod.verdict, validated }
+    return [{ template, verdict: pod.verdict, validated }]
   })
+  return judged.flat()
 }
 
 function judgeObjects(

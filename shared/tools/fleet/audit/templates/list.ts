@@ -2,7 +2,6 @@ import { findController, type Owner, toOwner } from '../../../../admission/owner
 import { KubeStatusError } from '../../../../cluster/kube-client.ts'
 import { isBelowTop } from '../../../../cluster/owners.ts'
 import { toAdmissionError } from '../../../../errors.ts'
-import { hashTexts } from '../../../../events/stored-report.ts'
 import { fieldAt, listAt, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import { canonicalJson } from '../../../../json/write.ts'
 import type { JsonObject } from '../../../../json.ts'
@@ -81,7 +80,7 @@ function readWorkload(item: JsonObject, apiVersion: string, kind: string): Workl
   return { self, namespace, owner: (isBelowTop(self) && findController(item)) || self, object }
 }
 
-function getTemplate(object: JsonObject): JsonObject {
+export function getTemplate(object: JsonObject): JsonObject {
   const job = fieldAt(object, 'spec', 'jobTemplate')
   return objectAt(job ?? object, 'spec', 'template')
 }
@@ -122,7 +121,7 @@ function chooseTemplates(workloads: readonly Workload[], pods: readonly ListedPo
     )
   const byOwner = grouped(workloads, ({ namespace, owner }) => getOwnerKey(namespace, owner))
   return [...byOwner.values()].flatMap((own) =>
-    [...grouped(dropOld(own), hashTemplate).values()].map((same) => ({
+    [...grouped(dropOld(own), getTemplateKey).values()].map((same) => ({
       ...same[0],
       sample: same.flatMap(findSamples)[0],
     })),
@@ -139,15 +138,13 @@ function dropOld(workloads: readonly Workload[]): Workload[] {
   return [...kept, ...newestFirst.slice(0, 1)]
 }
 
-function hashTemplate({ object }: Workload): string {
+function getTemplateKey({ object }: Workload): string {
   const template = getTemplate(object)
   const labels = Object.entries(objectAt(template, 'metadata', 'labels')).filter(
     ([key]) => !ADDED_LABELS.includes(key),
   )
   const annotations = objectAt(template, 'metadata', 'annotations')
-  return hashTexts(
-    canonicalJson([Object.fromEntries(labels), annotations, objectAt(template, 'spec')]),
-  )
+  return canonicalJson([Object.fromEntries(labels), annotations, objectAt(template, 'spec')])
 }
 
 /** The template of a bare ReplicaSet or a ReplicationController changes without a trace in its Pods. */

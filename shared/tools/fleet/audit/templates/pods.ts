@@ -10,7 +10,7 @@ import type { SharedPlan } from '../plans.ts'
 import { readPod } from '../pod.ts'
 import type { PodGroup } from '../pod-groups.ts'
 import { toRunningImages } from '../replay.ts'
-import type { Template } from './list.ts'
+import { getTemplate, type Template } from './list.ts'
 import { createNextPod } from './next-pod.ts'
 
 /** What has to pass before a template runs. */
@@ -56,6 +56,17 @@ export function createPodMaker({ getKey, objects }: SharedPlan): (template: Temp
       job: hasJobPolicy && job ? readObject(job, JOBS) : undefined,
     }
   }
+}
+
+/** True if the audit of a running Pod has already asked whether this template's Pod would pass. */
+export function isShownBySample({ self, object, sample }: Template): boolean {
+  // A CronJob also makes a Job.
+  if (sample === undefined || self.kind === 'CronJob') return false
+  const spec = objectAt(getTemplate(object), 'spec')
+  const { containers } = sample.group.first
+  return [...objectsAt(spec, 'containers'), ...objectsAt(spec, 'initContainers')].every((own) =>
+    containers.some(({ name, image }) => name === own.name && image === own.image),
+  )
 }
 
 /** Another webhook may point an image to a mirror, or fill in a placeholder such as Istio's `auto`. */
