@@ -158,7 +158,11 @@ describeCluster('audit', () => {
     const command = blockUnder(MANUAL, 'Audit', 1).text.trim()
     for (const line of [command, command.replace('-o json', '-o yaml')])
       expect((await audit(line)).report.clusters).toEqual([
-        { ...report.clusters[0], notInDump: expect.arrayContaining(['cronjobs.batch']) },
+        {
+          ...report.clusters[0],
+          webhooks: undefined,
+          notInDump: expect.arrayContaining(['cronjobs.batch']),
+        },
       ])
     await deleteWorkloads()
   })
