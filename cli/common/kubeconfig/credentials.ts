@@ -108,6 +108,11 @@ async function runPlugin(exec: ExecConfig, context: Context, access: Access): Pr
   })
   const output = text(child.stdout).catch(() => '')
   const code = await ended
+  if (io.signal.aborted) {
+    // A plugin's own children outlive it and hold its pipes, which would keep this process waiting.
+    for (const pipe of [child.stdout, child.stderr]) pipe?.destroy()
+    child.unref()
+  }
   if (code === 'ENOENT') throw failed(`was not found; ${exec.installHint?.trim() || 'install it'}`)
   if (code !== 0) throw failed(`failed (${code})`)
   const answer = EXEC_CREDENTIAL.safeParse(parseSecretJson(await output)).data
