@@ -136,7 +136,7 @@ function changeDirectory(folder: string): NextStep[] {
 }
 
 const AUDIT_NOTE = `The policy starts in Audit mode. Set its validationActions to [Deny] to reject unsigned images.
-Even in Audit mode, the webhooks block Pods and workloads while the functions are down, unless you generate them with \`countersign webhooks --force-ignore\`.
+Even in Audit mode, the webhooks block Pods and workloads while the functions are down, unless the cluster has webhooks.forceIgnore: true in the config.
 `
 
 function formatFiles(io: Io, folder: string, files: readonly NewFile[]): string[] {

@@ -96,15 +96,19 @@ ${steps.join('\n\n')}
 
 ## Enforce
 
-The policy starts in Audit mode. Limit its \`matchImageReferences\` to your registry, and sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
+The policy starts in Audit mode. Limit its \`matchImageReferences\` to your registry. If that has a private address, list it in \`registries.allow\` too. Sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
 
 Copy \`policies\` to \`policies-next\`, and set \`validationActions: [Deny]\` there. \`countersign audit\` then lists what runs, or waits to run, and would be denied. Sign or exempt that, until it exits with 0:
 
 ${block([`${COUNTERSIGN} audit --policies policies-next`])}
 
-Put \`policies-next\` in the place of \`policies\`. After this and every other change, deploy, update the webhooks, and check the result:
+Put \`policies-next\` in the place of \`policies\`. After this and every other change, deploy:
 
-${block([...parts.redeploy, `${COUNTERSIGN} sync`, `${COUNTERSIGN} status`])}
+${block(parts.redeploy)}
+
+Then update the webhooks, and check the result:
+
+${block([`${COUNTERSIGN} sync`, `${COUNTERSIGN} status`])}
 
 ## Upgrade
 
