@@ -161,6 +161,12 @@ function diagnoseMode(reviewed: Reviewed, { cluster }: ProbeTarget): Diagnosis |
     reviewed.status === 'answered' && reviewed.response.auditAnnotations[AUDIT_MODE] !== undefined
   if (cluster.mode !== 'audit' && !isAudited) return undefined
   const found = `${cluster.name} is in audit mode: nothing is denied`
+  if (cluster.mode !== 'audit')
+    return fail(
+      'mode',
+      `${found}, although the files say mode: enforce`,
+      'build and deploy these files',
+    )
   return warn(
     'mode',
     found,

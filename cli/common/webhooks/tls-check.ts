@@ -160,7 +160,7 @@ function diagnoseUntrusted(
         'tls',
         `the chain is not trusted (${code})`,
         ca === undefined
-          ? 'serve the full chain of a public CA, or pass your own CA with --ca-bundle, here and to `countersign webhooks`'
+          ? 'serve the full chain of a public CA, or name your own CA in webhooks.caFile; `doctor` and `webhooks` also take it with --ca-bundle'
           : 'the caBundle holds a different CA: use the one that issued the certificate',
       )
   }
