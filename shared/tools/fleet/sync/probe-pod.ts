@@ -10,7 +10,7 @@ import type { WebhookCondition } from '../../webhook/types.ts'
 import { createDryRunRequest } from '../dry-run.ts'
 
 /** The functions refuse this host without calling it, so the test needs no registry. */
-const IMAGE = 'countersign.localhost/probe:1'
+export const PROBE_IMAGE = 'countersign.localhost/probe:1'
 
 /** A Pod that the restricted level of Pod Security admits, since that is checked before webhooks. */
 export function createProbePod(namespace: string, labels: Labels): JsonObject {
@@ -24,7 +24,7 @@ export function createProbePod(namespace: string, labels: Labels): JsonObject {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: PROBE_POD, namespace, ...(Object.keys(labels).length > 0 && { labels }) },
-    spec: { containers: [{ name: 'probe', image: IMAGE, securityContext }] },
+    spec: { containers: [{ name: 'probe', image: PROBE_IMAGE, securityContext }] },
   }
 }
 

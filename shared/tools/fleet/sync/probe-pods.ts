@@ -68,6 +68,15 @@ export async function* generatePods(
   }
 }
 
+export async function meetsAnyConditions(
+  webhooks: readonly WebhookReach[],
+  pod: JsonObject,
+  getUser: () => Promise<JsonObject | undefined>,
+): Promise<boolean> {
+  const met = webhooks.map(({ matchConditions }) => meetsConditions(pod, matchConditions, getUser))
+  return (await Promise.all(met)).includes(true)
+}
+
 export function explainNoPod(
   webhooks: readonly WebhookReach[],
   namespaces: readonly Namespace[],

@@ -6,9 +6,11 @@ import { stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
 import { groupWebhooks, type WebhookGroup } from './probe-groups.ts'
+import { PROBE_IMAGE } from './probe-pod.ts'
 import {
   explainNoPod,
   generatePods,
+  meetsAnyConditions,
   type Namespace,
   readUserOnce,
   selectForPods,
@@ -42,6 +44,8 @@ export type ProbeResult =
 export interface ProbeOutcome {
   group: WebhookGroup
   result: ProbeResult
+  /** Where the Pod was sent. */
+  namespace?: string
   /** Says what happened, unless the Pod was answered. It may quote a token. */
   text: string
   /** What the functions of the group's phase say that they run. */
@@ -103,7 +107,9 @@ export async function probeGroups(
   const outcomes: ProbeOutcome[] = []
   for (const group of groups) {
     const forPods = selectForPods(group.webhooks)
-    const tried = await tryPods(group, generatePods(forPods, namespaces, getUser), send)
+    const tried = await tryPods(group, generatePods(forPods, namespaces, getUser), send, (pod) =>
+      meetsAnyConditions(forPods, pod, getUser),
+    )
     const text = `the ${group.name} webhooks were not tested: ${explainNoPod(forPods, namespaces)}`
     outcomes.push(tried ?? { group, result: 'not-sent', text, reports: [] })
   }
@@ -115,17 +121,22 @@ async function tryPods(
   group: WebhookGroup,
   pods: AsyncIterable<JsonObject>,
   send: (pod: JsonObject) => Promise<DryRun>,
+  isMatched: (stored: JsonObject) => Promise<boolean>,
 ): Promise<ProbeOutcome | undefined> {
   let found: ProbeOutcome | undefined
   let refusals = 0
   for await (const pod of pods) {
     const run = await send(pod)
     const [result, what] = readDryRun(run, group)
-    const text = `a dry-run Pod in namespace ${stringAt(pod, 'metadata', 'namespace')} ${what}`
+    // Match conditions see the Pod with the API server's defaults, and may rightly skip it then.
+    if (result === 'unmarked' && run.body?.spec && !(await isMatched(run.body))) return found
+    const namespace = stringAt(pod, 'metadata', 'namespace')
+    const text = `a dry-run Pod in namespace ${namespace} ${what}`
     const reports = listProbeReports(run.warnings, group.isOwnReport)
     const outcome = {
       group,
       result,
+      namespace,
       text,
       reports: reports.filter(({ phase }) => phase === group.phase),
     }
@@ -155,13 +166,15 @@ function readDryRun({ warnings, refusal }: DryRun, group: WebhookGroup): [ProbeR
     return ['unmarked', `was denied by functions that are older than this command: ${refusal}`]
   return [
     refusal.includes(NOT_ALLOWED) ? 'not-allowed' : 'refused',
-    `was refused before it reached them: ${refusal}; let ${PROBE_POD} pass in one namespace`,
+    `was refused before it reached them: ${refusal}; let the Pod ${PROBE_POD}, whose image is ${PROBE_IMAGE}, pass in one namespace`,
   ]
 }
 
 interface DryRun {
   /** The `Warning` headers, as one text. */
   warnings: string
+  /** The Pod as it was admitted. */
+  body?: JsonObject
   refusal?: string
 }
 
