@@ -1,10 +1,22 @@
+import { hashSettings } from '#functions/deployment/settings-hash.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { toAdmissionError } from '#shared/errors.ts'
+import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { FetchPort, TrustingFetch } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
-import { judgeFiles, listActions, listEndingExceptions } from '#shared/tools/fleet/status/files.ts'
+import {
+  judgeFiles,
+  judgeSettings,
+  listActions,
+  listEndingExceptions,
+} from '#shared/tools/fleet/status/files.ts'
 import { describeTooOld, judgeOutcomes } from '#shared/tools/fleet/status/functions.ts'
+import {
+  describeBreakGlass,
+  listBreakGlass,
+  notePlatformExclusions,
+} from '#shared/tools/fleet/status/namespaces.ts'
 import {
   type ClusterStatus,
   fail,
@@ -12,18 +24,14 @@ import {
   type Problem,
   unknown,
 } from '#shared/tools/fleet/status/report.ts'
-import {
-  type Commands,
-  describeBreakGlass,
-  judgeWebhooks,
-  listBreakGlass,
-} from '#shared/tools/fleet/status/webhooks.ts'
+import { type Commands, judgeWebhooks } from '#shared/tools/fleet/status/webhooks.ts'
 import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
 import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
 import { listReports, type ProbeOutcome, probeGroups } from '#shared/tools/fleet/sync/probe.ts'
 import { groupStaticWebhooks, groupWebhooks } from '#shared/tools/fleet/sync/probe-groups.ts'
 import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
 import { DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
+import manifest from '../../package.json' with { type: 'json' }
 import {
   type Applied,
   chooseAppliedToken,
@@ -33,15 +41,19 @@ import {
   readApplied,
 } from './applied.ts'
 import { checkDeployment, getEndpointFetch, PrecheckError } from './sync-precheck.ts'
-import { generateObjects, type Subject } from './sync-wanted.ts'
+import { findCaBundle, generateObjects, type Subject } from './sync-wanted.ts'
 import { selectPolicies } from './webhooks.ts'
 
 /** How long a direct call may take that only explains a failure, milliseconds. */
 const EXPLAIN_MS = 5000
 
+/** The first version of Kubernetes with manifest-based admission. */
+const FIRST_STATIC_MINOR = 36
+
 export interface StatusOptions extends Subject {
-  /** Logs in to the cluster, and reads `webhooks.caFile` as base64 of PEM. */
-  connect: (signal: AbortSignal) => Promise<{ client: KubeClient; caBundle: string | undefined }>
+  connect: (signal: AbortSignal) => Promise<KubeClient>
+  /** Reads `webhooks.caFile` as base64 of PEM, if the cluster has one. */
+  readCaBundle: () => Promise<string | undefined>
   commands: Commands
   fetch: FetchPort
   trustingFetch?: TrustingFetch | undefined
@@ -54,7 +66,6 @@ export interface StatusOptions extends Subject {
 
 interface Run extends StatusOptions {
   client: KubeClient
-  caBundle: string | undefined
   mask: TokenMask
   /** Filled in step by step, so that a timeout keeps what was found before it. */
   result: ClusterStatus
@@ -81,19 +92,53 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
   try {
     const call = { what: 'the cluster', code: 'CLUSTER_UNAVAILABLE' } as const
     await withTimeout(options.signal, timeoutMs, call, async (signal) =>
-      examine({ ...options, ...(await options.connect(signal)), signal, mask, result }),
+      examine({ ...options, client: await options.connect(signal), signal, mask, result }),
     )
   } catch (thrown) {
-    const { message, reason } = toAdmissionError(thrown, 'reading the cluster')
-    const fix = `check \`${commands.kubectl} get validatingwebhookconfigurations,namespaces\``
-    result.problems.push(
-      unknown('cluster-unread', message, reason === 'timeout' ? `${fix}, or raise --timeout` : fix),
-    )
+    result.problems.push(describeError(thrown, result, commands))
   }
   const problems = [...result.problems, ...judgeFiles(result, policies, cluster, now)].map(
     (problem) => ({ ...problem, message: mask.apply(problem.message) }),
   )
   return { ...result, status: getStatus(problems), problems }
+}
+
+function describeError(
+  thrown: unknown,
+  { webhooks }: ClusterStatus,
+  { kubectl, doctor }: Commands,
+): Problem {
+  const { message, reason } = toAdmissionError(thrown, 'reading the cluster')
+  // The cluster has answered the lists, so it is probably waiting for the functions.
+  if (reason === 'timeout' && webhooks !== 'unknown')
+    return unknown(
+      'not-tested',
+      'the dry-run Pod got no response in time',
+      `run \`${doctor}\`, or raise --timeout`,
+    )
+  const fix = `check \`${kubectl} get validatingwebhookconfigurations,namespaces\``
+  return unknown(
+    'cluster-unread',
+    message,
+    reason === 'timeout' ? `${fix}, or raise --timeout` : fix,
+  )
+}
+
+/** Goes on with the applied CA if the file is unusable: it may have expired together with the endpoint's certificate. */
+async function getCaBundle(
+  { readCaBundle, result, commands }: Run,
+  stored: readonly JsonObject[],
+): Promise<string | undefined> {
+  try {
+    return await readCaBundle()
+  } catch (thrown) {
+    const { message, errors } = toAdmissionError(thrown, 'reading webhooks.caFile')
+    const why = [message, ...errors.map((each) => each.message)].join(': ')
+    result.problems.push(
+      unknown('ca-file', why, `put a valid CA into webhooks.caFile, and run \`${commands.sync}\``),
+    )
+    return findCaBundle(stored)
+  }
 }
 
 async function examine(run: Run): Promise<void> {
@@ -103,8 +148,9 @@ async function examine(run: Run): Promise<void> {
     listNamespaces(client),
   ])
   const chosen = chooseAppliedToken(run, undefined, applied.own)
-  const { wanted } = await generateObjects(run, maskToken(mask, chosen?.token), run.caBundle)
-  result.breakGlass = listBreakGlass(namespaces, cluster.webhooks)
+  const caBundle = await getCaBundle(run, applied.own)
+  const { wanted } = await generateObjects(run, maskToken(mask, chosen?.token), caBundle)
+  result.breakGlass = listBreakGlass(namespaces, wanted)
   const breakGlass = result.breakGlass.map((name) => describeBreakGlass(name, commands))
   if (applied.own.length === 0) {
     result.problems.push(...breakGlass)
@@ -121,9 +167,14 @@ async function examine(run: Run): Promise<void> {
     commands,
   )
   result.webhooks = state
-  result.problems.push(...problems, ...breakGlass)
+  result.problems.push(
+    ...problems,
+    ...breakGlass,
+    ...notePlatformExclusions(namespaces, applied.own),
+  )
   const outcomes = await probeGroups(groupWebhooks(applied.own, run.hash), { client, namespaces })
-  const isTooOld = chosen && outcomes.some(isUnmarked) && (await areTooOld(run, chosen.token))
+  const isTooOld =
+    chosen && outcomes.some(isUnmarked) && (await areTooOld(run, chosen.token, caBundle))
   recordOutcomes(run, outcomes, isTooOld ? [describeTooOld()] : undefined)
 }
 
@@ -148,10 +199,14 @@ async function probeStatic(
   }
   const found = 'the cluster has no webhooks of this config'
   const fix = `run \`${commands.sync} --token-file FILE\``
-  if (has('unmarked') && cluster.imageReview === undefined) {
+  if (cluster.imageReview === undefined && (has('unmarked') || !(await mayHaveStatic(client)))) {
     Object.assign(result, { webhooks: 'missing', dryRun: 'failed' })
     result.problems.push(
-      fail('webhooks-missing', `${found}, and no static ones answered a dry-run Pod`, fix),
+      fail(
+        'webhooks-missing',
+        has('unmarked') ? `${found}, and no static ones answered a dry-run Pod` : found,
+        fix,
+      ),
     )
     return
   }
@@ -166,13 +221,19 @@ async function probeStatic(
   )
 }
 
+async function mayHaveStatic(client: KubeClient): Promise<boolean> {
+  const { body } = await client.send({ path: '/version' })
+  // Managed clusters write `31+`.
+  return !(Number.parseInt(stringAt(body, 'minor'), 10) < FIRST_STATIC_MINOR)
+}
+
 function isUnmarked({ result }: ProbeOutcome): boolean {
   return result === 'unmarked'
 }
 
 /** Through a webhook that fails open, functions from before the dry-run Pod look as if they were down. */
-async function areTooOld(run: Run, token: string): Promise<boolean> {
-  const fetch = await getEndpointFetch(run, run.caBundle)
+async function areTooOld(run: Run, token: string, caBundle: string | undefined): Promise<boolean> {
+  const fetch = await getEndpointFetch(run, caBundle)
   const ask = (signal: AbortSignal) => checkDeployment({ ...run, token, fetch, signal })
   return withTimeout(run.signal, EXPLAIN_MS, 'the functions', ask).then(
     () => false,
@@ -185,9 +246,13 @@ function recordOutcomes(
   outcomes: readonly ProbeOutcome[],
   problems: readonly Problem[] = judgeOutcomes(outcomes, describeFiles(run), run.commands.doctor),
 ): void {
-  const { result } = run
+  const { deployment, cluster, hash, now, result } = run
   result.functions = listReports(outcomes)
-  result.problems.push(...problems)
+  const files = {
+    version: manifest.version,
+    config: hashSettings(deployment.config, cluster, hash),
+  }
+  result.problems.push(...problems, ...judgeSettings(result.functions, files, now))
   const isUntested = ({ type, level }: Problem) => type === 'not-tested' && level === 'unknown'
   if (problems.some(({ type }) => type === 'functions-down')) result.dryRun = 'failed'
   else if (outcomes.some((each) => each.result === 'answered') && !problems.some(isUntested))

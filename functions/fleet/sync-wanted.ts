@@ -78,13 +78,17 @@ export function chooseCaBundle(
   stored: readonly JsonObject[],
 ): string | undefined {
   if (given !== undefined || !webhooks?.caFile) return given
-  const applied = stored
-    .flatMap(getWebhooks)
-    .map((webhook) => stringAt(webhook, 'clientConfig', 'caBundle'))
-    .find(Boolean)
+  const applied = findCaBundle(stored)
   if (applied !== undefined) return applied
   const message = 'no applied webhook has the CA of webhooks.caFile: run `countersign sync` once'
   throw new AdmissionError('CONFIG_INVALID', message)
+}
+
+export function findCaBundle(stored: readonly JsonObject[]): string | undefined {
+  return stored
+    .flatMap(getWebhooks)
+    .map((webhook) => stringAt(webhook, 'clientConfig', 'caBundle'))
+    .find(Boolean)
 }
 
 /** The objects that the cluster needs, and their risks. Throws `CONFIG_INVALID` if it would refuse them. */

@@ -45,6 +45,8 @@ export interface Bindings {
   isFallback?: boolean | undefined
   /** The sequence of the policy bundle whose policies answer this request. */
   sequence?: number | undefined
+  /** When that bundle expires, epoch milliseconds. */
+  expiresAt?: number | undefined
   /** Set if `/readyz` should fail, to the reason. */
   notReady?: string | undefined
   /** Registers background work with the runtime. If absent, the work runs detached. */

@@ -1,4 +1,5 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { hashSettings } from '#functions/deployment/settings-hash.ts'
 import { formatProbeAnswer } from '#shared/admission/probe.ts'
 import { formatProbeReport, type ProbeReport } from '#shared/admission/probe-report.ts'
 import type { HashPort } from '#shared/ports.ts'
@@ -15,7 +16,8 @@ export function prepareProbeAnswer(
     phase,
     policySet,
     cluster,
-  }: Pick<ProbeReport, 'phase' | 'policySet'> & { cluster: ClusterConfig },
+    config,
+  }: Pick<ProbeReport, 'phase' | 'policySet'> & { cluster: ClusterConfig; config: Config },
   bindings: Bindings,
   hash: HashPort,
 ): AnswerProbe {
@@ -28,6 +30,9 @@ export function prepareProbeAnswer(
     sequence: bindings.sequence,
     cluster: cluster.name,
     mode: cluster.mode ?? 'enforce',
+    config: hashSettings(config, cluster, hash),
+    expires:
+      bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
   })
   return (problem) => [problem ? `${answer}: ${problem}` : answer, report]
 }

@@ -86,7 +86,12 @@ export function review(
       c.set('request', parsed.request)
       if (isProbe(parsed.request)) {
         const { prepareProbeAnswer } = await loadProbe()
-        const about = { phase, policySet: granted.policySet, cluster: c.get('cluster') }
+        const about = {
+          phase,
+          policySet: granted.policySet,
+          cluster: c.get('cluster'),
+          config: deployment.config,
+        }
         c.set('answerProbe', prepareProbeAnswer(c.req.path, about, c.env, hash))
       }
       const unknown = policies.filter((name) => !granted.names[scope].has(name))

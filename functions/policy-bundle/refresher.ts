@@ -111,8 +111,15 @@ class PolicyRefresher implements RefreshableApp {
     // A refusal must not carry the policy set hash of an expired policy bundle.
     const app = refused === undefined ? this.#app() : this.#embedded
     const isFallback = app === this.#embedded
-    const sequence = isFallback ? undefined : this.#inUse?.accepted.payload.sequence
-    const reply = await app.fetch(request, { ...bindings, waitedMs, refused, isFallback, sequence })
+    const { sequence, expiresAt } = (isFallback ? undefined : this.#inUse?.accepted.payload) ?? {}
+    const reply = await app.fetch(request, {
+      ...bindings,
+      waitedMs,
+      refused,
+      isFallback,
+      sequence,
+      expiresAt,
+    })
     if (refresh !== undefined) bindings.waitUntil?.(refresh, leftMs())
     return reply
   }

@@ -20,6 +20,10 @@ export interface ProbeReport {
   cluster?: string | undefined
   /** `enforce` or `audit`: the mode of that cluster. Absent likewise. */
   mode?: string | undefined
+  /** A hash of the cluster's other settings, comparable within one version. Absent likewise. */
+  config?: string | undefined
+  /** When the policy bundle in use expires, RFC 3339. */
+  expires?: string | undefined
 }
 
 /** Writes the warning for a request with this path. */
@@ -55,13 +59,14 @@ export function listProbeReports(
 }
 
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
+const LATER_FIELDS = ['cluster', 'mode', 'config', 'expires']
 
 function parseFields(text: string): ProbeReport | undefined {
   const fields = new Map([...text.matchAll(/(\S+?)=(\S*)/g)].map(([, key, value]) => [key, value]))
   const [phase, version, policySet, source, sequence] = FIELDS.map((key) => fields.get(key))
   if (!phase || !version || !policySet || !source) return undefined
-  const [cluster, mode] = [fields.get('cluster'), fields.get('mode')]
-  const report = { phase, version, policySet, source, ...(cluster && mode && { cluster, mode }) }
+  const later = [...fields].filter(([key = '', value]) => value && LATER_FIELDS.includes(key))
+  const report = { phase, version, policySet, source, ...Object.fromEntries(later) }
   if (sequence === undefined) return report
   return /^\d+$/.test(sequence) ? { ...report, sequence: Number(sequence) } : undefined
 }

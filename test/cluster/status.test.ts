@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { loadDeployment } from '#cli/common/deployment.ts'
 import { packageVersion } from '#cli/common/package.ts'
@@ -39,6 +39,11 @@ async function status(flags = '--cluster one') {
 async function install(files: Files = {}): Promise<void> {
   fleet.write(files)
   expect(await fleet.sync()).toMatchObject({ tested: true })
+}
+
+async function deploy(files: Files = {}): Promise<void> {
+  fleet.write(files)
+  await fleet.project.deploy()
 }
 
 interface Break {
@@ -105,7 +110,7 @@ const BREAKS: Break[] = [
     name: 'a revoked token',
     change: () => fleet.write({ one: { tokens: [hashOf(TOKENS.rotated)] } }),
     code: 1,
-    problems: ['fail token'],
+    problems: ['fail token', 'fail other-config'],
   },
   {
     name: 'a validate function that is down',
@@ -164,10 +169,51 @@ const BREAKS: Break[] = [
   })),
   { name: 'a configured forceIgnore', synced: OPEN, code: 0, problems: ['note failing-open'] },
   {
-    name: 'the older token of a rotation',
+    name: 'a rotation that is neither deployed nor synced',
     change: () => fleet.write({ one: { tokens: [TOKENS.one, TOKENS.rotated].map(hashOf) } }),
+    code: 1,
+    problems: ['note token', 'fail other-config'],
+  },
+  {
+    name: 'a namespace that a platform leaves out',
+    async change() {
+      await fleet.one.kubectl('label --overwrite namespace kube-public control-plane=yes')
+      const term = { key: 'control-plane', operator: 'DoesNotExist' }
+      await replace(VALIDATING, '/webhooks/0/namespaceSelector/matchExpressions/-', term)
+    },
     code: 0,
-    problems: ['note token'],
+    problems: ['note platform-excludes'],
+  },
+  {
+    name: 'an unusable CA file, and still sends the Pod',
+    change() {
+      fleet.workspace.write('ca.pem', '')
+      onTestFinished(() => void fleet.workspace.write('ca.pem', fleet.tls.ca))
+    },
+    outage: { validate: 'down' },
+    code: 1,
+    problems: ['unknown ca-file', 'fail functions-down'],
+  },
+  {
+    name: 'a condition that skips the Pod for a default, and not an outage',
+    async change() {
+      const expression = "object.spec.?restartPolicy.orValue('') != 'Always'"
+      const matchConditions = [{ name: 'once', expression }]
+      fleet.write({ policies: [fleet.policy('signed', { matchConditions })] })
+      expect(await fleet.sync()).toMatchObject({ status: 'synced', tested: false })
+    },
+    code: 2,
+    problems: ['unknown not-tested', 'unknown not-tested'],
+  },
+  {
+    name: 'no webhooks, although no Pod can be sent, where Kubernetes has no static ones',
+    async change() {
+      await fleet.one.clear()
+      const matchConditions = [{ name: 'never', expression: "object.metadata.name == 'other'" }]
+      fleet.write({ policies: [fleet.policy('signed', { matchConditions })] })
+    },
+    code: 1,
+    problems: ['fail webhooks-missing'],
   },
 ]
 
@@ -175,7 +221,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
   const workspace = new Workspace()
   beforeAll(async () => {
     fleet = await startFleet(workspace)
-    fleet.write()
+    await deploy()
     succeeded(await shell('countersign sync --token-dir tokens'))
   })
   afterAll(() => workspace.close())
@@ -244,9 +290,8 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       ending('late', '2999-01-01T00:00:00Z'),
     ]
     const files = { policies, one: { mode: 'audit', notAfter: soon, policies: ['signed'] } }
-    onTestFinished(() => fleet.deploy())
-    fleet.write(files)
-    await fleet.project.deploy()
+    onTestFinished(() => deploy())
+    await deploy(files)
     await install(files)
     const found = await status()
     expect({ ...found, problems: listProblems(found) }).toMatchObject({
@@ -257,6 +302,24 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     })
   })
 
+  test('ends at the timeout although the login plugin has a child that goes on', async () => {
+    const config = JSON.parse(readFileSync(`${workspace.folder}/.kube/config`, 'utf8'))
+    // The child holds the plugin's output until the command has ended and the test removes the file.
+    const args = ['-c', '(while [ -e waiting ]; do sleep 0.2; done) & wait']
+    const exec = {
+      apiVersion: 'client.authentication.k8s.io/v1',
+      command: 'sh',
+      args,
+      interactiveMode: 'Never',
+    }
+    workspace.write('plugin.json', { ...config, users: [{ name: 'one', user: { exec } }] })
+    const waiting = workspace.write('waiting', '')
+    onTestFinished(() => rmSync(waiting))
+    expect(await status('--cluster one --kubeconfig plugin.json --timeout 2s')).toMatchObject({
+      code: 2,
+    })
+  })
+
   test('clusters whose functions hang end at the timeout, and keep what was found before', async () => {
     await replace(VALIDATING, '/metadata/annotations/countersign.dev~1paused', 'why')
     const { code, clusters } = await fleet.functions.while({ mutate: 'slow' }, () =>
@@ -264,8 +327,8 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     )
     expect([code, ...clusters.map(listProblems)]).toEqual([
       1,
-      ['fail paused', 'unknown cluster-unread'],
-      ['unknown cluster-unread'],
+      ['fail paused', 'unknown not-tested'],
+      ['unknown not-tested'],
     ])
   })
 
@@ -298,7 +361,8 @@ describe.skipIf(MISSING.length > 0)('status', () => {
         readStatus({
           deployment,
           cluster,
-          connect: async () => ({ client, caBundle: undefined }),
+          connect: async () => client,
+          readCaBundle: async () => undefined,
           commands: listCommands(cluster, { config: 'countersign.yaml' }),
           fetch: nodeFetch,
           hash: nodeHash,

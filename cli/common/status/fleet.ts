@@ -47,10 +47,8 @@ export async function readFleetStatus(
       readStatus({
         deployment,
         cluster,
-        connect: async (signal) => ({
-          caBundle: await caBundle,
-          client: await connectCluster(cluster, { ...io, signal }, options),
-        }),
+        connect: (signal) => connectCluster(cluster, { ...io, signal }, options),
+        readCaBundle: async () => caBundle,
         commands: listCommands(cluster, options),
         fetch: nodeFetch,
         trustingFetch,

@@ -95,7 +95,9 @@ describe('the answer of the functions to the test Pod', () => {
     const body = JSON.stringify(review({ name: PROBE_POD, dryRun: true }))
     const answer = await post(`/v1/prod-eu/${TOKEN}/ivpol/validate`, body, told)
     expect(JSON.parse(await answer.text()).response.warnings[1]).toMatch(
-      new RegExp(`^countersign reports .* source=${source} cluster=prod-eu mode=enforce$`),
+      new RegExp(
+        `^countersign reports .* source=${source} cluster=prod-eu mode=enforce config=\\w{12}$`,
+      ),
     )
   })
 })

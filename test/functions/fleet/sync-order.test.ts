@@ -181,7 +181,7 @@ test.each<[string, Setup, RegExp[]]>([
   [
     'through the API server',
     { isPrivate: true },
-    [/only the dry-run Pod can test/, /of bundle 5, .*: publish these/],
+    [/only the dry-run Pod can test/, /of bundle 5, .*: sign these policies/],
   ],
 ])(
   "an operator's sync removes, and warns of the bundle it learns of %s",
@@ -225,7 +225,9 @@ test.each<[string, Setup, string, string]>([
   const policySet = await world.getPolicySet(resources)
   expect(await world.getWarnings(PATH)).toEqual([
     `countersign answered ${hashOf(PATH).slice(0, 12)}`,
-    `countersign reports ${HASH} phase=validate version=${packageVersion()} policySet=${policySet} ${end} cluster=prod mode=enforce`,
+    expect.stringContaining(
+      `countersign reports ${HASH} phase=validate version=${packageVersion()} policySet=${policySet} ${end} cluster=prod mode=enforce config=`,
+    ),
   ])
 })
 

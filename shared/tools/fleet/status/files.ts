@@ -1,4 +1,6 @@
+import type { ProbeReport } from '../../../admission/probe-report.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
+import { DEPLOY, PUBLISH } from './functions.ts'
 import { type ClusterStatus, fail, note, type Problem } from './report.ts'
 
 /** What ends within this time gets a note: long enough to act in, short enough to matter. Milliseconds. */
@@ -79,5 +81,31 @@ export function judgeFiles(
       ? fail('access-ends', `the cluster's access to the functions ended at ${notAfter}`, extend)
       : left <= ENDS_SOON_MS &&
         note('access-ends', `the cluster's access to the functions ends at ${notAfter}`, extend),
+  ].filter((problem) => problem !== false)
+}
+
+/** Compares the settings that the functions report with the files', and notes a bundle that ends soon. */
+export function judgeSettings(
+  reports: readonly ProbeReport[],
+  files: { version: string; config: string },
+  now: number,
+): Problem[] {
+  const comparable = reports.filter(({ version, config }) => version === files.version && config)
+  const [expires] = reports.flatMap((each) => each.expires ?? []).sort()
+  return [
+    comparable.some(({ config }) => config !== files.config) &&
+      fail(
+        'other-config',
+        'the functions have other settings than the files, such as tokens, cidrs, pin or registries',
+        DEPLOY,
+      ),
+    comparable.length < reports.length &&
+      note(
+        'other-config',
+        `the functions are not of version ${files.version}, so only their policies and mode were compared with the files`,
+      ),
+    expires !== undefined &&
+      Date.parse(expires) - now <= ENDS_SOON_MS &&
+      note('bundle-ends', `the policy bundle expires at ${expires}`, PUBLISH),
   ].filter((problem) => problem !== false)
 }

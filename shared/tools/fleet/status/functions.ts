@@ -2,6 +2,7 @@ import { PROBE_POD } from '../../../admission/probe.ts'
 import type { ProbeReport } from '../../../admission/probe-report.ts'
 import { grouped } from '../../grouped.ts'
 import { listReports, type ProbeOutcome } from '../sync/probe.ts'
+import { PROBE_IMAGE } from '../sync/probe-pod.ts'
 import { fail, getStatus, note, type Problem, unknown } from './report.ts'
 
 /** What the functions have to run for one cluster. */
@@ -17,7 +18,9 @@ export type FunctionsState = 'current' | 'other-policies' | 'down' | 'unknown'
 /** One from before the report tells only its policy set. */
 type Report = Pick<ProbeReport, 'policySet'> & Partial<ProbeReport>
 
-const DEPLOY = 'build and deploy these files (`npm run deploy`)'
+export const DEPLOY = 'build and deploy these files'
+export const PUBLISH =
+  'sign these policies with `countersign bundle --key KEY --out FILE`, and publish that file'
 
 /** Judges what came of the dry-run Pod, and what the functions told it. */
 export function judgeOutcomes(
@@ -34,7 +37,7 @@ export function judgeOutcomes(
 }
 
 function judgeOutcome(
-  { group, result, text, reports }: ProbeOutcome,
+  { group, result, text, reports, namespace }: ProbeOutcome,
   all: readonly ProbeOutcome[],
   { cluster, doctor }: { cluster: string; doctor: string },
 ): Problem | undefined {
@@ -66,7 +69,7 @@ function judgeOutcome(
       return unknown(
         'not-tested',
         'this login may not create a dry-run Pod in any namespace that the webhooks cover',
-        `use one that may, such as that of \`countersign rbac --cluster ${cluster} --for sync\``,
+        `use one that may, such as that of \`countersign rbac --cluster ${cluster} --for sync --test-namespace ${namespace}\``,
       )
     case 'refused':
       return unknown('not-tested', text)
@@ -74,7 +77,11 @@ function judgeOutcome(
       // The same function has answered through other webhooks.
       return all.some((each) => each.group.phase === group.phase && each.result === 'answered')
         ? note('not-tested', text)
-        : unknown('not-tested', text, `let a policy match the Pod ${PROBE_POD} in one namespace`)
+        : unknown(
+            'not-tested',
+            text,
+            `let a policy match the Pod ${PROBE_POD}, whose image is ${PROBE_IMAGE}, in one namespace`,
+          )
   }
 }
 
@@ -112,26 +119,12 @@ function judgeReport(
   if (source === 'fallback') {
     const message =
       'the functions have no policy bundle, and use the policies that they were built with'
-    problems.push(
-      note(
-        'bundle-not-loaded',
-        message,
-        'read their log, and publish a bundle (`countersign bundle`)',
-      ),
-    )
+    problems.push(note('bundle-not-loaded', message, `read their log, or ${PUBLISH}`))
   }
   if (policySet !== files.policySet && source !== 'none') {
     const message = `the functions run policy set ${policySet}${sequence === undefined ? '' : ` of bundle ${sequence}`}, and the files have ${files.policySet}`
     const isPublished = source === 'bundle' || source === 'fallback'
-    problems.push(
-      fail(
-        'other-policies',
-        message,
-        isPublished
-          ? 'publish these policies (`countersign bundle`), and wait for the functions to refresh'
-          : DEPLOY,
-      ),
-    )
+    problems.push(fail('other-policies', message, isPublished ? PUBLISH : DEPLOY))
   }
   return problems
 }

@@ -1,8 +1,5 @@
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { matchesLabels } from '../../../policy/selector.ts'
-import type { LabelSelector } from '../../../policy/types.ts'
-import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '../../webhook/selectors.ts'
 import {
   describeObject,
   getKind,
@@ -12,7 +9,6 @@ import {
   VALIDATING,
 } from '../sync/objects.ts'
 import type { Change } from '../sync/plan.ts'
-import type { Namespace } from '../sync/probe-pods.ts'
 import { fail, note, type Problem, type ProblemType, type WebhooksState } from './report.ts'
 
 /** The commands that reach one cluster. */
@@ -115,29 +111,4 @@ function listValidating(objects: readonly JsonObject[]): JsonObject[] {
 
 function failsOpen({ failurePolicy }: JsonObject): boolean {
   return failurePolicy === 'Ignore'
-}
-
-/** The namespaces that the webhooks would cover without their break-glass label. */
-export function listBreakGlass(
-  namespaces: readonly Namespace[],
-  {
-    safeSelectors = true,
-    namespaceSelector = {},
-  }: { safeSelectors?: boolean; namespaceSelector?: LabelSelector } = {},
-): string[] {
-  return namespaces
-    .filter(({ labels }) => safeSelectors && Object.hasOwn(labels, BREAK_GLASS_LABEL))
-    .filter(
-      ({ name, labels }) =>
-        !UNVERIFIED_NAMESPACES.includes(name) && matchesLabels(namespaceSelector, labels),
-    )
-    .map(({ name }) => name)
-}
-
-export function describeBreakGlass(namespace: string, { kubectl }: Commands): Problem {
-  return fail(
-    'break-glass',
-    `namespace ${namespace} is under break-glass, so nothing in it is checked`,
-    `run \`${kubectl} label namespace ${namespace} ${BREAK_GLASS_LABEL}-\``,
-  )
 }
