@@ -31,7 +31,11 @@ const CONCURRENT_CLUSTERS = 3
 
 /** A cluster, and either the way to its API server or the objects of a dump. */
 export type AuditTarget = { cluster: ClusterConfig } & (
-  | { connect: () => Promise<KubeClient> }
+  | {
+      connect: () => Promise<KubeClient>
+      /** What connecting has found out about the webhooks. */
+      getWebhooks?: () => ClusterAudit['webhooks']
+    }
   | { objects: readonly JsonObject[] }
 )
 
@@ -72,7 +76,16 @@ export async function auditClusters(
       policy.autogen === undefined &&
       targets.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true),
   )
-  const unknown = proposed ? policies.filter((policy) => hasUnknownEffect(policy, own)) : []
+  const unenforced = targets.filter(
+    ({ cluster }, at) => !isEnforcing(cluster, clusters[at]?.webhooks),
+  )
+  const getInForce = (policy: CompiledPolicy) =>
+    unenforced.some(({ cluster }) => cluster.policies?.includes(policyKey(policy)) ?? true)
+      ? []
+      : own
+  const unknown = proposed
+    ? policies.filter((each) => hasUnknownEffect(each, getInForce(each)))
+    : []
   const hasIdle = clusters.some(({ workloads }) => workloads.some(({ isIdle }) => isIdle))
   return {
     exitCode: unknown.length > 0 ? 2 : getExitCode(clusters),
@@ -106,9 +119,19 @@ async function auditTarget(target: AuditTarget, options: ClusterOptions): Promis
         ? createDumpSource(target.objects)
         : createApiSource(await target.connect())
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
-    return await auditCluster({ ...cluster, reviewed }, source, options)
+    const webhooks = 'objects' in target ? undefined : target.getWebhooks?.()
+    const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
+    return { ...(await auditCluster({ ...cluster, mode, reviewed }, source, options)), webhooks }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
     return { name: cluster.name, error: message, pods: 0, workloads: [] }
   }
+}
+
+/** Without webhooks a cluster denies nothing, whatever the files say. */
+function isEnforcing(
+  { mode, imageReview }: ClusterConfig,
+  webhooks: ClusterAudit['webhooks'],
+): boolean {
+  return mode !== 'audit' && (webhooks !== 'missing' || imageReview !== undefined)
 }

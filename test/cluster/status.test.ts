@@ -10,6 +10,7 @@ import { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import type { Outage } from './parts/functions.ts'
+import { workload } from './parts/objects.ts'
 import { exception, trusting } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
 import { ADMISSION, type Files, type Fleet, startFleet, TOKENS } from './parts/sync.ts'
@@ -425,6 +426,13 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     expect(stdout).toMatch(
       /^one .*\n {2}the cluster has no Countersign webhooks.*^two [^\n]*\n\n.*^1 cluster without webhooks/ms,
     )
+    const idle = { ...workload('CronJob', fleet.images.unsigned.tag), metadata: { name: 'idle' } }
+    succeeded(await fleet.one.kubectl('create -f -', idle))
+    // The files deny already, but nothing in this cluster does.
+    const whatIf = await shell(
+      'countersign audit --kubeconfig admin.json --cluster one --policies policies',
+    )
+    expect([whatIf.code, whatIf.stdout]).toEqual([1, expect.stringContaining('1 newly failing')])
     const page = readFileSync(`${workspace.folder}/audit.html`, 'utf8')
     expect(page).toMatch(
       /<main class="report">\s*<section class="card" id="status">.*?>one<.*?>missing<.*?>two<.*?>protected</s,

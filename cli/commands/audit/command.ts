@@ -83,14 +83,12 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
   const inputs = [config, ...filename.map((file) => (file === '-' ? '/dev/stdin' : file))]
   await refuseOverwrite(outputs, inputs)
   if (options.signers) return auditSigners(io, options)
-  const { deployment, targets, notes, webhooks, ...ports } = await loadInputs(io, options)
+  const { deployment, targets, notes, ...ports } = await loadInputs(io, options)
   for (const note of notes) io.err(escapePlain(`countersign audit: ${note}\n`))
   const onProgress = createProgress(io, targets.length)
-  const audited = await auditClusters(deployment, targets, { ...ports, onProgress }).finally(() =>
+  const report = await auditClusters(deployment, targets, { ...ports, onProgress }).finally(() =>
     io.status?.(''),
   )
-  const clusters = audited.clusters.map((each) => ({ ...each, webhooks: webhooks.get(each.name) }))
-  const report = { ...audited, clusters }
   const hasStatus = (html !== undefined || output === 'html') && filename.length === 0
   const asked = targets.map(({ cluster }) => cluster)
   const status = hasStatus ? await readFleetStatus(io, deployment, asked, options) : undefined
@@ -109,7 +107,7 @@ async function audit(io: Io, options: AuditFlags): Promise<ExitCode> {
     for (const { name, error } of report.clusters)
       if (error)
         io.err(escapePlain(`countersign audit: cluster ${name} was not audited: ${error}\n`))
-    for (const cluster of clusters.filter(({ webhooks }) => webhooks === 'missing'))
+    for (const cluster of report.clusters.filter(({ webhooks }) => webhooks === 'missing'))
       io.err(
         escapePlain(`countersign audit: cluster ${cluster.name}: ${describeWebhooks(cluster)}\n`),
       )

@@ -57,7 +57,9 @@ export async function loadInputs(io: Io, options: InputOptions) {
     return client
   }
   const targets: AuditTarget[] = clusters.map((cluster) =>
-    dump ? { cluster, objects: dump } : { cluster, connect: () => connect(cluster) },
+    dump
+      ? { cluster, objects: dump }
+      : { cluster, connect: () => connect(cluster), getWebhooks: () => webhooks.get(cluster.name) },
   )
   const platform: Platform = {
     ...nodeNetwork,
@@ -81,8 +83,6 @@ export async function loadInputs(io: Io, options: InputOptions) {
   return {
     deployment,
     targets,
-    /** Filled in as the clusters are connected. */
-    webhooks,
     proposed,
     platform,
     live,

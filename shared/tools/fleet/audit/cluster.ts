@@ -21,6 +21,7 @@ import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
 import type { ClusterAudit } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import type { Template } from './templates/list.ts'
+import { mayTellPodsApart } from './templates/owned-plan.ts'
 import { createPodMaker, isShownBySample } from './templates/pods.ts'
 import { addTemplates, type JudgedTemplate } from './templates/workloads.ts'
 import { markNew } from './what-if.ts'
@@ -84,6 +85,7 @@ interface AuditRun {
   judgeGroup: (group: PodGroup) => Promise<PodVerdict>
   judgeReviewed: AuditRun['judgeGroup'] | undefined
   judgeObject: (object: StoredObject) => Promise<PodVerdict>
+  judgeByImages: AuditRun['judgeObject']
 }
 
 async function startRun(
@@ -92,7 +94,6 @@ async function startRun(
   namespaces: Namespaces,
   options: ClusterOptions,
 ): Promise<AuditRun> {
-  const { plan, current } = shared.objects
   const client = namespaces.toClient(options.context.cluster?.(cluster.name))
   const context = { ...options.context, cluster: () => client }
   const ports = { ...options, signal: withOwnListeners(options.signal), context }
@@ -102,20 +103,22 @@ async function startRun(
       exclusions.set(namespace, namespaces.findExclusion(namespace, cluster))
     return exclusions.get(namespace)
   }
-  const judgeObject = createObjectJudge(plan, current, {
-    ...ports,
-    signal: withOwnListeners(ports.signal),
-    onTurn: () => options.onProgress?.('judged', 0),
-  })
+  const createJudge = ({ plan, current }: SharedPlan['owned']) =>
+    createObjectJudge(plan, current, {
+      ...ports,
+      signal: withOwnListeners(ports.signal),
+      onTurn: () => options.onProgress?.('judged', 0),
+    })
   return {
     cluster,
     shared,
     ports,
-    isWhatIf: current !== undefined,
+    isWhatIf: shared.current !== undefined,
     findExclusion,
     judgeGroup: createGroupJudge(shared, ports),
     judgeReviewed: await createReviewJudge(cluster, ports),
-    judgeObject,
+    judgeObject: createJudge(shared.objects),
+    judgeByImages: createJudge(shared.owned),
   }
 }
 
@@ -126,10 +129,20 @@ async function judgePod(
 ): Promise<{ verdict: PodVerdict; validated: PodVerdict | undefined }> {
   const { namespace, group, isSelected, stored } = pod
   const exclusion = isSelected ? findExclusion(namespace) : EXCLUDED_BY_LABELS
-  if (exclusion === undefined)
-    return { verdict: await judgeGroup(group), validated: stored && (await judgeObject(stored)) }
-  const verdict = exclude(group, exclusion, isWhatIf, await judgeReviewed?.(group))
-  return { verdict, validated: undefined }
+  if (exclusion !== undefined && !isJudgedAnyway(exclusion, isWhatIf)) {
+    const verdict = exclude(group, exclusion, isWhatIf, await judgeReviewed?.(group))
+    return { verdict, validated: undefined }
+  }
+  const verdict = await judgeGroup(group)
+  return {
+    verdict: exclusion ? exclude(group, exclusion, isWhatIf, verdict) : verdict,
+    validated: stored && (await judgeObject(stored)),
+  }
+}
+
+/** A break-glass label will be removed, so a what-if has to know what is denied then. */
+function isJudgedAnyway({ isBreakGlass }: Exclusion, isWhatIf: boolean): boolean {
+  return isWhatIf && isBreakGlass === true
 }
 
 function judgePods(
@@ -152,24 +165,41 @@ async function judgeTemplates(
 ): Promise<JudgedTemplate[]> {
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
+  const isSampleEnough =
+    !mayTellPodsApart(run.shared.owned.plan) && run.shared.objects.plan.routes.length === 0
   const judged = await pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
     const { namespace, sample } = template
-    if (sample && isShownBySample(template)) {
+    if (sample && isSampleEnough && isShownBySample(template)) {
       // A finding in what runs hides whether the Pod could restart.
       const { verdict } = await judgePod({ ...sample, stored: undefined }, run)
       if (verdict.findings.length === 0) return []
     }
-    const { group, labels, stored, job } = makePod(template)
+    const { group, labels, stored, owned } = makePod(template)
     const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
     const pod = await judgePod({ namespace, group, isSelected, stored }, run)
-    const jobs = await judgeObjects(job ? [job] : [], run)
-    const validated = [
-      ...(pod.validated ? [{ kind: 'Pod' as const, verdict: pod.validated }] : []),
-      ...jobs.map(({ verdict }) => ({ kind: 'Job' as const, verdict })),
-    ]
+    const validated = pod.validated ? [{ kind: 'Pod', verdict: pod.validated }] : []
+    if (owned && !isSampleEnough) validated.push(...(await judgeOwned(owned, run)))
     return [{ template, verdict: pod.verdict, validated }]
   })
   return judged.flat()
+}
+
+/** Judges the ReplicaSet or Job that a controller would create, by both kinds of policy. */
+async function judgeOwned(
+  owned: StoredObject,
+  run: AuditRun,
+): Promise<JudgedTemplate['validated']> {
+  const { kind } = owned.self
+  const validated = await judgeObjects([owned], run)
+  const verified = await judgeObjects([owned], { ...run, judgeObject: run.judgeByImages })
+  // What an image policy passes or skips shows in the Pod.
+  const findings = verified
+    .flatMap(({ verdict }) => verdict.findings)
+    .filter(({ type }) => type === 'fail' || type === 'unknown')
+  return [
+    ...validated.map(({ verdict }) => ({ kind, verdict })),
+    { kind, verdict: { passed: [], findings, evidence: [] } },
+  ]
 }
 
 function judgeObjects(
@@ -183,10 +213,9 @@ function judgeObjects(
       const exclusion = matchesLabels(selector, labelsIn(stored ?? {}))
         ? namespace && findExclusion(namespace)
         : OBJECT_EXCLUDED_BY_LABELS
-      const verdict = exclusion
-        ? exclude({ images: [] }, exclusion, isWhatIf)
-        : await judgeObject(object)
-      return { object, verdict }
+      if (!exclusion) return { object, verdict: await judgeObject(object) }
+      const judged = isJudgedAnyway(exclusion, isWhatIf) ? await judgeObject(object) : undefined
+      return { object, verdict: exclude({ images: [] }, exclusion, isWhatIf, judged) }
     }),
   )
 }
@@ -224,8 +253,8 @@ function exclude(
   { images }: Pick<PodGroup, 'images'>,
   exclusion: Exclusion,
   isWhatIf: boolean,
-  reviewed: PodVerdict = { passed: [], findings: [], evidence: [] },
+  judged: PodVerdict = { passed: [], findings: [], evidence: [] },
 ): PodVerdict {
   const finding = { ...exclusion, images, reasons: [], ...(isWhatIf && { isNew: false }) }
-  return { ...reviewed, findings: [finding, ...reviewed.findings] }
+  return { ...judged, findings: [finding, ...judged.findings] }
 }

@@ -4,8 +4,8 @@ import type { AuditFinding, AuditReport, ClusterAudit } from './report.ts'
  * True for a finding that somebody has to act on. Every cluster has namespaces that are excluded
  * on purpose, and with `--policies` only what would change counts.
  */
-export function needsAction({ type, isNew, isBreakGlass }: AuditFinding): boolean {
-  if (type === 'unknown') return true
+export function needsAction({ type, isNew, isBreakGlass, passesByTag }: AuditFinding): boolean {
+  if (type === 'unknown') return !(passesByTag && isNew === false)
   if (type === 'skip') return false
   return isNew !== false && (type !== 'not-covered' || isBreakGlass === true)
 }
@@ -15,6 +15,7 @@ export function getExitCode(clusters: readonly ClusterAudit[]): AuditReport['exi
     clusters.some(({ workloads }) => workloads.some(({ findings }) => findings.some(test)))
   const isIncomplete = ({ error, unlisted = [] }: ClusterAudit) =>
     error !== undefined || unlisted.some(({ type }) => type === 'unknown')
-  if (clusters.some(isIncomplete) || has(({ type }) => type === 'unknown')) return 2
+  if (clusters.some(isIncomplete) || has((each) => each.type === 'unknown' && needsAction(each)))
+    return 2
   return has(needsAction) ? 1 : 0
 }

@@ -2,10 +2,11 @@ import { Cache } from '../../../cache.ts'
 import { outsideNeeds } from '../../../policy/outside.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { PodVerdict } from './judge.ts'
-import { type ObjectPlan, planObjectAudit } from './objects/plan.ts'
+import { type ObjectPlan, planObjectAudit, type VariantPlan } from './objects/plan.ts'
 import type { RunningPod } from './pod.ts'
 import { type AuditedCluster, type AuditPlan, planAudit } from './policies.ts'
 import { createPodKey } from './reads.ts'
+import { planOwned } from './templates/owned-plan.ts'
 
 /** Verdicts that clusters share, and the longest key of one in characters: at most 40 MB. */
 const MAX_SHARED_VERDICTS = 10_000
@@ -18,6 +19,8 @@ export interface SharedPlan {
   current: AuditPlan | undefined
   /** The same two for the ValidatingPolicies. */
   objects: { plan: ObjectPlan; current: ObjectPlan | undefined }
+  /** The image policies again, for the ReplicaSets and Jobs that controllers create. */
+  owned: { plan: VariantPlan; current: VariantPlan | undefined }
   /** Equal for Pods that the policies cannot tell apart. */
   getKey: (pod: RunningPod) => string
   /** The verdict that another cluster has for this key, if it holds here too, or else `judge`'s. */
@@ -30,16 +33,25 @@ export function createPlanner(
   current: readonly CompiledPolicy[] | undefined,
 ): (cluster: AuditedCluster) => Promise<SharedPlan> {
   const known = new Map<string, Promise<SharedPlan>>()
-  const create = async (cluster: AuditedCluster) => ({
-    ...(await sharePlan(
-      await planAudit(policies, cluster),
-      current && inMode(await planAudit(current, cluster), cluster),
-    )),
-    objects: {
-      plan: planObjectAudit(policies, cluster, current && cluster.mode === 'audit' ? [] : current),
-      current: current && inMode(planObjectAudit(current, cluster), cluster),
-    },
-  })
+  const create = async (cluster: AuditedCluster): Promise<SharedPlan> => {
+    const plan = await planAudit(policies, cluster)
+    const before = current && inMode(await planAudit(current, cluster), cluster)
+    return {
+      ...(await sharePlan(plan, before)),
+      objects: {
+        plan: planObjectAudit(
+          policies,
+          cluster,
+          current && cluster.mode === 'audit' ? [] : current,
+        ),
+        current: current && inMode(planObjectAudit(current, cluster), cluster),
+      },
+      owned: {
+        plan: planOwned(policies, plan),
+        current: current && before && planOwned(current, before),
+      },
+    }
+  }
   return (cluster) => {
     const { namespaceSelector, objectSelector, forceIgnore } = cluster.webhooks ?? {}
     const webhooks = [namespaceSelector, objectSelector, forceIgnore]
@@ -62,7 +74,7 @@ function inMode<Plan extends AuditPlan>(plan: Plan, { mode }: AuditedCluster): P
 async function sharePlan(
   plan: AuditPlan,
   current: AuditPlan | undefined,
-): Promise<Omit<SharedPlan, 'objects'>> {
+): Promise<Omit<SharedPlan, 'objects' | 'owned'>> {
   const planned = [...plan.policies.values(), ...(current?.policies.values() ?? [])]
   const policies = planned.map(({ policy }) => policy)
   // Namespace labels and other objects differ between clusters.

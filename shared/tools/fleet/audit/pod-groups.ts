@@ -26,7 +26,7 @@ export interface ListedPod extends Owned {
   isSelected: boolean
   /** Which version of a StatefulSet's or DaemonSet's template it was made from. */
   revision: string
-  /** Its labels or its spec were changed after its creation. */
+  /** Its labels, annotations or spec were changed after its creation. */
   isEdited: boolean
   /** Kept only if a ValidatingPolicy matches Pods. */
   stored: StoredObject | undefined
@@ -75,7 +75,9 @@ function isEdited(pod: JsonObject): boolean {
   const writers = objectsAt(pod, 'metadata', 'managedFields').filter(
     ({ subresource, fieldsV1 }) =>
       subresource === undefined &&
-      (fieldAt(fieldsV1, 'f:spec') ?? fieldAt(fieldsV1, 'f:metadata', 'f:labels')) !== undefined,
+      (fieldAt(fieldsV1, 'f:spec') ??
+        fieldAt(fieldsV1, 'f:metadata', 'f:labels') ??
+        fieldAt(fieldsV1, 'f:metadata', 'f:annotations')) !== undefined,
   )
   return writers.length > 1
 }

@@ -96,6 +96,8 @@ export interface AuditFinding {
   template?: { kind: string; name: string } | undefined
   /** Only with `--policies`: the project's own policies do not give this finding, or do not deny. */
   isNew?: boolean | undefined
+  /** An `unknown` about what runs, while a new Pod would pass by its tag. A what-if does not count it. */
+  passesByTag?: true | undefined
   /** `not-covered` because of the break-glass label. Other exclusions are meant to last. */
   isBreakGlass?: boolean | undefined
   /** For `skip`: the exceptions, as `namespace/name`. */

@@ -23,7 +23,7 @@ export const AUDIT_RESOURCES = [
 
 /** The command that dumps them. */
 export const DUMP_COMMAND =
-  'kubectl get pods,deploy,sts,ds,cronjobs,rc,rs,jobs,namespaces -A -o json'
+  'kubectl get pods,deploy,sts,ds,cronjobs,rc,rs,jobs,namespaces -A -o json --show-managed-fields'
 
 export type AuditedKind = (typeof AUDIT_RESOURCES)[number]['kind']
 

@@ -23,6 +23,7 @@ export function toFindings(running: RunningResult, pod: RunningPod): PodFinding[
       type: 'unknown',
       policy,
       message: status === 'pass' ? `${why}; the image that its tag points to now passes` : why,
+      ...(status === 'pass' && { passesByTag: true }),
       images: [{ image }],
       reasons: toReasons(result.reasons, containers).filter(
         (each) => status !== 'pass' && each.image === image,

@@ -8,7 +8,7 @@ export const UNFORESEEN = [
   'what other webhooks and LimitRanges add to a new Pod, such as injected sidecars',
   'Pods that operators, CI runners and people create',
   'the volume claims of new replicas',
-  'rollbacks',
+  'rollbacks and other changes to workloads',
   'tags that move and exceptions that end later',
 ]
 
@@ -52,6 +52,7 @@ export interface Judgement {
 export function markNew(proposed: Judgement, current: Judgement): PodVerdict {
   const isKnown = (finding: PodFinding) =>
     finding.type === 'skip' ||
+    finding.passesByTag === true ||
     (((!current.plan.isAuditOnly && denies(current, finding)) || !denies(proposed, finding)) &&
       current.verdict.findings.some((old) => covers(old, finding)))
   const findings = proposed.verdict.findings.map((each) => ({ ...each, isNew: !isKnown(each) }))

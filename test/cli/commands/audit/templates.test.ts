@@ -1,6 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
-import { type PodOptions, runningPod, storedMetadata } from '#test/fakes/running.ts'
+import {
+  type PodOptions,
+  runningPod,
+  storedMetadata,
+  storedNamespace,
+} from '#test/fakes/running.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { policyText } from '#test/fakes/world.ts'
 import { runs, type Setup, startAudits } from './setup.ts'
@@ -242,6 +247,153 @@ test('an exception for an idle workload is a skip', async () => {
   }
   const { found } = await audit(idle('bad'), { policies: [policyText(world.keys), exception] })
   expect(found).toEqual(['nightly skip', 0])
+})
+
+describe('a what-if from Audit to Deny', () => {
+  const withAction = (policy: object | string, action: string) =>
+    typeof policy === 'string'
+      ? policy.replace('spec:\n', `spec:\n  validationActions: [${action}]\n`)
+      : { ...policy, spec: { ...(policy as { spec: object }).spec, validationActions: [action] } }
+  const waive = (kind: string, name: string, expression: string) => ({
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: 'PolicyException',
+    metadata: { name: 'waiver', namespace: 'shop' },
+    spec: { policyRefs: [{ name, kind }], matchConditions: [{ name: 'only', expression }] },
+  })
+  const signedPolicy = policyText(world.keys).replace(', pods/ephemeralcontainers', '')
+  const elsewhere = waive(
+    'ImageValidatingPolicy',
+    'signed',
+    "'pod-template-hash' in object.metadata.?labels.orValue({}) && request.namespace == 'elsewhere'",
+  )
+  const pinnedTemplate = {
+    template: { spec: { containers: [{ name: 'c0', image: signed.pinned }] } },
+  }
+  const rollout = (is: 'good' | 'bad', pod: object) => [
+    workload('Deployment', 'web', is),
+    child('web-1', is),
+    pod,
+  ]
+  const withoutTeam = runningPod('running', [runs(signed)], of('ReplicaSet', 'web-1'))
+  const scheduled = {
+    ...withoutTeam,
+    spec: { ...(withoutTeam.spec as object), nodeName: 'node-1' },
+  }
+  const ranked = {
+    template: {
+      spec: { priorityClassName: 'high', containers: [{ name: 'c0', image: signed.tagged }] },
+    },
+  }
+  const opened = storedNamespace('opened', { 'countersign.dev/break-glass': 'true' })
+
+  test.each<[string, object | string, object[], object[], (string | number)[]]>([
+    [
+      'finds a signed tag in the Job that admission would not pin',
+      signedPolicy,
+      [elsewhere],
+      idle('good'),
+      ['nightly fail new', 1],
+    ],
+    [
+      'finds it in the next ReplicaSet of a running Deployment',
+      signedPolicy,
+      [elsewhere],
+      rollout('good', goodPod(of('ReplicaSet', 'web-1'))),
+      ['web cannot-restart new', 1],
+    ],
+    [
+      'passes such a Job once its template has a digest',
+      signedPolicy,
+      [elsewhere],
+      [
+        goodPod(),
+        workload('CronJob', 'nightly', 'good', { spec: { jobTemplate: { spec: pinnedTemplate } } }),
+      ],
+      [0],
+    ],
+    [
+      'finds the Job between an exempt CronJob and its exempt Pods',
+      requireTeam('team', ['pods']),
+      [waive('ValidatingPolicy', 'team', "object.kind != 'Job'")],
+      idle('bad'),
+      ['nightly skip', 'nightly fail new', 1],
+    ],
+    [
+      "finds that an exception for a Pod's name does not cover its replacement",
+      team(),
+      [waive('ValidatingPolicy', 'team', "object.metadata.name == 'running'")],
+      rollout('bad', withoutTeam),
+      ['web skip', 'web cannot-restart new', 1],
+    ],
+    [
+      'finds that a new Pod has no node',
+      team(),
+      [waive('ValidatingPolicy', 'team', 'has(object.spec.nodeName)')],
+      rollout('bad', scheduled),
+      ['web skip', 'web cannot-restart new', 1],
+    ],
+    [
+      'cannot tell the priority of a class',
+      team({ expression: 'object.spec.priority < 1000' }),
+      [],
+      [
+        { ...goodPod(), spec: { ...(goodPod().spec as object), priority: 0 } },
+        workload('Job', 'once', 'good', { spec: ranked }),
+      ],
+      ['once unknown new', 2],
+    ],
+    [
+      'judges a namespace under break-glass',
+      signedPolicy,
+      [],
+      [opened, runningPod('web', [runs(unsigned)], { namespace: 'opened' })],
+      ['web fail new', 'web not-covered', 1],
+    ],
+    [
+      'does not count a Pending Pod whose tag passes',
+      signedPolicy,
+      [],
+      [runningPod('web', [[signed.tagged, '']])],
+      ['web unknown', 0],
+    ],
+    [
+      'counts a Pending Pod whose tag fails',
+      signedPolicy,
+      [],
+      [runningPod('web', [[unsigned.tagged, '']])],
+      ['web unknown new', 2],
+    ],
+    [
+      'leaves out a finished Job under autogen',
+      requireTeam('team', ['pods']),
+      [],
+      [
+        goodPod(),
+        workload('Job', 'done', 'bad', {
+          status: { conditions: [{ type: 'Complete', status: 'True' }] },
+        }),
+      ],
+      [0],
+    ],
+  ])('%s', async (_, policy, exceptions, objects, expected) => {
+    const acting = (action: string) => [withAction(policy, action), ...exceptions]
+    const { found } = await audit(objects, { policies: acting('Audit'), proposed: acting('Deny') })
+    expect(found).toEqual(expected)
+  })
+
+  test.each([
+    ['enforces', {}, 0],
+    ['is in audit mode', { mode: 'audit' }, 2],
+  ])(
+    'with an unchanged Deny policy that it leaves out, a cluster that %s',
+    async (_, cluster, code) => {
+      const updates = requireTeam('updates', ['pods'], { operations: ['UPDATE'] })
+      const policies = [signedPolicy, withAction(updates, 'Deny')]
+      expect((await audit([goodPod()], { policies, proposed: policies, cluster })).found).toEqual([
+        code,
+      ])
+    },
+  )
 })
 
 describe('under --policies', () => {

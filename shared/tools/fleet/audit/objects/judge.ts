@@ -5,16 +5,18 @@ import type { AppliedPolicy } from '../../../../engine/types.ts'
 import { createValidate } from '../../../../engine/validate.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
+import { isImagePolicy } from '../../../../policy/types.ts'
 import { withTimeout } from '../../../../timeout.ts'
 import { listSkips } from '../exceptions.ts'
 import type { JudgePorts, PodVerdict } from '../judge.ts'
 import { dropNeedlessSkips } from '../needless-skips.ts'
 import { splitDebugRequest } from '../pod.ts'
 import type { PlannedPolicy } from '../policies.ts'
+import { listFailing, toRunningImage } from '../replay.ts'
 import type { PodFinding } from '../report.ts'
 import { AUDIT_SCOPE } from '../tags.ts'
 import { markNew } from '../what-if.ts'
-import type { ObjectPlan } from './plan.ts'
+import type { VariantPlan } from './plan.ts'
 import type { StoredObject } from './stored.ts'
 
 /** The time for what policies look up about one object, milliseconds: a webhook's longest timeout. */
@@ -26,12 +28,12 @@ const CONCURRENT_OBJECTS = 8
 const READS_USER = 'the policy reads request.userInfo, and an object does not record who created it'
 
 /**
- * Returns the function that judges an object by ValidatingPolicies. It never rejects: an error is
+ * Returns the function that judges an object as it is written. It never rejects: an error is
  * an `unknown` finding. `current` has the policies in force, if those of `plan` are only proposed.
  */
 export function createObjectJudge(
-  plan: ObjectPlan,
-  current: ObjectPlan | undefined,
+  plan: VariantPlan,
+  current: VariantPlan | undefined,
   ports: JudgePorts & { onTurn: () => Promise<void> | undefined },
 ): (object: StoredObject) => Promise<PodVerdict> {
   const judge = dropNeedlessSkips(plan, (each) => createJudge(each, ports))
@@ -46,7 +48,7 @@ export function createObjectJudge(
     })
 }
 
-function createJudge(plan: ObjectPlan, { live, context, now, signal }: JudgePorts) {
+function createJudge(plan: VariantPlan, { live, context, now, signal }: JudgePorts) {
   const validate = createValidate(
     createInstanceState({
       policies: plan.variants,
@@ -57,10 +59,14 @@ function createJudge(plan: ObjectPlan, { live, context, now, signal }: JudgePort
     }),
   )
   const { routes, exceptions } = plan
-  const apply = async ({ request, namespace, granted }: StoredObject, own: AbortSignal) => {
+  const apply = async (
+    { request, namespace, granted: listedFor }: StoredObject,
+    own: AbortSignal,
+  ) => {
     const results: AppliedPolicy[] = []
-    for (const { scope, namespace: only = namespace } of routes) {
+    for (const { scope, namespace: only = namespace, ...route } of routes) {
       if (only !== namespace) continue
+      const granted = listedFor ?? route.granted
       const { applied, status } = await validate(request, {
         cluster: AUDIT_SCOPE,
         scope,
@@ -110,7 +116,7 @@ function mergeResults(created: readonly AppliedPolicy[], debugged: readonly Appl
 function toVerdict(
   results: readonly AppliedPolicy[],
   { controller }: StoredObject,
-  { policies }: ObjectPlan,
+  { policies }: VariantPlan,
 ): PodVerdict {
   const passed: string[] = []
   const findings: PodFinding[] = []
@@ -130,11 +136,12 @@ function toFinding(
   readsUser: PlannedPolicy['readsUser'],
 ): PodFinding | undefined {
   const { policy, kind, status, message, validationIndex, isExempt } = result
-  const about = { policy, policyKind: kind, images: [], reasons: [] }
+  const policyKind = isImagePolicy(result) ? undefined : kind
+  const about = { policy, policyKind, images: listFailing(result).map(toRunningImage), reasons: [] }
   if (readsUser === 'verdict' && !isExempt)
     return { type: 'unknown', ...about, message: READS_USER }
   if (status === 'pass' || status === 'skip')
-    return listSkips(result, []).map((skip) => ({ ...skip, policyKind: kind }))[0]
+    return listSkips(result, []).map((skip) => ({ ...skip, policyKind }))[0]
   if (readsUser === 'match') {
     const unless = `${READS_USER}; unless that user is exempt: ${message}`
     return { type: 'unknown', ...about, message: unless }

@@ -12,7 +12,7 @@ import type { UnlistedResource } from '../report.ts'
 import { AUDIT_RESOURCES, formatResource } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
 import type { ObjectPlan } from './plan.ts'
-import { type Api, readObject, type StoredObject } from './stored.ts'
+import { type Api, hasJobEnded, readObject, type StoredObject } from './stored.ts'
 
 /** A report about a report would be judged in the next audit, and so on without end. */
 const REPORT_GROUPS = Object.values(REPORT_APIS).map(({ apiVersion }) => apiVersion.split('/')[0])
@@ -95,9 +95,11 @@ function prepareListing({ api, namespace, needs }: Listing, source: SharedSource
   const granted = new Set(needs.map(({ policy }) => policyKey(policy)))
   const keep = (item: JsonObject) => {
     const stored = readObject(item, api, granted)
+    const isTemplateUsed =
+      stored.controller === undefined && !(api.kind === 'Job' && hasJobEnded(item))
     const isWanted = needs.some(
       ({ policy }) =>
-        (policy.autogen === undefined || stored.controller === undefined) &&
+        (policy.autogen === undefined || isTemplateUsed) &&
         (policy.namespace ?? stored.namespace) === stored.namespace &&
         matchesConstraints(policy.matchConstraints, stored.request),
     )

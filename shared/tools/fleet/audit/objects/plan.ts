@@ -4,10 +4,13 @@ import { listNeeds, type ResourceNeed } from '../../needs.ts'
 import { type AuditedCluster, type AuditPlan, planPolicy, whySkipped } from '../policies.ts'
 import { isNewOrChangedDeny } from '../what-if.ts'
 
-/** The ValidatingPolicies of one cluster. */
-export interface ObjectPlan extends AuditPlan {
-  /** Those that are audited and their autogen variants, as the engine evaluates them. */
+export interface VariantPlan extends AuditPlan {
+  /** The policies that are audited and their autogen variants, as the engine evaluates them. */
   variants: readonly CompiledPolicy[]
+}
+
+/** The ValidatingPolicies of one cluster. */
+export interface ObjectPlan extends VariantPlan {
   needs: readonly ResourceNeed[]
   /** With `--policies`: the keys of those that would deny, and are new or changed. */
   changed: ReadonlySet<string>

@@ -1,7 +1,7 @@
 import { findController, type Owner, toOwner } from '../../../../admission/owner.ts'
 import type { AdmissionRequest } from '../../../../admission/types.ts'
 import { isBelowTop } from '../../../../cluster/owners.ts'
-import { objectAt, stringAt } from '../../../../json/fields.ts'
+import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import type { ApiResource } from '../discovery.ts'
 import { toCreation } from '../pod.ts'
@@ -38,6 +38,15 @@ export const JOBS: Api = {
   isNamespaced: true,
 }
 
+export const REPLICA_SETS: Api = {
+  apiVersion: 'apps/v1',
+  group: 'apps',
+  version: 'v1',
+  resource: 'replicasets',
+  kind: 'ReplicaSet',
+  isNamespaced: true,
+}
+
 /** Reads an item of a list, which lacks its `apiVersion` and `kind`. */
 export function readObject(
   item: JsonObject,
@@ -62,4 +71,13 @@ export function readObject(
     ),
     granted,
   }
+}
+
+/** The conditions of a Job that makes no more Pods. */
+const JOB_ENDS = ['Complete', 'Failed', 'SuccessCriteriaMet', 'FailureTarget']
+
+export function hasJobEnded(job: JsonObject): boolean {
+  return objectsAt(job, 'status', 'conditions').some(
+    (each) => each.status === 'True' && JOB_ENDS.includes(stringAt(each, 'type')),
+  )
 }

@@ -2,19 +2,17 @@ import { findController, type Owner, toOwner } from '../../../../admission/owner
 import { KubeStatusError } from '../../../../cluster/kube-client.ts'
 import { isBelowTop } from '../../../../cluster/owners.ts'
 import { toAdmissionError } from '../../../../errors.ts'
-import { fieldAt, listAt, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
+import { fieldAt, listAt, objectAt, stringAt } from '../../../../json/fields.ts'
 import { canonicalJson } from '../../../../json/write.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { jobLabels, TEMPLATE_GENERATION } from '../../../apiserver/kinds/strategy/workloads.ts'
 import { grouped } from '../../../grouped.ts'
+import { hasJobEnded } from '../objects/stored.ts'
 import { getOwnerKey } from '../owners.ts'
 import type { ListedPod } from '../pod-groups.ts'
 import type { UnlistedResource } from '../report.ts'
 import { formatResource, toApiVersion, WORKLOAD_RESOURCES } from '../resources.ts'
 import type { SharedSource } from '../shared-source.ts'
-
-/** The conditions of a Job that makes no more Pods. */
-const JOB_ENDS = ['Complete', 'Failed', 'SuccessCriteriaMet', 'FailureTarget']
 
 /** What a controller adds to the template that it copies from its owner. */
 const ADDED_LABELS = ['pod-template-hash', ...Object.keys(jobLabels('', ''))]
@@ -86,11 +84,12 @@ export function getTemplate(object: JsonObject): JsonObject {
 }
 
 function mayMakePods(object: JsonObject): boolean {
-  const hasEnded = objectsAt(object, 'status', 'conditions').some(
-    (each) => each.status === 'True' && JOB_ENDS.includes(stringAt(each, 'type')),
-  )
   const isDeleted = stringAt(object, 'metadata', 'deletionTimestamp') !== ''
-  return !hasEnded && !isDeleted && listAt(getTemplate(object), 'spec', 'containers').length > 0
+  return (
+    !hasJobEnded(object) &&
+    !isDeleted &&
+    listAt(getTemplate(object), 'spec', 'containers').length > 0
+  )
 }
 
 /** True for a ReplicaSet that its controller has scaled to zero. */

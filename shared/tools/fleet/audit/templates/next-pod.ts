@@ -10,10 +10,10 @@ import { withDefaultTolerations } from '../../../apiserver/kinds/plugins/taints.
 import { createJob } from '../../../apiserver/kinds/strategy/workloads.ts'
 
 /**
- * The Pod that a workload would make, as a webhook would get it, and for a CronJob the Job before
- * it. Generated names are the same in every audit, so that a report does not change with them.
+ * The Pod that a workload would make, as a webhook would get it, and the ReplicaSet or Job
+ * that comes before it. Generated names are the same in every audit, so that a report does not change with them.
  */
-export function createNextPod(workload: JsonObject): { pod: JsonObject; job?: JsonObject } {
+export function createNextPod(workload: JsonObject): { pod: JsonObject; owned?: JsonObject } {
   const cluster = { get: () => undefined, list: () => [] }
   const view = { random: fixedRandom(), startedAt: 0, cluster }
   // A StatefulSet makes its claims first.
@@ -21,9 +21,8 @@ export function createNextPod(workload: JsonObject): { pod: JsonObject; job?: Js
     withMetadata(listDependents(owner, view).at(-1) ?? {}, { uid: generateUid(view) })
   const made = create(workload)
   if (made.kind === 'Pod') return { pod: complete(made, view) }
-  if (made.kind !== 'Job') return { pod: complete(create(made), view) }
-  const job = createJob(withJobDefaults(made))
-  return { pod: complete(create(job), view), job }
+  const owned = made.kind === 'Job' ? createJob(withJobDefaults(made)) : made
+  return { pod: complete(create(owned), view), owned }
 }
 
 /** Adds what every API server does before it calls a webhook, for a default service account. */
@@ -36,7 +35,8 @@ function complete(created: JsonObject, source: { random: () => number }): JsonOb
   const completed = withSpec(pod, {
     serviceAccountName: account,
     serviceAccount: account,
-    priority: 0,
+    // A class's value is not known. Without the field, a policy that needs it cannot tell.
+    ...(stringAt(pod, 'spec', 'priorityClassName') === '' && { priority: 0 }),
     ...(hasToken && tokenFields(pod, source)),
   })
   // The API server leaves out an empty list, which `has()` can tell.

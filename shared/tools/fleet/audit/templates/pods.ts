@@ -1,11 +1,11 @@
 import { isReference, parseReference } from '../../../../image/reference.ts'
-import { objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
+import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { labelsIn } from '../../../../policy/selector.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import { needsPods, type ResourceNeed } from '../../needs.ts'
 import { matchesResource } from '../objects/list.ts'
-import { JOBS, PODS, readObject, type StoredObject } from '../objects/stored.ts'
+import { JOBS, PODS, REPLICA_SETS, readObject, type StoredObject } from '../objects/stored.ts'
 import type { SharedPlan } from '../plans.ts'
 import { readPod } from '../pod.ts'
 import type { PodGroup } from '../pod-groups.ts'
@@ -18,10 +18,10 @@ export interface NextPod {
   /** For the image policies. */
   group: PodGroup
   labels: ReturnType<typeof labelsIn>
-  /** For the ValidatingPolicies, unless a running Pod shows better what they would get. */
+  /** For the ValidatingPolicies. */
   stored: StoredObject | undefined
-  /** The Job that a CronJob makes first, if a ValidatingPolicy is about Jobs. */
-  job: StoredObject | undefined
+  /** The ReplicaSet or Job that the workload's controller has to create first. */
+  owned: StoredObject | undefined
 }
 
 /** The keys of the policies that judge what templates make. */
@@ -38,10 +38,10 @@ function needsJobs(need: ResourceNeed): boolean {
 /** Returns the function that gives a template's Pod. Those that policies cannot tell apart share a group. */
 export function createPodMaker({ getKey, objects }: SharedPlan): (template: Template) => NextPod {
   const { needs } = objects.plan
-  const [hasPodPolicy, hasJobPolicy] = [needs.some(needsPods), needs.some(needsJobs)]
+  const hasPodPolicy = needs.some(needsPods)
   const groups = new Map<string, PodGroup>()
   return ({ object, sample }) => {
-    const { pod, job } = createNextPod(object)
+    const { pod, owned } = createNextPod(object)
     const read = readPod(sample ? withReplacedImages(pod, sample.group) : pod)
     if (read === undefined) throw new TypeError('a new Pod cannot have finished')
     const first = { ...read, isTemplate: true }
@@ -52,16 +52,33 @@ export function createPodMaker({ getKey, objects }: SharedPlan): (template: Temp
     return {
       group,
       labels: labelsIn(pod),
-      stored: hasPodPolicy && sample === undefined ? readObject(pod, PODS) : undefined,
-      job: hasJobPolicy && job ? readObject(job, JOBS) : undefined,
+      stored: hasPodPolicy ? readObject(renew(sample, pod), PODS) : undefined,
+      owned: owned && {
+        ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS),
+        // It is new, so the autogen variants judge it although it has a controller.
+        controller: undefined,
+      },
     }
   }
 }
 
-/** True if the audit of a running Pod has already asked whether this template's Pod would pass. */
-export function isShownBySample({ self, object, sample }: Template): boolean {
-  // A CronJob also makes a Job.
-  if (sample === undefined || self.kind === 'CronJob') return false
+/**
+ * A running Pod shows what other webhooks add, so it stands for the next one. That one gets another
+ * name unless a StatefulSet makes it, and has neither a node nor a status yet.
+ */
+function renew(sample: Template['sample'], made: JsonObject): JsonObject {
+  const running = sample?.stored?.request.object
+  if (!running) return made
+  const { nodeName: _, ephemeralContainers: __, ...spec } = objectAt(running, 'spec')
+  const nodeName = stringAt(made, 'spec', 'nodeName')
+  const name = getName(sample.owner.kind === 'StatefulSet' ? running : made)
+  const renewed = { ...running, spec: { ...spec, ...(nodeName && { nodeName }) } }
+  return withMetadata({ ...renewed, status: objectAt(made, 'status') }, { name })
+}
+
+/** True if the audit of a running Pod has already asked whether this template's images would pass. */
+export function isShownBySample({ object, sample }: Template): boolean {
+  if (sample === undefined) return false
   const spec = objectAt(getTemplate(object), 'spec')
   const { containers } = sample.group.first
   return [...objectsAt(spec, 'containers'), ...objectsAt(spec, 'initContainers')].every((own) =>

@@ -7,8 +7,8 @@ export interface JudgedTemplate {
   template: Pick<Template, 'self' | 'owner' | 'namespace'>
   /** Of the image policies about its Pod. */
   verdict: PodVerdict
-  /** Of the ValidatingPolicies about its Pod, and about the Job of a CronJob. */
-  validated: readonly { kind: 'Pod' | 'Job'; verdict: PodVerdict }[]
+  /** Of the ValidatingPolicies about its Pod, and of all policies about its ReplicaSet or Job. */
+  validated: readonly { kind: string; verdict: PodVerdict }[]
 }
 
 /** Adds what policies say about the Pods that templates would make, unless it is known already. */
