@@ -16,6 +16,7 @@ const COMMANDS = [
   'bundle',
   'webhooks',
   'sync',
+  'status',
   'migrate',
   'lint',
   'test',

@@ -55,6 +55,7 @@ describe('a file in the policy folder that is not read', () => {
     `webhooks ${CLUSTER} --token-placeholder`,
     `doctor ${CLUSTER} --token-file @/token --endpoint https://127.0.0.1:1`,
     `sync ${CLUSTER} --check --kubeconfig @/none`,
+    `status ${CLUSTER} --kubeconfig @/none`,
     `audit ${CLUSTER} --kubeconfig @/none`,
     `rbac ${CLUSTER} --for audit`,
   ]
