@@ -57,7 +57,7 @@ by the Pod alone. Status writes nothing and needs no token.
 A cluster is reached by the kubeconfig context in clusters[].context, or else by its name.
 
 Exit codes: 0 every cluster is protected as the files say, 1 one is not, 2 it could not be told, or
-bad input. Audit mode, webhooks.forceIgnore and coming expiries are notes, and leave the code as it is.
+bad input. Audit mode, webhooks.forceIgnore and coming expiries are only notes.
 
 Examples:
   $ countersign status
