@@ -22,6 +22,9 @@ const LOCAL =
 /** These pages have tests of their own: below, and in test/cluster/getting-started.test.ts. */
 const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
 
+/** Their commands need a cluster. test/cluster/status.test.ts compares the first, and test/cli/commands/audit the others. */
+const RUN_ELSEWHERE = ['Ask all clusters', 'Audit', 'From Audit to Deny', 'Who signed what runs']
+
 const pages = PAGES.filter((page) => !WALK_THROUGHS.includes(page)).map((page) => ({
   page,
   blocks: blocksOf(readPage(page)),
@@ -66,5 +69,10 @@ test.each(pages.filter(({ blocks }) => blocks.some(isLocal)))(
 
 test('no page shows the output of a command that is not run', () => {
   const shown = pages.flatMap(({ blocks }) => blocks.filter(({ output }) => output !== undefined))
-  expect(shown.filter((block) => !isLocal(block))).toEqual([])
+  expect(
+    shown
+      .filter((block) => !isLocal(block))
+      .map(({ heading }) => heading)
+      .sort(),
+  ).toEqual(RUN_ELSEWHERE)
 })

@@ -239,10 +239,11 @@ describe.skipIf(MISSING.length > 0)('status', () => {
         await fleet.one.api('GET', '/api/v1/pods').then((text) => JSON.parse(text).items),
       ])
     const before = await stored()
-    const { code, stdout } = await shell(/```sh\n(.*?)```/s.exec(guide)![1]!)
-    expect(stdout).toContain(/^CLUSTER.*/m.exec(guide)![0].split(/ {2,}/).at(-1))
-    expect(stdout).toMatch(/^one +protected +current +answered +\S+ +\w{12} +1 +0 +\d{4}-/m)
-    expect(stdout).toContain('2 clusters: 2 protected as the files say, 0 not protected, 0 unknown')
+    const [, script = '', shown = ''] = /```sh\n(.*?)```\n\n```text\n(.*?)```/s.exec(guide)!
+    const { code, stdout } = await shell(script)
+    // Names, versions, hashes and dates differ, and so do the widths of the columns.
+    const varying = /^(one|two|prod-\w+)|\d+\.\d+\.\S+|[0-9a-f]{12}|\d{4}-\d\d-\d\d| +/gm
+    expect(stdout.replace(varying, '_')).toBe(shown.replace(varying, '_'))
     expect([code, await stored()]).toEqual([0, before])
     const { functions, files, certificates } = await status()
     const running = { version: packageVersion(), policySet: files.policySet, mode: 'enforce' }

@@ -43,13 +43,15 @@ describe('init', () => {
     const guide = await readFile(path.join(folder, 'README.md'), 'utf8')
     expect(guide).toMatch(/Save the token[^\n]* as `prod-eu\.token`, which Git ignores/)
     await writeFile(path.join(folder, 'prod-eu.token'), `${tokenIn(out)}\n`)
-    const commands = [
-      ...guide.matchAll(/`countersign ((?:lint|build|webhooks) [^`|]*?)(?: \|[^`]*)?`/g),
-    ]
+    const commands = [...guide.matchAll(/`countersign ((?:lint|build|sync) [^`]*)`/g)]
     const own = /^(countersign\.yaml|dist|policies|prod-eu\.token)$/
     const codes: [string | undefined, number][] = []
     for (const [, command = ''] of commands) {
-      const args = command.split(' ').map((arg) => (own.test(arg) ? path.join(folder, arg) : arg))
+      // Without a cluster, `webhooks` shows what that sync would write.
+      const args = command
+        .replace(/^sync/, 'webhooks')
+        .split(' ')
+        .map((arg) => (own.test(arg) ? path.join(folder, arg) : arg))
       codes.push([args[0], (await countersign(args)).code])
     }
     expect(codes).toEqual([

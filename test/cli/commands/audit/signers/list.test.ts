@@ -1,14 +1,16 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
-import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
+import { keylessSigner, localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { PROVENANCE } from '#test/fakes/github.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { mint, mintRoot, NOTARY_NAME, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
@@ -337,4 +339,24 @@ test.each([
     out: '',
     err: expect.stringMatching(message),
   })
+})
+
+test('the guide shows the real output', async () => {
+  const other = localSigner(generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey)
+  const byName = {
+    operator: [byRun({ repository: 'acme/operator' })],
+    exporter: [other],
+    tools: [],
+  }
+  const pods = [podOf(await world.push('shop/web', ['release']))]
+  for (const [name, signers] of Object.entries(byName)) {
+    const image = await world.push(`acme/${name}`, [])
+    if (signers.length > 0) await signImage(image.target, image, signers, 'tag')
+    pods.push(podOf(image))
+  }
+  const { out } = await audit(pods, { args: ['--signers'] })
+  // The guide's signer uses the public instance, which needs no `tuf`.
+  const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^ +tuf:\n.*\n/m, '')
+  const guide = readPage('docs/guides/fleet.md')
+  expect(shown).toMatch(blockUnder(guide, 'Who signed what runs').output!)
 })
