@@ -82,7 +82,14 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a controller'), () => {
     ])
     const sync = { outcome: 'synced', hadDrift: true, isPaused: false } as const
     const audit = { pods: 1, findings: 1, unknown: 0 }
-    const done = { cluster: 'a', sync, audit, warnings: [], errors: [] }
+    const done = {
+      cluster: 'a',
+      sync,
+      audit,
+      functions: 'current' as const,
+      warnings: [],
+      errors: [],
+    }
     const { _aws } = toRunRecord(done, { ms: 0, now: 0, metrics: true })
     for (const [, name] of alarms) expect(JSON.stringify(_aws)).toContain(`"${name}"`)
   })
