@@ -1,4 +1,5 @@
 import { Option } from 'commander'
+import { parseDuration } from '#functions/middleware/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
 import { configOption } from './config-option.ts'
 import { badInput } from './errors.ts'
@@ -46,4 +47,9 @@ export function parseOperation<T extends Operation>(
   const found = allowed.find((each) => each === typed?.toUpperCase())
   if (typed === undefined || found !== undefined) return found
   throw badInput(`--operation ${typed}: expected one of ${allowed.join(', ')}`)
+}
+
+/** Reads a `--timeout` in milliseconds. Like kubectl, it takes a bare number for seconds. */
+export function parseTimeout(text: string): number | undefined {
+  return parseDuration(/^[\d.]+$/.test(text) ? `${text}s` : text)
 }

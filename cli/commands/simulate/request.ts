@@ -1,8 +1,7 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
-import { parseOperation } from '#cli/common/flags.ts'
+import { parseOperation, parseTimeout } from '#cli/common/flags.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
-import { parseDuration } from '#functions/middleware/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
 import { isJsonObject, type JsonValue } from '#shared/json.ts'
 import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
@@ -31,9 +30,9 @@ export async function readRequestSettings(
   }
 }
 
-/** Like kubectl, takes a bare number for seconds and 0 for no limit. */
+/** Like kubectl, takes 0 for no limit. */
 function getTimeout({ timeout = '0' }: SimulateOptions): number | undefined {
-  const ms = parseDuration(/^[\d.]+$/.test(timeout) ? `${timeout}s` : timeout)
+  const ms = parseTimeout(timeout)
   if (ms !== undefined || /^0s?$/.test(timeout)) return ms
   throw badInput(`--timeout ${timeout}: expected a duration such as 10s or 500ms`)
 }

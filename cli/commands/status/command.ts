@@ -2,11 +2,11 @@ import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
+import { parseTimeout } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { readFleetStatus, STATUS_TIMEOUT_MS } from '#cli/common/status/fleet.ts'
-import { parseDuration } from '#functions/middleware/deadline.ts'
 import { renderText } from './text.ts'
 
 /** Longer than anybody waits, and short enough for a timer. Milliseconds. */
@@ -34,7 +34,7 @@ export function statusCommand(cli: Cli): Command {
 
 async function run(io: Io, flags: Flags): Promise<ExitCode> {
   const { timeout } = flags
-  const timeoutMs = parseDuration(/^[\d.]+$/.test(timeout) ? `${timeout}s` : timeout)
+  const timeoutMs = parseTimeout(timeout)
   if (timeoutMs === undefined || timeoutMs > MAX_TIMEOUT_MS)
     throw badInput(`--timeout ${timeout}: expected a duration such as 10s, of at most 1h`)
   const { deployment } = await loadDeployment(flags.config, onStderr(io, 'status'))
