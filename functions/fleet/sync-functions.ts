@@ -8,7 +8,7 @@ import {
   judgeOutcomes,
   judgeReports,
 } from '#shared/tools/fleet/status/functions.ts'
-import type { Problem } from '#shared/tools/fleet/status/report.ts'
+import { formatProblem, type Problem } from '#shared/tools/fleet/status/report.ts'
 import { listReports, probeGroups } from '#shared/tools/fleet/sync/probe.ts'
 import { groupWebhooks } from '#shared/tools/fleet/sync/probe-groups.ts'
 import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
@@ -77,5 +77,5 @@ function assumeDefaultNamespace(thrown: unknown): Namespace[] {
 
 function warnOf({ result }: SyncRun, problems: readonly Problem[]): void {
   const told = problems.filter(({ level }) => level !== 'note')
-  result.warnings.push(...told.map(({ message, fix }) => (fix ? `${message}: ${fix}` : message)))
+  result.warnings.push(...told.map(formatProblem))
 }

@@ -1,6 +1,10 @@
 import { listStatusCells, STATUS_COLUMNS } from '#cli/common/status/table.ts'
 import { printable } from '#shared/text.ts'
-import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
+import {
+  type ClusterStatus,
+  formatProblem,
+  type StatusReport,
+} from '#shared/tools/fleet/status/report.ts'
 import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 
@@ -30,9 +34,7 @@ export function renderStatus({ clusters }: StatusReport): Markup {
   }
   const advice = 'Run countersign status to list them all.'
   const problems = rows.flatMap(({ name, problems: own }) =>
-    own.flatMap(({ level, message, fix }) =>
-      level === 'note' ? [] : `${name}: ${message}${fix ? `: ${fix}` : ''}`,
-    ),
+    own.filter(({ level }) => level !== 'note').map((each) => `${name}: ${formatProblem(each)}`),
   )
   const left = problems.length - MAX_PROBLEMS
   const lines =

@@ -2,17 +2,16 @@ import type { JsonObject } from '../../../json.ts'
 import { type Labels, matchesLabels } from '../../../policy/selector.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { BREAK_GLASS_LABEL } from '../../webhook/selectors.ts'
-import { getContent, getKind, getWebhooks, VALIDATING } from '../sync/objects.ts'
+import { getContent, listValidatingWebhooks } from '../sync/objects.ts'
 import type { Namespace } from '../sync/probe-pods.ts'
 import { fail, note, type Problem } from './report.ts'
 import type { Commands } from './webhooks.ts'
 
 /** Returns a function that counts the validating webhooks that select a namespace with these labels. */
 function createCounter(objects: readonly JsonObject[]): (labels: Labels) => number {
-  const selectors = objects
-    .filter((each) => getKind(each) === VALIDATING)
-    .flatMap(getWebhooks)
-    .map((webhook) => readReach(webhook).namespaceSelector)
+  const selectors = listValidatingWebhooks(objects).map(
+    (webhook) => readReach(webhook).namespaceSelector,
+  )
   return (labels) => selectors.filter((selector) => matchesLabels(selector, labels)).length
 }
 

@@ -85,6 +85,11 @@ export const fail = atLevel('fail')
 export const unknown = atLevel('unknown')
 export const note = atLevel('note')
 
+/** A problem and its fix as one line. */
+export function formatProblem({ message, fix }: Problem): string {
+  return fix ? `${message}: ${fix}` : message
+}
+
 /** One known failure decides, whatever else could not be told. */
 export function getStatus(problems: readonly Problem[]): ClusterStatus['status'] {
   const has = (level: Problem['level']) => problems.some((each) => each.level === level)

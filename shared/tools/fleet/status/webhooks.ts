@@ -3,10 +3,9 @@ import type { JsonObject } from '../../../json.ts'
 import {
   describeObject,
   getKind,
-  getWebhooks,
   isPaused,
+  listValidatingWebhooks,
   PAUSED_ANNOTATION,
-  VALIDATING,
 } from '../sync/objects.ts'
 import type { Change } from '../sync/plan.ts'
 import { fail, note, type Problem, type ProblemType, type WebhooksState } from './report.ts'
@@ -96,17 +95,13 @@ function describePause(object: JsonObject, kubectl: string): Problem {
 
 /** The names of the validating webhooks that fail open against the files. `--force-ignore` gives them other names. */
 function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]): string[] {
-  const closed = listValidating(wanted).filter((each) => !failsOpen(each))
-  const areAllClosed = closed.length === listValidating(wanted).length
-  return listValidating(stored)
+  const closed = listValidatingWebhooks(wanted).filter((each) => !failsOpen(each))
+  const areAllClosed = closed.length === listValidatingWebhooks(wanted).length
+  return listValidatingWebhooks(stored)
     .filter(
       (each) => failsOpen(each) && (areAllClosed || closed.some(({ name }) => name === each.name)),
     )
     .map((each) => stringAt(each, 'name'))
-}
-
-function listValidating(objects: readonly JsonObject[]): JsonObject[] {
-  return objects.filter((each) => getKind(each) === VALIDATING).flatMap(getWebhooks)
 }
 
 function failsOpen({ failurePolicy }: JsonObject): boolean {

@@ -4,7 +4,13 @@ import { configurationName, DEFAULT_BASE_NAME, KYVERNO_BASE_NAME } from '../../w
 import { readReach } from '../../webhook/reach.ts'
 import { hasSafeSelector } from '../../webhook/selectors.ts'
 import { isWrittenBySync } from './managed-fields.ts'
-import { getKind, getWebhooks, isWebhookConfiguration, VALIDATING } from './objects.ts'
+import {
+  getKind,
+  getWebhooks,
+  isWebhookConfiguration,
+  listValidatingWebhooks,
+  VALIDATING,
+} from './objects.ts'
 
 type Choice = 'baseName' | 'service' | 'forceIgnore' | 'companion' | 'safeSelectors' | 'caFile'
 
@@ -50,7 +56,7 @@ export function findUnstatedChoices(
 }
 
 function failsOpen(objects: readonly JsonObject[]): boolean {
-  const webhooks = objects.filter((each) => getKind(each) === VALIDATING).flatMap(getWebhooks)
+  const webhooks = listValidatingWebhooks(objects)
   return webhooks.length > 0 && webhooks.every(({ failurePolicy }) => failurePolicy === 'Ignore')
 }
 

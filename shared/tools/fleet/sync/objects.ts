@@ -59,6 +59,10 @@ export function getWebhooks(object: JsonObject | undefined): JsonObject[] {
   return objectsAt(object, 'webhooks')
 }
 
+export function listValidatingWebhooks(objects: readonly JsonObject[]): JsonObject[] {
+  return objects.filter((each) => getKind(each) === VALIDATING).flatMap(getWebhooks)
+}
+
 /** Any value but `false` pauses, so that it can say who did it and why. */
 export function isPaused(object: JsonObject | undefined): boolean {
   const value = objectAt(object, 'metadata', 'annotations')[PAUSED_ANNOTATION]

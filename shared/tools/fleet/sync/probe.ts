@@ -37,7 +37,7 @@ export type ProbeResult =
   | 'call-failed'
   /** A function answered, and could not run its policies. */
   | 'not-evaluated'
-  /** The Pod was admitted, or denied by one of our webhooks, without a mark of the functions. */
+  /** The Pod was admitted, or denied by one of our webhooks, without the functions' warning. */
   | 'unmarked'
 
 /** What came of the dry-run Pod in one group of webhooks. */
@@ -147,9 +147,9 @@ async function tryPods(
 }
 
 function readDryRun({ warnings, refusal }: DryRun, group: WebhookGroup): [ProbeResult, string] {
-  // These two sentences are the API server's, which gives no field for the webhook.
-  const isOurs = (sentence: RegExp) => group.isOurWebhook(sentence.exec(refusal ?? '')?.[1] ?? '')
-  if (isOurs(/failed calling webhook "([^"]+)"/)) return ['call-failed', `was refused: ${refusal}`]
+  // The API server names the webhook only in its message.
+  const unreached = /failed calling webhook "([^"]+)"/.exec(refusal ?? '')?.[1] ?? ''
+  if (group.isOurWebhook(unreached)) return ['call-failed', `was refused: ${refusal}`]
   const answers = [...warnings.matchAll(/countersign answered ([0-9a-f]+)(?:: ([^"]*))?/g)].filter(
     ([, hash = '']) => group.isOwnAnswer(hash),
   )
