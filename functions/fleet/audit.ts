@@ -19,7 +19,11 @@ import { getExitCode } from '#shared/tools/fleet/audit/exit-code.ts'
 import { createPlanner } from '#shared/tools/fleet/audit/plans.ts'
 import { describePolicy, whySkipped } from '#shared/tools/fleet/audit/policies.ts'
 import type { AuditReport, ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
-import { createApiSource, createDumpSource } from '#shared/tools/fleet/audit/resources.ts'
+import {
+  createApiSource,
+  createDumpSource,
+  type ObjectSource,
+} from '#shared/tools/fleet/audit/resources.ts'
 import {
   hasUnknownEffect,
   ignoreBackground,
@@ -111,13 +115,16 @@ export async function auditClusters(
   }
 }
 
+export async function openSource(target: AuditTarget): Promise<ObjectSource> {
+  return 'objects' in target
+    ? createDumpSource(target.objects)
+    : createApiSource(await target.connect())
+}
+
 async function auditTarget(target: AuditTarget, options: ClusterOptions): Promise<ClusterAudit> {
   const { cluster } = target
   try {
-    const source =
-      'objects' in target
-        ? createDumpSource(target.objects)
-        : createApiSource(await target.connect())
+    const source = await openSource(target)
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
     const webhooks = 'objects' in target ? undefined : target.getWebhooks?.()
     const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'

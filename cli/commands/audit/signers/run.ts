@@ -6,9 +6,9 @@ import { writeOutput } from '#cli/common/output-file.ts'
 import { escapePlain } from '#cli/common/terminal.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
+import { openSource } from '#functions/fleet/audit.ts'
 import { printable } from '#shared/text.ts'
 import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
-import { createApiSource, createDumpSource } from '#shared/tools/fleet/audit/resources.ts'
 import { listSigners } from '#shared/tools/fleet/signers/list.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
@@ -48,10 +48,7 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   for (const note of [...notes, ...warnings]) say(note)
   const sources = targets.map((target) => ({
     name: target.cluster.name,
-    open: async () =>
-      'objects' in target
-        ? createDumpSource(target.objects)
-        : createApiSource(await target.connect()),
+    open: () => openSource(target),
   }))
   io.status?.(`auditing: listing the Pods of ${counted(targets.length, 'cluster')}`)
   const report = await listSigners(sources, {

@@ -55,7 +55,7 @@ export class TagLookup {
 
   /** The digest that the tag points to now. Throws AdmissionError. */
   async resolve(image: string, policy: Login, purpose: ResolvePurpose): Promise<string> {
-    return (await this.#open(policy).resolve(parseReference(image), purpose)).descriptor.digest
+    return (await this.open(policy).resolve(parseReference(image), purpose)).descriptor.digest
   }
 
   /** Compares what the container runs with the image that its tag points to now. */
@@ -65,7 +65,7 @@ export class TagLookup {
     let digest: string | undefined
     try {
       digest = await this.resolve(image, policy, purpose)
-      const same = await findSameContent(this.#open(policy), container, digest)
+      const same = await findSameContent(this.open(policy), container, digest)
       if (same !== undefined) return { status: 'same', digest, ...same }
       const note = `tag ${image} points to ${digest}, which is not what runs; ${advice}`
       return { status: 'different', digest, note }
@@ -84,7 +84,8 @@ export class TagLookup {
     }
   }
 
-  #open({ credentials }: Login) {
+  /** A session with the registries, under the policy's login. */
+  open({ credentials }: Login): RegistrySession {
     const requester = { cluster: AUDIT_SCOPE, silent: [], timeMs: undefined }
     const session = this.#live.registry.session(this.#signal, requester)
     return credentials === undefined ? session : session.withCredentials(credentials)

@@ -3,7 +3,7 @@ import { isPinned } from '../../../image/pin.ts'
 import { parseReference } from '../../../image/reference.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import type { Container } from '../audit/pod.ts'
-import { AUDIT_SCOPE, type Login, TagLookup } from '../audit/tags.ts'
+import { type Login, TagLookup } from '../audit/tags.ts'
 import { type Examined, type ExaminePorts, examineImage } from './examine.ts'
 import { SIGNER_STATUSES } from './report.ts'
 
@@ -38,10 +38,8 @@ async function examineWith(
   container: Container,
   ports: ExaminePorts,
 ): Promise<Examined> {
-  const { live, signal } = ports
-  const requester = { cluster: AUDIT_SCOPE, silent: [], timeMs: undefined }
-  const root = live.registry.session(signal, requester)
-  const registry = login.credentials ? root.withCredentials(login.credentials) : root
+  const tags = new TagLookup(ports.live, ports.signal)
+  const registry = tags.open(login)
   const examine = async (digest: string) => {
     try {
       const image = await registry.resolve({ ...parseReference(container.image), digest })
@@ -59,7 +57,7 @@ async function examineWith(
         }
       : await examine(container.digest)
   if (isPinned(container.image) || isSigned(found)) return found
-  const tag = await new TagLookup(live, signal).compare(container, login, 'write')
+  const tag = await tags.compare(container, login, 'write')
   if (tag.status === 'same') {
     if (tag.digest === container.digest) return found
     const { found: tagged } = await examine(tag.digest)
