@@ -210,8 +210,7 @@ async function probeStatic(
     )
     return
   }
-  const why =
-    outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews leave no mark on a Pod'
+  const why = outcomes.find((each) => !isUnmarked(each))?.text ?? 'image reviews cannot be tested'
   result.problems.push(
     unknown(
       'not-tested',

@@ -69,7 +69,10 @@ export function judgeFiles(
           `with failurePolicy: Ignore, these policies admit while the functions are down: ${ignoring.join(', ')}`,
         ),
     imageReview !== undefined &&
-      note('not-tested', 'image reviews leave no mark on a Pod, so they were not tested'),
+      note(
+        'not-tested',
+        'image reviews were not tested, because ImagePolicyWebhook passes no warnings on',
+      ),
     ...exceptions.map(({ name, expiresAt }) =>
       note(
         'exception-ends',
