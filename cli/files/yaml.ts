@@ -59,7 +59,11 @@ export interface YamlFile extends TextFile {
 
 /** A YAML file parsed with comments and positions kept. Throws `CONFIG_INVALID` with the place of every syntax error. */
 export async function readYaml(file: string): Promise<YamlFile> {
-  const { text } = await readText(file, 'CONFIG_INVALID')
+  return parseYaml(await readText(file, 'CONFIG_INVALID'))
+}
+
+/** As `readYaml`, for a text that is at hand. */
+export function parseYaml({ file, text }: TextFile): YamlFile {
   const lineCounter = new LineCounter()
   const document = parseDocument(text, { lineCounter, prettyErrors: false })
   const at = (offset: number) => {
