@@ -1,0 +1,120 @@
+import { lstat, readdir, rm } from 'node:fs/promises'
+import path from 'node:path'
+import { fileReason } from '#cli/files/file-reason.ts'
+import { readText, readTextIfThere } from '#cli/files/read.ts'
+import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
+import { CommandError } from './errors.ts'
+import { hashToken } from './token.ts'
+
+// The tokens that are saved beside a config. `tokens/NAME.token` holds a cluster's latest, and
+// `tokens/NAME_HASH.token` each one that it has replaced, which the cluster may still use.
+
+const FOLDER = 'tokens'
+const SECRET_MODE = 0o600
+const FOLDER_MODE = 0o700
+/** So many digits of its hash name a replaced token: enough to find it in the config. */
+const HASH_DIGITS = 12
+const REPLACED_NAME = new RegExp(`^(.+)_[0-9a-f]{${HASH_DIGITS}}\\.token$`)
+
+/** Longest input that is read for a token, bytes. */
+export const MAX_TOKEN_INPUT_BYTES = 4096
+
+/** The folder may be the user's own, so the rules name only our files and their unfinished copies. */
+const IGNORE_RULES = '# The tokens of Countersign are secrets.\n*.token\n*.token.*.tmp\n'
+
+export interface SavedToken {
+  file: string
+  token: string
+  hash: string
+}
+
+/** The file of a cluster's latest token, whether or not it exists. */
+export function getTokenFile(configFile: string, name: string): string {
+  return path.join(path.dirname(configFile), FOLDER, `${name}.token`)
+}
+
+/**
+ * Saves a cluster's token where only its owner reads it and Git ignores it, and returns the file.
+ * The token that was there is kept. Call it before the hash is written to the config, so that a
+ * failure loses no token. Throws `AdmissionError`.
+ */
+export async function saveToken(configFile: string, name: string, token: string): Promise<string> {
+  const file = getTokenFile(configFile, name)
+  const folder = path.dirname(file)
+  const files = await planIgnoreFile(path.join(folder, '.gitignore'))
+  const old = (await isThere(file)) ? await readSaved(file) : undefined
+  if (old !== undefined && old.token !== '' && old.token !== token) {
+    const kept = path.join(folder, `${name}_${old.hash.slice(0, HASH_DIGITS)}.token`)
+    files.push({ file: kept, content: `${old.token}\n`, mode: SECRET_MODE })
+  }
+  files.push({ file, content: `${token}\n`, mode: SECRET_MODE })
+  await writeWhole(files, { folderMode: FOLDER_MODE })
+  return file
+}
+
+async function planIgnoreFile(file: string): Promise<NewContent[]> {
+  const found = await lstat(file).catch(() => undefined)
+  if (found === undefined) return [{ file, content: `${IGNORE_RULES}/.gitignore\n` }]
+  if (!found.isFile())
+    throw new CommandError(`${file} is not a regular file, so Git would not ignore the token`)
+  const text = (await readTextIfThere(file)) ?? ''
+  // The last rule that matches decides.
+  const rules = text.split(/\r?\n/).filter((line) => line === '*.token' || line.startsWith('!'))
+  return rules.at(-1) === '*.token' ? [] : [{ file, content: `${text}\n${IGNORE_RULES}` }]
+}
+
+/**
+ * A cluster's saved tokens, the latest first, whether or not the config lists them. A file that
+ * cannot be read is reported to `warn`, since the command may not need it.
+ */
+export async function readSavedTokens(
+  configFile: string,
+  name: string,
+  warn: (message: string) => void,
+): Promise<SavedToken[]> {
+  const saved: SavedToken[] = []
+  for (const file of await listFiles(configFile, name)) {
+    await readSaved(file).then(
+      (each) => saved.push(each),
+      (thrown: Error) => warn(thrown.message),
+    )
+  }
+  return saved
+}
+
+/** Deletes a cluster's saved tokens: all, or those with these hashes. Throws `CommandError`. */
+export async function removeTokens(
+  configFile: string,
+  name: string,
+  hashes?: readonly string[],
+): Promise<void> {
+  const files =
+    hashes === undefined
+      ? await listFiles(configFile, name)
+      : (await readSavedTokens(configFile, name, () => undefined))
+          .filter(({ hash }) => hashes.includes(hash))
+          .map(({ file }) => file)
+  for (const file of files) {
+    await rm(file, { force: true }).catch((cause: unknown) => {
+      throw new CommandError(`cannot delete ${file}: ${fileReason(cause)}`, { cause })
+    })
+  }
+}
+
+async function listFiles(configFile: string, name: string): Promise<string[]> {
+  const latest = getTokenFile(configFile, name)
+  const folder = path.dirname(latest)
+  const replaced = (await readdir(folder).catch(() => []))
+    .filter((each) => REPLACED_NAME.exec(each)?.[1] === name)
+    .map((each) => path.join(folder, each))
+  // Earlier releases of `init` saved the token beside the config.
+  const beside = path.join(path.dirname(configFile), `${name}.token`)
+  const files: string[] = []
+  for (const file of [latest, ...replaced, beside]) if (await isThere(file)) files.push(file)
+  return files
+}
+
+async function readSaved(file: string): Promise<SavedToken> {
+  const token = (await readText(file, 'CONFIG_INVALID', MAX_TOKEN_INPUT_BYTES)).text.trim()
+  return { file, token, hash: await hashToken(token) }
+}
