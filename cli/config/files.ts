@@ -4,11 +4,13 @@ import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { locateDiagnostic, locateErrors, readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import { LOGIN_NAMES } from '#functions/deployment/logins.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { MAX_CLUSTER_CA_CHARS } from '#shared/limits/cluster.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { importVerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'
+import { getCaKey } from './logins.ts'
 import { getConfigWarnings } from './notes.ts'
 import { parseConfig } from './parse.ts'
 import { getPolicyOptions, type PolicySettings, salvagePolicySettings } from './policy-settings.ts'
@@ -109,34 +111,32 @@ async function withAuthorities(
   read: (file: string) => Promise<string>,
 ): Promise<Config> {
   const errors: Diagnostic[] = []
-  const readCa = async (file: string, section: string) => {
+  const readCa = async (file: string, key: string) => {
     try {
       return { ca: extractCertificates(await read(resolveFrom(folder, file))) }
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'reading the certificates')
-      errors.push({ path: `${section}.caFile`, message })
+      // Several logins may share the cluster's file.
+      if (!errors.some((each) => each.path === key)) errors.push({ path: key, message })
       return {}
     }
   }
   // Sequential, so that errors are reported in config order.
   const tls = []
   for (const [index, entry] of (config.registries.tls ?? []).entries())
-    tls.push({ ...entry, ...(await readCa(entry.caFile, `registries.tls[${index}]`)) })
+    tls.push({ ...entry, ...(await readCa(entry.caFile, `registries.tls[${index}].caFile`)) })
   const registries = { ...config.registries, ...(tls.length > 0 && { tls }) }
   const clusters: ClusterConfig[] = []
   for (const [index, cluster] of config.clusters.entries()) {
     const inlined = { ...cluster }
     // Only the controller needs the endpoint's CA in its bundle.
     for (const key of [
-      'api',
-      'events',
-      'pullSecrets',
-      'controller',
+      ...LOGIN_NAMES,
       ...(cluster.controller?.sync ? ['webhooks' as const] : []),
     ] as const) {
       const section = cluster[key]
       if (!section?.caFile) continue
-      const contents = await readCa(section.caFile, `clusters[${index}].${key}`)
+      const contents = await readCa(section.caFile, `clusters[${index}].${getCaKey(cluster, key)}`)
       Object.assign(inlined, { [key]: { ...section, ...contents } })
     }
     clusters.push(inlined)

@@ -1,5 +1,6 @@
 import type {
   BundleSource,
+  ClusterConfig,
   Config,
   EventsConfig,
   PolicyBundleConfig,
@@ -11,6 +12,7 @@ import { valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
 import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
+import { resolveLogin } from './logins.ts'
 import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
 import { checkPullSecrets } from './schema/pull-secrets.ts'
@@ -139,12 +141,20 @@ function toConfig(document: ConfigDocument): Config {
     ...(secrets && { secrets: toSecrets(secrets, document.kms.region) }),
     events: toEvents(document.events),
     ...(policyBundle && { policyBundle: toPolicyBundle(policyBundle) }),
-    clusters: document.clusters.map(({ imageReview, ...cluster }) => ({
-      ...(pin && { pin }),
-      ...cluster,
-      ...(imageReview && { imageReview: imageReview === true ? {} : imageReview }),
-      timeouts: cluster.timeouts ?? {},
-    })),
+    clusters: document.clusters.map((cluster) => ({ ...(pin && { pin }), ...toCluster(cluster) })),
+  }
+}
+
+function toCluster(document: ConfigDocument['clusters'][number]): ClusterConfig {
+  const { imageReview, api, events, pullSecrets, controller, ...cluster } = document
+  return {
+    ...cluster,
+    ...(api && { api: resolveLogin(api, cluster) }),
+    ...(events && { events: resolveLogin(events, cluster) }),
+    ...(pullSecrets && { pullSecrets: resolveLogin(pullSecrets, cluster) }),
+    ...(controller && { controller: resolveLogin(controller, cluster) }),
+    ...(imageReview && { imageReview: imageReview === true ? {} : imageReview }),
+    timeouts: cluster.timeouts ?? {},
   }
 }
 

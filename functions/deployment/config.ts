@@ -107,6 +107,9 @@ export interface ClusterConfig {
   imageReview?: ImageReviewConfig
   /** When the cluster's access expires, RFC 3339. */
   notAfter?: string
+  /** As the config says them once. Each login has its own copy, which is the one to use. */
+  server?: string
+  caFile?: string
   /** If absent, policies cannot read from the cluster. */
   api?: ClusterApi
   /** The login of the `kubernetes` event sink. Without it, this cluster gets no Events. */
@@ -161,7 +164,7 @@ export interface RevocationConfig {
 
 /** A login at the API server of one cluster. */
 export interface ClusterApi {
-  /** `https://host[:port]`. */
+  /** `https://host[:port][/path]`, without a slash at its end. */
   server: string
   tokenEnv: string
   /** The API server's CA certificates, relative to the config. Public CAs are trusted if absent. */

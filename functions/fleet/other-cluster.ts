@@ -32,9 +32,11 @@ export async function checkWebhooks(
     key === 'context'
       ? `in kubeconfig context ${cluster.context ?? cluster.name}`
       : `at ${cluster.controller?.server}`
+  const isInherited =
+    key !== 'context' && cluster.server?.replace(/\/$/, '') === cluster.controller?.server
   throw new AdmissionError(
     'CLUSTER_REFUSED',
-    `the webhooks ${where} belong to cluster ${other.name}: correct clusters[].${key}`,
+    `the webhooks ${where} belong to cluster ${other.name}: correct clusters[].${isInherited ? 'server' : key}`,
   )
 }
 

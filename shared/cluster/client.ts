@@ -29,7 +29,7 @@ const CLUSTER_CALL_TIMEOUT_MS = 3000
 const DISCOVERY_TTL_MS = 600_000
 
 export interface ClusterOptions {
-  /** `https://host[:port]`. */
+  /** `https://host[:port][/path]`, without a slash at its end. */
   server: string
   /** Returns the bearer token. Called for every request; its errors propagate. */
   token: (signal: AbortSignal) => string | Promise<string>
@@ -51,7 +51,7 @@ export interface ClusterOptions {
  */
 export function createClusterClient(options: ClusterOptions): ClusterClient {
   const { now, random = Math.random, callTimeoutMs = CLUSTER_CALL_TIMEOUT_MS } = options
-  const server = new URL(options.server)
+  const { server } = options
   const caches: Caches = {
     now,
     namespaces: new Cache(MAX_CACHED_NAMESPACES),
@@ -63,7 +63,7 @@ export function createClusterClient(options: ClusterOptions): ClusterClient {
     now,
     random,
     // No address check is needed: URLs are built here, and redirects are refused.
-    addresses: { check: () => undefined, baseUrl: () => server },
+    addresses: { check: () => undefined, baseUrl: () => new URL(server) },
     callTimeoutMs,
   })
   const { token, maxMemoryBytes = MAX_CLUSTER_MEMORY_BYTES } = options

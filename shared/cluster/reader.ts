@@ -10,7 +10,8 @@ import { refusal, unusable } from './errors.ts'
 import type { JsonRecord } from './types.ts'
 
 export interface Api {
-  server: URL
+  /** The prefix of every path. */
+  server: string
   fetch: GuardedFetch
   token: (signal: AbortSignal) => string | Promise<string>
   /** Memory for what one review keeps of the responses, bytes. */
@@ -51,7 +52,7 @@ export class ApiReader {
   async #send(path: string, { query, context }: ReadOptions): Promise<GuardedResponse> {
     const { server, fetch, token } = this.#api
     const authorization = `Bearer ${validToken(await token(this.context.signal))}`
-    const url = new URL(query === undefined ? path : `${path}?${query}`, server)
+    const url = new URL(server + (query === undefined ? path : `${path}?${query}`))
     const request = { url, accept: 'application/json', authorization }
     return fetch(
       { ...request, maxBytes: MAX_CLUSTER_ANSWER_BYTES },

@@ -80,10 +80,10 @@ export function explainMissingWorker({ config }: Deployment): string | undefined
 
 function findCaFile(
   clusters: readonly ClusterConfig[],
-  listSections: (cluster: ClusterConfig) => string[],
+  listKeys: (cluster: ClusterConfig) => string[],
 ): string | undefined {
   return clusters.flatMap((cluster, index) =>
-    listSections(cluster).map((section) => `clusters[${index}].${section}.caFile`),
+    listKeys(cluster).map((key) => `clusters[${index}].${key}`),
   )[0]
 }
 

@@ -9,8 +9,10 @@ import {
 } from '#shared/limits/review.ts'
 import { CONTROLLER } from './controller.ts'
 import { ENDPOINT } from './endpoint.ts'
+import { checkAddresses, OWN_ADDRESS } from './login.ts'
 import {
   API_SERVER,
+  checkFields,
   ENV_NAME,
   either,
   file,
@@ -158,15 +160,10 @@ function isTime(time: string): boolean {
 }
 
 const API = z.strictObject({
-  server: API_SERVER.describe('URL of the API server. Redirects are not followed.'),
+  ...OWN_ADDRESS,
   tokenEnv: ENV_NAME.describe(
     'Environment variable with the token of a service account that may get and list what the policies read.',
   ),
-  caFile: file('prod-ca.pem')
-    .exactOptional()
-    .describe(
-      "PEM file with the cluster's CA, relative to this one; embedded in the bundles. Not available on Workers, which trust only public CAs.",
-    ),
 })
 
 const NAMESPACE = text(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'expected the name of a namespace')
@@ -240,7 +237,7 @@ const IMAGE_REVIEW = z.strictObject({
   ),
 })
 
-export const CLUSTER = z.strictObject({
+const CLUSTER_FIELDS = z.strictObject({
   name: CLUSTER_NAME.describe('Identifies the cluster in URLs, seals and logs.'),
   context: text(/\S/, 'expected the name of a kubeconfig context')
     .exactOptional()
@@ -295,6 +292,14 @@ export const CLUSTER = z.strictObject({
     .union([z.literal(true), IMAGE_REVIEW], 'expected true or an object')
     .exactOptional()
     .describe('Handle ImagePolicyWebhook requests from this cluster.'),
+  server: API_SERVER.exactOptional().describe(
+    "URL of the API server, for api, events, pullSecrets and controller. It may have a path, as Rancher's has. Redirects are not followed.",
+  ),
+  caFile: file('prod-ca.pem')
+    .exactOptional()
+    .describe(
+      'PEM file with the CA of server, relative to this one. Defaults to the public CAs, which are the only ones that Workers trust. It is read only if a login uses it.',
+    ),
   api: API.exactOptional().describe(
     'Read-only access to the API server. Required for namespaceObject and the resource library, and for namespace labels in namespaced policies and image reviews.',
   ),
@@ -317,3 +322,5 @@ export const CLUSTER = z.strictObject({
     'RFC 3339 time after which requests from this cluster are rejected.',
   ),
 })
+
+export const CLUSTER = CLUSTER_FIELDS.check(checkFields(checkAddresses))

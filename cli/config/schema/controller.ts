@@ -1,16 +1,7 @@
 import * as z from 'zod'
 import { isRecord } from '#shared/json.ts'
-import {
-  API_SERVER,
-  AWS_REGION,
-  checkFields,
-  ENV_NAME,
-  either,
-  file,
-  type Issue,
-  integer,
-  text,
-} from './values.ts'
+import { OWN_ADDRESS } from './login.ts'
+import { AWS_REGION, checkFields, ENV_NAME, either, type Issue, integer, text } from './values.ts'
 
 /** The longest interval, minutes: the alarm for a missed run looks back three of them, within a day. */
 const MAX_INTERVAL_MINUTES = 480
@@ -25,12 +16,7 @@ const EKS = z.strictObject({
 export const CONTROLLER = either(
   [{ required: ['tokenEnv'] }, { required: ['eks'] }],
   z.strictObject({
-    server: API_SERVER.describe('URL of the API server. Redirects are not followed.'),
-    caFile: file('prod-ca.pem')
-      .exactOptional()
-      .describe(
-        "PEM file with the cluster's CA, relative to this one. Not available on Workers, which trust only public CAs.",
-      ),
+    ...OWN_ADDRESS,
     tokenEnv: ENV_NAME.exactOptional().describe(
       'Environment variable with the token of a service account that has the rights that `countersign rbac` prints.',
     ),

@@ -138,9 +138,10 @@ export const ORIGIN = text(
   'expected https://host[:port] without a path (http:// only for localhost)',
 )
 
+/** The address of an API server. EKS writes its host in upper case, and Rancher's has a path. */
 export const API_SERVER = text(
-  /^https:\/\/([a-z0-9]([a-z0-9.-]*[a-z0-9])?|\[[0-9a-f:]+\])(:[0-9]{1,5})?$/,
-  'expected https://host[:port] without a path',
+  /^https:\/\/([a-zA-Z0-9]([a-zA-Z0-9.-]*[a-zA-Z0-9])?|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?(\/[\w~:@-][\w.~:@-]*)*\/?$/,
+  'expected https://host[:port][/path] without user, query or fragment',
 )
 
 /** A URL that the functions call. */

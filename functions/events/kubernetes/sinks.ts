@@ -78,7 +78,7 @@ class ClusterSink {
     const connect = async (signal: AbortSignal) => {
       const authorization = `Bearer ${await readVariable(platform, login.tokenEnv, signal)}`
       const transport: KubeTransport = (path, init) =>
-        fetch(new URL(path, login.server).href, {
+        fetch(login.server + path, {
           ...init,
           headers: { ...init.headers, authorization },
         })

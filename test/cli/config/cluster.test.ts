@@ -50,19 +50,19 @@ describe('clusters[].api and http', () => {
 
   test.each<[string, object, string]>([
     [
-      'a server with a path',
-      { server: 'https://a.example/api' },
-      'clusters[0].api.server: expected https://host[:port] without a path',
+      'a path that leaves itself',
+      { server: 'https://a.example/k8s/../api' },
+      'clusters[0].api.server: expected https://host[:port][/path] without user, query or fragment',
     ],
     [
       'a server without TLS',
       { server: 'http://a.example' },
-      'clusters[0].api.server: expected https://host[:port] without a path',
+      'clusters[0].api.server: expected https://host[:port][/path] without user, query or fragment',
     ],
     [
       'a login in the server',
       { server: 'https://a:b@a.example' },
-      'clusters[0].api.server: expected https://host[:port] without a path',
+      'clusters[0].api.server: expected https://host[:port][/path] without user, query or fragment',
     ],
     [
       'a token where its name belongs',
@@ -72,7 +72,7 @@ describe('clusters[].api and http', () => {
     [
       'certificates that are given by the config itself',
       { ca: 'PEM' },
-      'clusters[0].api.ca: unknown key; known keys: server, tokenEnv, caFile',
+      'clusters[0].api.ca: unknown key; known keys: server, caFile, tokenEnv',
     ],
   ])('%s is an error', (_, changes, error) => {
     expect(parseErrors(configOf({}, { api: { ...API, ...changes } }))).toEqual([error])
@@ -91,6 +91,35 @@ describe('clusters[].api and http', () => {
         `http.${key}[0]: serves instance credentials and cannot be allowed`,
       ])
     }
+  })
+})
+
+describe("a cluster's server and caFile", () => {
+  const SAID_ONCE = { server: 'https://rancher.example/k8s/clusters/c-1', caFile: 'ca.pem' }
+
+  test.each<[string, object, object]>([
+    ['takes both', {}, SAID_ONCE],
+    ['keeps its own CA', { caFile: 'own.pem' }, { ...SAID_ONCE, caFile: 'own.pem' }],
+    [
+      'takes the CA for another path of the same host',
+      { server: 'https://RANCHER.example:443/other/' },
+      { server: 'https://RANCHER.example:443/other', caFile: 'ca.pem' },
+    ],
+    ['takes no CA for another host', { server: 'https://b.example' }, {}],
+    ['takes no CA for another port', { server: 'https://rancher.example:6443' }, {}],
+  ])('a login %s', (_, own, expected) => {
+    const api = { tokenEnv: 'API', ...own }
+    const { clusters } = parseConfig(configOf({}, { ...SAID_ONCE, api }))
+    expect(clusters[0]!.api).toEqual({ ...api, ...expected })
+  })
+
+  test.each([
+    ['api', { api: { tokenEnv: 'API' } }],
+    ['caFile', { caFile: 'ca.pem', api: API }],
+  ])('%s without a server is an error', (key, cluster) => {
+    expect(parseErrors(configOf({}, cluster))).toEqual([
+      `clusters[0].${key}: needs the URL of the API server: set server beside the cluster's name`,
+    ])
   })
 })
 
@@ -116,6 +145,19 @@ describe('caFile', () => {
   test('its certificates become part of the config, and no key that stands beside them', async () => {
     const api = await read(`# of prod\n${ca}${key}${ca}`)
     expect(api).toEqual({ ...API, caFile: 'ca.pem', ca: `${ca.trim()}\n${ca.trim()}\n` })
+  })
+
+  test("the cluster's is read only for a login, and its error is reported once", async () => {
+    const file = path.join(folder, 'once.yaml')
+    const cluster = { server: API.server, caFile: 'absent.pem' }
+    await writeFile(file, JSON.stringify(configOf({}, cluster)))
+    expect((await readConfig(file)).config.clusters[0]).toMatchObject(cluster)
+
+    const logins = { api: { tokenEnv: 'API' }, controller: { tokenEnv: 'OTHER', audit: true } }
+    await writeFile(file, JSON.stringify(configOf({}, { ...cluster, ...logins })))
+    expect(await readConfig(file).then(() => [], errorsOf)).toEqual([
+      expect.stringContaining('clusters[0].caFile: cannot read'),
+    ])
   })
 
   test.each<[string, () => string | undefined, string]>([

@@ -1,4 +1,6 @@
+import { getCaKey } from '#cli/config/logins.ts'
 import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import type { LoginName } from '#functions/deployment/logins.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { listVariables } from '../requirements/variables.ts'
 import { listClusters, type Selection } from './selection.ts'
@@ -9,22 +11,23 @@ const MAX_VARIABLES = 128
 /** The ports on which Cloudflare accepts HTTPS. A URL does not show 443. */
 const HTTPS_PORTS = ['', '2053', '2083', '2087', '2096', '8443']
 
-/** The sections of a cluster with a private CA that the admission Worker would have to trust. */
+/** The keys of a cluster with a private CA that the admission Worker would have to trust. */
 export function listWorkerCas(cluster: ClusterConfig): string[] {
-  return (['api', 'events', 'pullSecrets'] as const).filter(
-    (login) => cluster[login]?.ca !== undefined,
-  )
+  return listCaKeys(cluster, ['api', 'events', 'pullSecrets'])
 }
 
 /** Likewise for the controller's Worker. */
-export function listControllerCas({ api, controller, webhooks }: ClusterConfig): string[] {
-  return Object.entries({
-    controller,
-    api: controller?.audit ? api : undefined,
-    webhooks: controller?.sync ? webhooks : undefined,
-  })
-    .filter(([, section]) => section?.caFile)
-    .map(([name]) => name)
+export function listControllerCas(cluster: ClusterConfig): string[] {
+  const { audit, sync } = cluster.controller ?? {}
+  return listCaKeys(cluster, [
+    'controller',
+    ...(audit ? (['api'] as const) : []),
+    ...(sync ? (['webhooks'] as const) : []),
+  ])
+}
+
+function listCaKeys(cluster: ClusterConfig, sections: (LoginName | 'webhooks')[]): string[] {
+  return sections.filter((name) => cluster[name]?.caFile).map((name) => getCaKey(cluster, name))
 }
 
 /** The keys with a registry's private CA, which every Worker that verifies images would need. */
@@ -38,8 +41,8 @@ const NO_PRIVATE_CA =
 /** What Cloudflare Workers cannot serve. */
 export function findWorkerErrors(selection: Selection): Diagnostic[] {
   const ofClusters = listClusters(selection).flatMap(({ cluster, path, endpoints }) => [
-    ...[...listWorkerCas(cluster), ...listControllerCas(cluster)].map((section) => ({
-      path: `${path}.${section}.caFile`,
+    ...[...new Set([...listWorkerCas(cluster), ...listControllerCas(cluster)])].map((key) => ({
+      path: `${path}.${key}`,
       message: NO_PRIVATE_CA,
     })),
     ...endpoints

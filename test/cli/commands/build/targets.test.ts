@@ -95,6 +95,22 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
     ],
   },
   {
+    name: 'a private CA that two logins take from their cluster',
+    clusters: {
+      prod: {
+        server: 'https://prod.example',
+        ...PRIVATE,
+        api: { tokenEnv: 'API' },
+        controller: { tokenEnv: 'CONTROLLER', audit: true },
+      },
+    },
+    workers: ['clusters[0].caFile: Workers only'],
+  },
+  {
+    name: 'a private CA that no login uses',
+    clusters: { prod: { server: 'https://prod.example', ...PRIVATE } },
+  },
+  {
     name: 'a path in an endpoint that two clusters share',
     config: { endpoint: 'https://shop.dev/admission' },
     clusters: { a: {}, b: {} },
