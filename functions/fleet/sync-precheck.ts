@@ -144,6 +144,10 @@ async function checkRoute(check: Precheck, named: NamedPolicies): Promise<void> 
   }
 }
 
+/** Cloudflare's error 1042 comes with status 404, which from the functions means a refused token. */
+const NO_WORKER =
+  "Cloudflare reaches no Worker there (error 1042), and a controller's Worker needs a service binding for it"
+
 class HttpStatusError extends Error {
   readonly status: number
 
@@ -192,8 +196,11 @@ async function review(
       what,
       code: 'HTTP_UNAVAILABLE',
     })
-    if (response.status !== 200) throw new HttpStatusError(response.status)
-    return readAcceptedResponse(new TextDecoder().decode(bytes), uid, phase)
+    const text = new TextDecoder().decode(bytes)
+    if (response.status === 200) return readAcceptedResponse(text, uid, phase)
+    throw text.trim() === 'error code: 1042'
+      ? new Error(NO_WORKER)
+      : new HttpStatusError(response.status)
   }
   try {
     const timedOut = () => new Error(`no response in ${MAX_TIMEOUT_SECONDS} s`)

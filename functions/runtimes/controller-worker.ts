@@ -2,6 +2,7 @@ import { text } from 'countersign:deployment'
 import { portableHash } from '#functions/adapters/hash-portable.ts'
 import { createJsonLog } from '#functions/adapters/log.ts'
 import type { EnvVars } from '#functions/adapters/ports.ts'
+import { createBoundFetch } from '#functions/adapters/service-bindings.ts'
 import { createController, type RunController } from '#functions/controller.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import { findTurn } from '#functions/fleet/turns.ts'
@@ -21,6 +22,7 @@ export default {
     if (cluster === undefined) return
     runController ??= createController(deployment, {
       env,
+      fetch: createBoundFetch(deployment.config, env),
       log: createJsonLog((line) => console.log(line)),
       hash: portableHash,
       maxBodyBytes: MAX_BODY_BYTES,

@@ -33,7 +33,20 @@ function requireSecrets(file, settings, functions) {
   return { ...settings, secrets: { required } }
 }
 
-function writeConfig(name, bundle, functions) {
+/**
+ * Binds the Worker that answers reviews, because Cloudflare refuses a Worker's call to another on
+ * workers.dev. `functions/adapters/service-bindings.ts` finds the binding by this name.
+ */
+function bindWorker(settings, gate, env) {
+  const service = gate.env?.[env] ? (gate.env[env].name ?? `${gate.name}-${env}`) : gate.name
+  const binding = `WORKER_${service.toUpperCase().replaceAll('-', '_')}`
+  const { services = [] } = settings
+  if (services.some((each) => each.binding === binding)) return settings
+  return { ...settings, services: [...services, { binding, service }] }
+}
+
+/** `extend` adds to the project's own settings, at the top level and for each `env`. */
+function writeConfig(name, bundle, functions, extend = (settings) => settings) {
   const file = `${name}.jsonc`
   if (!existsSync(`dist/${bundle}`)) refuse(`dist/${bundle} was not built; see the notes above`)
   // The address is the project's to choose, and the free plan rejects a Worker that sets limits.
@@ -43,22 +56,25 @@ function writeConfig(name, bundle, functions) {
   const own = readConfig(file)
   const environments = Object.entries(own.env ?? {}).map(([env, settings]) => [
     env,
-    requireSecrets(`${file}: env.${env}`, settings, functions),
+    requireSecrets(`${file}: env.${env}`, extend(settings, env), functions),
   ])
   const config = {
     ...template,
-    ...requireSecrets(file, own, functions),
+    ...requireSecrets(file, extend(own), functions),
     ...(own.env && { env: Object.fromEntries(environments) }),
     $schema: undefined,
     main: `${bundle}/index.mjs`,
     base_dir: bundle,
   }
   writeFileSync(`dist/${name}.json`, `${JSON.stringify(config, null, 2)}\n`)
+  return config
 }
 
 for (const name of ['wrangler', 'wrangler.controller']) rmSync(`dist/${name}.json`, { force: true })
-writeConfig('wrangler', 'worker', Object.values(webhooks))
+const gate = writeConfig('wrangler', 'worker', Object.values(webhooks))
 if (controller !== undefined) {
-  writeConfig('wrangler.controller', 'controller-worker', [controller])
+  writeConfig('wrangler.controller', 'controller-worker', [controller], (settings, env) =>
+    bindWorker(settings, gate, env),
+  )
   console.error('The controller is a Worker of its own. Deploy it with: npm run deploy:controller')
 }

@@ -28,6 +28,8 @@ describe.skipIf(withoutTools)(suite('a project for Cloudflare'), () => {
       secrets: { required: ['OWN'] },
       env: { staging: { vars: { AWS_ACCESS_KEY_ID: 'id' } } },
     })
+    const own = { binding: 'OWN', service: 'other' }
+    await write('wrangler.controller.jsonc', { services: [own], env: { staging: {} } })
     expect(await succeeds('npm run deploy:controller -- --dry-run')).not.toContain('Unexpected')
     const webhooks = await generated('wrangler')
     expect(webhooks).not.toHaveProperty('triggers')
@@ -42,6 +44,8 @@ describe.skipIf(withoutTools)(suite('a project for Cloudflare'), () => {
       name: 'countersign-controller',
       triggers: { crons: ['* * * * *'] },
       secrets: { required: ['API_TOKEN'] },
+      services: [own, { binding: 'WORKER_GATE', service: 'gate' }],
+      env: { staging: { services: [{ binding: 'WORKER_GATE_STAGING', service: 'gate-staging' }] } },
     })
 
     const policyBundle = {

@@ -25,40 +25,45 @@ export interface WorkerOptions {
   outside?: string
   /** A CA that it takes for a public one. It then reaches only this machine. */
   ca?: string
+  /** The entries of other Workers, by the names of their service bindings. They get the same variables. */
+  services?: Record<string, string>
 }
 
 /** Runs a built Worker, every module of its folder, with these bindings. */
 export async function startWorker(
   entry: string,
   bindings: Record<string, string> = {},
-  { cf = false, r2Buckets = [], outside, ca }: WorkerOptions = {},
+  { cf = false, r2Buckets = [], outside, ca, services = {} }: WorkerOptions = {},
 ): Promise<LocalWorker> {
-  const folder = path.dirname(entry)
-  const names = (await readdir(folder)).filter((name) => name.endsWith('.mjs'))
-  // The first module is the one that is started.
-  names.sort((a, b) => Number(b === path.basename(entry)) - Number(a === path.basename(entry)))
-  const modules = await Promise.all(
-    names.map(async (name) => ({
-      type: 'ESModule' as const,
-      path: path.join(folder, name),
-      contents: await readFile(path.join(folder, name), 'utf8'),
-    })),
-  )
-  const lines: string[] = []
-  const miniflare = new Miniflare({
-    modulesRoot: folder,
-    modules,
-    bindings,
-    r2Buckets,
-    compatibilityDate: '2026-01-01',
-    host: '127.0.0.1',
-    port: 0,
-    cf,
-    log: new Log(LogLevel.NONE),
+  const outbound = {
     ...(outside !== undefined && { outboundService: { external: { address: outside, http: {} } } }),
     ...(ca !== undefined && {
       outboundService: { network: { allow: ['local'], tlsOptions: { trustedCertificates: [ca] } } },
     }),
+  }
+  const lines: string[] = []
+  const miniflare = new Miniflare({
+    workers: [
+      {
+        ...(await readWorker(entry)),
+        bindings,
+        r2Buckets,
+        serviceBindings: Object.fromEntries(Object.keys(services).map((name) => [name, name])),
+        ...outbound,
+      },
+      ...(await Promise.all(
+        Object.entries(services).map(async ([name, other]) => ({
+          name,
+          ...(await readWorker(other)),
+          bindings,
+          ...outbound,
+        })),
+      )),
+    ],
+    host: '127.0.0.1',
+    port: 0,
+    cf,
+    log: new Log(LogLevel.NONE),
     unsafeTriggerHandlers: true,
     handleRuntimeStdio: (...streams: Readable[]) => {
       for (const input of streams) createInterface({ input }).on('line', (line) => lines.push(line))
@@ -79,4 +84,19 @@ export async function startWorker(
       (await fetch(`${url.origin}/cdn-cgi/handler/scheduled?time=${time}`)).ok,
     close: () => miniflare.dispose(),
   }
+}
+
+async function readWorker(entry: string) {
+  const folder = path.dirname(entry)
+  const names = (await readdir(folder)).filter((name) => name.endsWith('.mjs'))
+  // The first module is the one that is started.
+  names.sort((a, b) => Number(b === path.basename(entry)) - Number(a === path.basename(entry)))
+  const modules = await Promise.all(
+    names.map(async (name) => ({
+      type: 'ESModule' as const,
+      path: path.join(folder, name),
+      contents: await readFile(path.join(folder, name), 'utf8'),
+    })),
+  )
+  return { modulesRoot: folder, modules, compatibilityDate: '2026-01-01' }
 }
