@@ -1,3 +1,4 @@
+import type { PlatformName } from '#shared/cluster/types.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import type { EventStatus } from '#shared/events/event.ts'
 import type { ExceptionOptions, LabelSelector } from '#shared/policy/types.ts'
@@ -82,6 +83,8 @@ export interface ClusterConfig {
   /** Its own, or else the top-level one. `workloads` when absent. */
   pin?: 'workloads' | 'pods'
   limits?: { bodyBytes?: number; concurrentReviews?: number }
+  /** What the cluster runs on. Admission does not use it. */
+  platform?: PlatformName
   /** The Kubernetes version, such as `1.31`. */
   kubernetes?: string
   timeouts: { mutateSeconds?: number; validateSeconds?: number }

@@ -7,7 +7,7 @@ import {
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from '#shared/tools/webhook/names.ts'
-import { mergeSelectors, SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
+import { getSafeSelector, mergeSelectors } from '#shared/tools/webhook/selectors.ts'
 import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
 
 /** The policies that the config grants to a cluster. */
@@ -29,7 +29,7 @@ export function toWebhookOptions(
 ): WebhookOptions {
   const { name, webhooks = {}, timeouts } = cluster
   const { baseName, forceIgnore, objectSelector, excludeBootstrap, safeSelectors = true } = webhooks
-  const safe = safeSelectors ? SAFE_NAMESPACES : undefined
+  const safe = safeSelectors ? getSafeSelector(cluster.platform) : undefined
   const namespaceSelector = mergeSelectors(webhooks.namespaceSelector, safe)
   return {
     ...more,

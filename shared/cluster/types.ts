@@ -62,3 +62,13 @@ export interface ContextPorts {
   /** Undefined when the operator allows no hosts. */
   http?: HttpClient
 }
+
+/** The platforms that a cluster's config can name. */
+export type PlatformName =
+  | 'aks'
+  | 'aks-automatic'
+  | 'eks'
+  | 'gke'
+  | 'gke-autopilot'
+  | 'openshift'
+  | 'rancher'

@@ -7,6 +7,7 @@ import {
   MAX_TIMEOUT_SECONDS,
   MIN_CLUSTER_BODY_BYTES,
 } from '#shared/limits/review.ts'
+import { PLATFORM_NAMES } from '#shared/tools/webhook/platforms.ts'
 import { CONTROLLER } from './controller.ts'
 import { ENDPOINT } from './endpoint.ts'
 import { checkAddresses, OWN_ADDRESS } from './login.ts'
@@ -279,6 +280,12 @@ const CLUSTER_FIELDS = z.strictObject({
     ),
   pin: PIN.exactOptional().describe('Overrides the top-level pin for this cluster.'),
   limits: LIMITS.exactOptional().describe('Limits on the requests of this cluster.'),
+  platform: z
+    .enum(PLATFORM_NAMES)
+    .exactOptional()
+    .describe(
+      "What the cluster runs on. The webhooks then leave out the platform's own namespaces, and nothing is sent that it refuses.",
+    ),
   kubernetes: VERSION.exactOptional().describe(
     'Version of the API server, as quoted major.minor. Determines which features `countersign webhooks` uses.',
   ),

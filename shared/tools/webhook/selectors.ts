@@ -2,6 +2,7 @@ import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { contradiction } from '../../policy/document/unmatchable.ts'
 import { NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import { type CompiledPolicy, compareTexts, type LabelSelector } from '../../policy/types.ts'
+import { PLATFORMS, type PlatformName } from './platforms.ts'
 
 /**
  * This label exempts a namespace from verification, so anyone who can label namespaces can opt out.
@@ -15,6 +16,13 @@ export const SAFE_NAMESPACES: LabelSelector = {
     { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: UNVERIFIED_NAMESPACES },
     { key: BREAK_GLASS_LABEL, operator: 'DoesNotExist' },
   ],
+}
+
+/** Also excludes the namespaces that a platform keeps for itself. */
+export function getSafeSelector(platform: PlatformName | undefined): LabelSelector {
+  const exclusion = platform && PLATFORMS[platform].exclusion
+  if (exclusion === undefined) return SAFE_NAMESPACES
+  return { matchExpressions: [...(SAFE_NAMESPACES.matchExpressions ?? []), exclusion] }
 }
 
 /** One exclusion is enough: removing the other by hand must not look like `--no-safe-selectors`. */

@@ -1,0 +1,63 @@
+import { type KubeClient, KubeStatusError } from '../../cluster/kube-client.ts'
+import { AdmissionError } from '../../errors.ts'
+import { getName, objectsAt, stringAt, stringsAt } from '../../json/fields.ts'
+import type { JsonObject } from '../../json.ts'
+import { labelsIn } from '../../policy/selector.ts'
+import { PLATFORMS, type PlatformName, type Signs } from '../webhook/platforms.ts'
+
+export { findPluginNamespaces, type PluginNamespace } from './plugins.ts'
+
+const ADMISSION = '/apis/admissionregistration.k8s.io/v1'
+
+/**
+ * The platform of a cluster, if it shows one, and its version as `1.34`. What the login may not
+ * read shows nothing. Throws if the cluster does not answer.
+ */
+export async function recognizeCluster(
+  client: KubeClient,
+  server?: URL,
+): Promise<{ platform?: PlatformName; kubernetes: string }> {
+  const { body } = await client.send({ path: '/version' })
+  const version = stringAt(body, 'gitVersion')
+  const kubernetes = /^v?(1\.\d+)/.exec(version)?.[1]
+  if (kubernetes === undefined)
+    throw new AdmissionError(
+      'CLUSTER_RESPONSE_INVALID',
+      'GET /version: the response has no version',
+    )
+  const signs = {
+    version,
+    host: server?.hostname ?? '',
+    path: server?.pathname ?? '',
+    ...(await readSigns(client)),
+  }
+  const [platform] = Object.entries(PLATFORMS).find(([, each]) => each.isShownBy(signs)) ?? []
+  return { ...(platform && { platform: platform as PlatformName }), kubernetes }
+}
+
+async function readSigns(client: KubeClient): Promise<Omit<Signs, 'version' | 'host' | 'path'>> {
+  const read = (path: string, member: string, query = {}) =>
+    client.send({ path, query }).then(({ body }) => objectsAt(body, member), ifUnreadable)
+  const [groups, namespaces, nodes, mutating, bindings] = await Promise.all([
+    read('/apis', 'groups'),
+    // The login of a sync may list namespaces, but not get one.
+    read('/api/v1/namespaces', 'items', { fieldSelector: 'metadata.name=kube-system' }),
+    read('/api/v1/nodes', 'items', { limit: '1' }),
+    read(`${ADMISSION}/mutatingwebhookconfigurations`, 'items'),
+    read(`${ADMISSION}/validatingadmissionpolicybindings`, 'items'),
+  ])
+  const denying = bindings.filter((each) =>
+    stringsAt(each, 'spec', 'validationActions').includes('Deny'),
+  )
+  return {
+    apiGroups: groups.map((group) => stringAt(group, 'name')),
+    systemLabels: labelsIn(namespaces.find((each) => getName(each) === 'kube-system') ?? {}),
+    admission: [...mutating, ...denying].map(getName),
+    node: getName(nodes[0] ?? {}),
+  }
+}
+
+function ifUnreadable(thrown: unknown): JsonObject[] {
+  if (thrown instanceof KubeStatusError && [403, 404].includes(thrown.status)) return []
+  throw thrown
+}
