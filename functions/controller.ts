@@ -4,18 +4,19 @@ import { withTimeout } from '#shared/timeout.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
 import { writeReports } from '#shared/tools/fleet/reports/write.ts'
+import { connectLogin } from './adapters/cluster-login/connect.ts'
+import { openLogin } from './adapters/cluster-login/open.ts'
 import { getFetch, type Platform } from './adapters/ports.ts'
 import { readVariable, withSecrets } from './adapters/variables.ts'
 import type { ClusterConfig, ControllerConfig } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
 import { auditClusters } from './fleet/audit.ts'
-import { logIn } from './fleet/login.ts'
 import { checkWebhooks } from './fleet/other-cluster.ts'
 import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
 import { syncCluster } from './fleet/sync.ts'
 import { createPolicyReader } from './policy-bundle/current.ts'
 
-/** One run, milliseconds: below the 15 minutes that an EKS token and a cron trigger last. */
+/** One run, milliseconds: below the 15 minutes that a cron trigger lasts. */
 const MAX_RUN_MS = 14 * 60_000
 
 /** Runs the tasks of one cluster and logs the result. It never rejects. */
@@ -48,7 +49,7 @@ export function createController(embedded: Deployment, runtime: Platform): RunCo
     // Without the published policies nothing runs: older ones would undo webhooks and reports.
     const { deployment, sequence } = await readPolicies(signal)
     if (sequence !== undefined) run.sequence = sequence
-    const client = await logIn(controller, platform, signal)
+    const client = await connectLogin(openLogin(controller, platform), signal)
     const job = { deployment, cluster, controller, client, platform, signal, run }
     const synced = controller.sync && (await sync(job).catch(noteError(run, 'sync')))
     if (controller.audit && synced !== 'outdated') await audit(job).catch(noteError(run, 'audit'))

@@ -12,7 +12,7 @@ import { valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'
 import { DEFAULT_WRITES_PER_MINUTE } from '#shared/limits/events.ts'
 import { resolveKeyReference, resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'
-import { resolveLogin } from './logins.ts'
+import { findLoginErrors, resolveLogin } from './logins.ts'
 import { toSource } from './registry-credentials.ts'
 import { checkControllerSecrets } from './schema/controller.ts'
 import { checkPullSecrets } from './schema/pull-secrets.ts'
@@ -39,8 +39,9 @@ export function parseConfig(input: unknown): Config {
   // A command reads one config, so compiling the schema would cost more than it saves.
   const options = { error: describeIssue, reportInput: true, jitless: true }
   const result = CHECKED_CONFIG.safeParse(input, options)
-  if (result.success) return toConfig(result.data)
-  const errors = listErrors(result.error.issues)
+  const config = result.data && toConfig(result.data)
+  const errors = config ? findLoginErrors(config) : listErrors(result.error?.issues ?? [])
+  if (config && errors.length === 0) return config
   const lines = errors.map(({ path, message }) => `${path}: ${message}`)
   throw new AdmissionError('CONFIG_INVALID', `invalid config:\n${lines.join('\n')}`, { errors })
 }

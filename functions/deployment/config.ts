@@ -113,6 +113,7 @@ export interface ClusterConfig {
   /** As the config says them once. Each login has its own copy, which is the one to use. */
   server?: string
   caFile?: string
+  eks?: EksCluster
   /** If absent, policies cannot read from the cluster. */
   api?: ClusterApi
   /** The login of the `kubernetes` event sink. Without it, this cluster gets no Events. */
@@ -165,11 +166,14 @@ export interface RevocationConfig {
   allow?: readonly string[]
 }
 
-/** A login at the API server of one cluster. */
+/** A login at the API server of one cluster. It has one of `tokenEnv`, `tokenFile` and `eks`. */
 export interface ClusterApi {
   /** `https://host[:port][/path]`, without a slash at its end. */
   server: string
-  tokenEnv: string
+  tokenEnv?: string
+  /** An absolute path. */
+  tokenFile?: string
+  eks?: EksLogin
   /** The API server's CA certificates, relative to the config. Public CAs are trusted if absent. */
   caFile?: string
   /** The contents of `caFile`, once read. */
@@ -183,10 +187,8 @@ export interface PullSecretsConfig extends ClusterApi {
   names?: readonly string[]
 }
 
-/** What the controller does in one cluster. It logs in with either `tokenEnv` or `eks`. */
-export interface ControllerConfig extends Omit<ClusterApi, 'tokenEnv'> {
-  tokenEnv?: string
-  eks?: EksCluster
+/** What the controller does in one cluster. */
+export interface ControllerConfig extends ClusterApi {
   sync?: boolean
   /** Without it, the webhook token comes from the applied webhooks. */
   webhookTokenEnv?: string
@@ -198,6 +200,11 @@ export interface ControllerConfig extends Omit<ClusterApi, 'tokenEnv'> {
 export interface EksCluster {
   cluster: string
   region: string
+}
+
+export interface EksLogin extends EksCluster {
+  /** The function's own role when absent. */
+  roleArn?: string
 }
 
 /** The hosts that policies may call with `http.get` and `http.post`. */

@@ -1,4 +1,27 @@
+import type { ReviewPhase } from '#shared/engine/types.ts'
+import type { ClusterApi, ClusterConfig } from './config.ts'
+
 /** The keys of a cluster that each hold a login to its API server. */
 export const LOGIN_NAMES = ['api', 'events', 'pullSecrets', 'controller'] as const
 
 export type LoginName = (typeof LOGIN_NAMES)[number]
+
+const USED_BY: Readonly<Record<ReviewPhase | 'controller', readonly LoginName[]>> = {
+  mutate: ['api', 'events', 'pullSecrets'],
+  validate: ['api', 'events', 'pullSecrets'],
+  'image-review': ['api'],
+  controller: ['controller'],
+}
+
+/** The logins that a cluster has: all of them, or those that one function uses. */
+export function listLogins(
+  cluster: ClusterConfig,
+  user?: keyof typeof USED_BY,
+): { name: LoginName; login: ClusterApi }[] {
+  // An audit evaluates the policies.
+  const ofAudit = user === 'controller' && cluster.controller?.audit ? (['api'] as const) : []
+  return [...ofAudit, ...(user === undefined ? LOGIN_NAMES : USED_BY[user])].flatMap((name) => {
+    const login = cluster[name]
+    return login === undefined ? [] : [{ name, login }]
+  })
+}

@@ -58,6 +58,12 @@ export function preload(
       phases.mutate !== undefined && config.clusters.some(({ pullSecrets }) => pullSecrets),
       () => import('#functions/adapters/pull-secrets/open.ts'),
     ],
+    [
+      config.clusters.some(
+        ({ api, events, pullSecrets }) => api?.eks ?? events?.eks ?? pullSecrets?.eks,
+      ),
+      () => import('#functions/adapters/aws/eks.ts'),
+    ],
     [callsOut || stores.length > 0, async () => platform.loadNetwork?.()],
     ...(verifies ? toVerify(config, policies) : []),
   ]

@@ -58,6 +58,7 @@ const PURPOSES = {
   },
   'registry-pull-through': { policy: ['Registry', 'registry'], toggle: 'registries' },
   'azure-login': { policy: ['AzureLogin', 'azure-login'] },
+  'cluster-login': { policy: ['ClusterLogin', 'cluster-login'] },
   events: {
     policy: ['Events', 'events'],
     toggle: 'eventBusArn',

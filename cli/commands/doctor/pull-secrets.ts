@@ -19,7 +19,11 @@ export async function checkPullSecrets(
   { env, signal }: Pick<Io, 'env' | 'signal'>,
 ): Promise<Diagnosis[]> {
   if (pullSecrets === undefined) return []
-  const { tokenEnv, namespaces, names: [secret = 'countersign-doctor'] = [] } = pullSecrets
+  const {
+    tokenEnv = 'its login',
+    namespaces,
+    names: [secret = 'countersign-doctor'] = [],
+  } = pullSecrets
   const platform = withSecrets(
     config,
     serverPlatform(env, () => undefined),

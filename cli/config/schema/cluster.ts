@@ -10,11 +10,10 @@ import {
 import { PLATFORM_NAMES } from '#shared/tools/webhook/platforms.ts'
 import { CONTROLLER } from './controller.ts'
 import { ENDPOINT } from './endpoint.ts'
-import { checkAddresses, OWN_ADDRESS } from './login.ts'
+import { checkAddresses, EKS_CLUSTER, login } from './login.ts'
 import {
   API_SERVER,
   checkFields,
-  ENV_NAME,
   either,
   file,
   formatted,
@@ -160,20 +159,10 @@ function isTime(time: string): boolean {
   return new Date(Date.UTC(year, month - 1, day)).getUTCDate() === day
 }
 
-const API = z.strictObject({
-  ...OWN_ADDRESS,
-  tokenEnv: ENV_NAME.describe(
-    'Environment variable with the token of a service account that may get and list what the policies read.',
-  ),
-})
-
 const NAMESPACE = text(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'expected the name of a namespace')
 const SECRET_NAME = text(/^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/, 'expected the name of a Secret')
 
-const PULL_SECRETS = API.extend({
-  tokenEnv: ENV_NAME.describe(
-    'Environment variable with the token of a service account that is used for nothing else.',
-  ),
+const PULL_SECRETS = login({
   namespaces: set(NAMESPACE).min(1).describe('Namespaces whose pull secrets are read.'),
   names: set(SECRET_NAME)
     .min(1)
@@ -307,14 +296,15 @@ const CLUSTER_FIELDS = z.strictObject({
     .describe(
       'PEM file with the CA of server, relative to this one. Defaults to the public CAs, which are the only ones that Workers trust. It is read only if a login uses it.',
     ),
-  api: API.exactOptional().describe(
-    'Read-only access to the API server. Required for namespaceObject and the resource library, and for namespace labels in namespaced policies and image reviews.',
+  eks: EKS_CLUSTER.exactOptional().describe(
+    'The EKS cluster at server, for the logins with eks. Defaults to the one that context names, if that is its ARN.',
   ),
-  events: API.extend({
-    tokenEnv: ENV_NAME.describe(
-      'Environment variable with the token of a service account that is used for nothing else.',
+  api: login({})
+    .exactOptional()
+    .describe(
+      'Read-only access to the API server. Required for namespaceObject and the resource library, and for namespace labels in namespaced policies and image reviews.',
     ),
-  })
+  events: login({})
     .exactOptional()
     .describe(
       'The login with which the kubernetes event sink writes Events and reports. Policies cannot use it.',

@@ -1,42 +1,27 @@
 import * as z from 'zod'
 import { isRecord } from '#shared/json.ts'
-import { OWN_ADDRESS } from './login.ts'
-import { AWS_REGION, checkFields, ENV_NAME, either, type Issue, integer, text } from './values.ts'
+import { login } from './login.ts'
+import { checkFields, ENV_NAME, type Issue, integer } from './values.ts'
 
 /** The longest interval, minutes: the alarm for a missed run looks back three of them, within a day. */
 const MAX_INTERVAL_MINUTES = 480
 
-const EKS = z.strictObject({
-  cluster: text(/^[0-9A-Za-z][\w-]{0,99}$/, 'expected the name of an EKS cluster').describe(
-    'Name of the cluster in EKS.',
+export const CONTROLLER = login({
+  sync: z.boolean().exactOptional().describe('Keep the webhooks equal to the policies.'),
+  webhookTokenEnv: ENV_NAME.exactOptional().describe(
+    "Environment variable with the cluster's webhook token. Without it, sync takes the token from the applied webhooks, and cannot restore deleted ones.",
   ),
-  region: AWS_REGION.describe('Its region.'),
-})
-
-export const CONTROLLER = either(
-  [{ required: ['tokenEnv'] }, { required: ['eks'] }],
-  z.strictObject({
-    ...OWN_ADDRESS,
-    tokenEnv: ENV_NAME.exactOptional().describe(
-      'Environment variable with the token of a service account that has the rights that `countersign rbac` prints.',
+  audit: z.boolean().exactOptional().describe('Check the running Pods against the policies.'),
+  reports: z
+    .union([z.boolean(), z.enum(['policyreport', 'openreports'])], {
+      error: 'expected true, false, policyreport or openreports',
+    })
+    .exactOptional()
+    .describe(
+      "Write the audit's results to the cluster. With true, the installed CRDs decide the kind.",
     ),
-    eks: EKS.exactOptional().describe('Log in to EKS with the IAM role, in place of a token.'),
-    sync: z.boolean().exactOptional().describe('Keep the webhooks equal to the policies.'),
-    webhookTokenEnv: ENV_NAME.exactOptional().describe(
-      "Environment variable with the cluster's webhook token. Without it, sync takes the token from the applied webhooks, and cannot restore deleted ones.",
-    ),
-    audit: z.boolean().exactOptional().describe('Check the running Pods against the policies.'),
-    reports: z
-      .union([z.boolean(), z.enum(['policyreport', 'openreports'])], {
-        error: 'expected true, false, policyreport or openreports',
-      })
-      .exactOptional()
-      .describe(
-        "Write the audit's results to the cluster. With true, the installed CRDs decide the kind.",
-      ),
-    intervalMinutes: integer(1, MAX_INTERVAL_MINUTES).default(15).describe('Time between runs.'),
-  }),
-).check(checkFields(checkTasks))
+  intervalMinutes: integer(1, MAX_INTERVAL_MINUTES).default(15).describe('Time between runs.'),
+}).check(checkFields(checkTasks))
 
 function checkTasks({ sync, audit, reports, webhookTokenEnv }: Record<string, unknown>): Issue[] {
   if (reports && !audit) return [{ path: ['reports'], message: 'needs audit: true' }]

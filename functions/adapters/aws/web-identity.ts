@@ -1,15 +1,7 @@
-import { SignatureV4 } from '@smithy/signature-v4'
 import { AdmissionError } from '#shared/errors.ts'
-import { createAddressPolicy } from '#shared/http/address.ts'
-import { withoutLimits } from '#shared/http/context.ts'
-import { createGuardedFetch } from '#shared/http/fetch.ts'
-import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
-import { KMS } from '../kms/aws.ts'
 import type { LoginCodes } from '../login/codes.ts'
-import { getFetch } from '../ports.ts'
-import { getAwsPartition } from '../registry-credentials/hosts.ts'
-import { type AwsPlatform, endpointConfig, getAwsClient, getRegion } from './client.ts'
-import { loadCredentials, THROTTLING } from './errors.ts'
+import { type AwsPlatform, getRegion } from './client.ts'
+import { callSts } from './sts.ts'
 
 /** What to do about the refusals that a first setup meets. */
 const ADVICE: ReadonlyMap<string, string> = new Map([
@@ -34,84 +26,12 @@ export async function getWebIdentityToken(
   if (region === undefined) {
     throw new AdmissionError('CONFIG_INVALID', 'awsRole needs the region of STS: set AWS_REGION')
   }
-  const url = getStsUrl(region, platform)
-  const body = new URLSearchParams({
-    Action: 'GetWebIdentityToken',
-    Version: '2011-06-15',
+  const form = {
     'Audience.member.1': audience,
     // Entra ID takes no other algorithm.
     SigningAlgorithm: 'RS256',
-  }).toString()
-  const headers = await signForm(url, body, region, platform, codes)
-  const fetch = createGuardedFetch({
-    fetch: getFetch(platform),
-    now: Date.now,
-    random: Math.random,
-    codes,
-    // The operator has chosen this host, so it may be private.
-    addresses: createAddressPolicy(codes.forbiddenAddress, {
-      allowedHosts: [url.host],
-      plainHttpHosts: url.protocol === 'http:' ? [url.host] : [],
-    }),
-    callTimeoutMs: REGISTRY_CALL_TIMEOUT_MS,
-  })
-  const response = await fetch(
-    { url, post: { headers, body }, maxBytes: MAX_TOKEN_BYTES },
-    withoutLimits(signal),
-  )
-  return readAnswer(response.status, new TextDecoder().decode(response.body), region, codes)
-}
-
-/** The call does not exist at the global endpoint of STS. */
-function getStsUrl(region: string, { env }: AwsPlatform): URL {
-  // With `process.env` itself, the endpoint would be left for an SDK client to find.
-  const { endpoint, useFipsEndpoint, useDualstackEndpoint } = endpointConfig({ ...env }, 'STS', {
-    region,
-  })
-  const { domain, dualStackDomain } = getAwsPartition(region)
-  // GovCloud's usual endpoints are its FIPS endpoints.
-  const isFips = useFipsEndpoint && (useDualstackEndpoint || !region.startsWith('us-gov-'))
-  const suffix = useDualstackEndpoint ? `api.${dualStackDomain}` : domain
-  const text = endpoint ?? `https://sts${isFips ? '-fips' : ''}.${region}.${suffix}`
-  if (URL.canParse(text)) return new URL(text)
-  throw new AdmissionError(
-    'CONFIG_INVALID',
-    'STS has no URL: check AWS_REGION and AWS_ENDPOINT_URL',
-  )
-}
-
-async function signForm(
-  url: URL,
-  body: string,
-  region: string,
-  platform: AwsPlatform,
-  codes: LoginCodes,
-) {
-  // This client only lends its credentials and its SHA-256, which differ by runtime.
-  const client = getAwsClient(platform, KMS, { region })
-  await loadCredentials(client, codes.unreachable)
-  const { credentials, sha256 } = client.config
-  const { protocol, hostname, host, pathname: path } = url
-  const own = { host, 'content-type': 'application/x-www-form-urlencoded' }
-  const signer = new SignatureV4({ service: 'sts', region, credentials, sha256 })
-  const signed = await signer.sign({ method: 'POST', protocol, hostname, path, headers: own, body })
-  // The fetch sets the host itself.
-  const { host: _, ...headers } = signed.headers
-  return headers
-}
-
-function readAnswer(status: number, xml: string, region: string, codes: LoginCodes): string {
-  const token = /<WebIdentityToken>([\w.-]+)<\/WebIdentityToken>/.exec(xml)?.[1]
-  if (status === 200 && token !== undefined) return token
-  const said = `STS GetWebIdentityToken in ${region}: answered ${status}`
-  if (status === 200)
-    throw new AdmissionError(codes.unreachable, `${said} without a token`, { status })
-  // The error's text is left out, since it may echo the signed request.
-  const code = /<Code>([A-Za-z]{1,80})<\/Code>/.exec(xml)?.[1] ?? ''
-  const isThrottled = code === 'Throttling' || THROTTLING.includes(code)
-  throw new AdmissionError(
-    isThrottled ? codes.throttled : codes.refused,
-    `${said}${code && ` ${code}`}${ADVICE.get(code) ?? ''}`,
-    { status },
-  )
+  }
+  const read = (xml: string) => /<WebIdentityToken>([\w.-]+)<\/WebIdentityToken>/.exec(xml)?.[1]
+  const call = { action: 'GetWebIdentityToken', form, region, advice: ADVICE, read }
+  return callSts(call, platform, signal, codes)
 }

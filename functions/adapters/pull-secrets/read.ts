@@ -8,9 +8,8 @@ import { getPodTemplate } from '#shared/image/extract.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { findPodTemplates } from '#shared/policy/pod-templates.ts'
 import { SessionBudget } from '#shared/registry/budget.ts'
-import { fetchTo } from '../cluster-access.ts'
+import { openLogin } from '../cluster-login/open.ts'
 import type { Platform } from '../ports.ts'
-import { readVariable } from '../variables.ts'
 import { type PullLogin, readLogins } from './keyring.ts'
 
 /** Secrets that one review reads, and likewise service accounts. Real Pods name two or three. */
@@ -53,12 +52,7 @@ export class PullSecretReader {
   constructor(config: PullSecretsConfig, platform: Platform) {
     this.#config = config
     this.#now = platform.now ?? Date.now
-    this.#client = createClusterClient({
-      server: config.server,
-      token: (signal) => readVariable(platform, config.tokenEnv, signal),
-      fetch: fetchTo(config, platform),
-      now: this.#now,
-    })
+    this.#client = createClusterClient({ ...openLogin(config, platform), now: this.#now })
   }
 
   /** Reads the Secrets of Pod specs, then those of their service accounts. Never throws. */

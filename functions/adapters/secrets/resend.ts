@@ -9,10 +9,6 @@ export interface SecretHeader {
   prefix?: string
 }
 
-export function bearerHeader(variable: string): SecretHeader {
-  return { name: 'authorization', variable, prefix: 'Bearer ' }
-}
-
 /**
  * A fetch that reads the stored variables of these headers again when a request is refused. If one
  * has been rotated, it sends the request once more. Without stored variables it is `fetch` itself.

@@ -1,6 +1,6 @@
-import { fetchTo } from '#functions/adapters/cluster-access.ts'
+import { connectLogin } from '#functions/adapters/cluster-login/connect.ts'
+import { openLogin } from '#functions/adapters/cluster-login/open.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import { readVariable } from '#functions/adapters/variables.ts'
 import type {
   ClusterApi,
   ClusterConfig,
@@ -8,7 +8,7 @@ import type {
 } from '#functions/deployment/config.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { Cache } from '#shared/cache.ts'
-import { KubeClient, KubeStatusError, type KubeTransport } from '#shared/cluster/kube-client.ts'
+import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'
@@ -74,16 +74,8 @@ class ClusterSink {
     const { now = Date.now, log } = platform
     this.#config = config
     this.#now = now
-    const fetch = fetchTo(login, platform)
-    const connect = async (signal: AbortSignal) => {
-      const authorization = `Bearer ${await readVariable(platform, login.tokenEnv, signal)}`
-      const transport: KubeTransport = (path, init) =>
-        fetch(login.server + path, {
-          ...init,
-          headers: { ...init.headers, authorization },
-        })
-      return new KubeClient(transport, signal)
-    }
+    const opened = openLogin(login, platform)
+    const connect = (signal: AbortSignal) => connectLogin(opened, signal)
     const [events, reports] = [`kubernetes ${name} events`, `kubernetes ${name} reports`]
     this.#events = new SinkQueue(toSink(events, CONCURRENT_EVENTS, connect, createEvent), {
       now,

@@ -14,8 +14,8 @@ const eks = { cluster: 'prod', region: 'eu-west-1' }
 
 describe('clusters[].controller', () => {
   test.each([
-    ['no login', { server, sync: true }, 'give either tokenEnv, or eks'],
-    ['two logins', { ...LOGIN, eks, sync: true }, 'give either tokenEnv, or eks'],
+    ['no login', { server, sync: true }, 'give either tokenEnv, or tokenFile, or eks'],
+    ['two logins', { ...LOGIN, eks, sync: true }, 'give either tokenEnv, or tokenFile, or eks'],
     ['no task', LOGIN, 'has nothing to do'],
     ['reports without an audit', { ...LOGIN, sync: true, reports: true }, 'needs audit: true'],
     ['plain HTTP', { ...LOGIN, sync: true, server: 'http://127.0.0.1' }, 'expected https://'],

@@ -72,7 +72,7 @@ describe('clusters[].api and http', () => {
     [
       'certificates that are given by the config itself',
       { ca: 'PEM' },
-      'clusters[0].api.ca: unknown key; known keys: server, caFile, tokenEnv',
+      'clusters[0].api.ca: unknown key; known keys: tokenEnv, tokenFile, eks, server, caFile',
     ],
   ])('%s is an error', (_, changes, error) => {
     expect(parseErrors(configOf({}, { api: { ...API, ...changes } }))).toEqual([error])
@@ -120,6 +120,62 @@ describe("a cluster's server and caFile", () => {
     expect(parseErrors(configOf({}, cluster))).toEqual([
       `clusters[0].${key}: needs the URL of the API server: set server beside the cluster's name`,
     ])
+  })
+})
+
+describe('logins with eks or tokenFile', () => {
+  const { server } = API
+  const eks = { cluster: 'prod', region: 'eu-west-1' }
+  const context = 'arn:aws:eks:us-east-1:111122223333:cluster/of-context'
+  const role = (name: string) => ({ eks: { roleArn: `arn:aws:iam::111122223333:role/${name}` } })
+  const OWN = { eks: true }
+
+  test.each<[string, object, object, object]>([
+    ['its cluster', { eks, context }, OWN, eks],
+    ['the ARN of its context', { context }, OWN, { cluster: 'of-context', region: 'us-east-1' }],
+    ['its cluster, beside its role', { eks }, role('api'), { ...eks, ...role('api').eks }],
+    ['itself', { context }, { eks, server: 'https://other.example' }, eks],
+  ])('a login takes the EKS cluster from %s', (_, cluster, api, expected) => {
+    const { clusters } = parseConfig(configOf({}, { server, ...cluster, api }))
+    expect(clusters[0]!.api?.eks).toEqual(expected)
+  })
+
+  const secrets = (login: object) => ({ pullSecrets: { ...login, namespaces: ['shop'] } })
+  const SHARED = 'logs in as clusters[0].api does'
+
+  test.each<[string, object, string?]>([
+    ['no EKS cluster', { eks: undefined, api: OWN }, 'api.eks: does not know the EKS cluster'],
+    [
+      'another server',
+      { api: { ...OWN, server: `${server}/b` } },
+      'api.eks: is for another server',
+    ],
+    ['two credentials', { api: { ...OWN, tokenFile: '/a' } }, 'api: give either tokenEnv, or'],
+    ['a relative file', { api: { tokenFile: 'token' } }, 'api.tokenFile: expected an absolute'],
+    ["the function's role twice", { api: OWN, ...secrets(OWN) }, `pullSecrets.eks: ${SHARED}`],
+    [
+      'one role twice',
+      { api: role('one'), ...secrets(role('team/One')) },
+      `pullSecrets.eks: ${SHARED}`,
+    ],
+    [
+      'one file twice',
+      { api: { tokenFile: '/run/a' }, controller: { tokenFile: '/run//./a', sync: true } },
+      `controller.tokenFile: ${SHARED}`,
+    ],
+    [
+      "the controller's role for the policies of its audit",
+      { api: OWN, controller: { ...OWN, audit: true } },
+      `controller.eks: ${SHARED}`,
+    ],
+    ['the roles of two functions', { api: OWN, controller: { ...OWN, sync: true } }],
+    ['a role for each', { api: role('api'), ...secrets(OWN), controller: { ...OWN, audit: true } }],
+    ['a file for each', { api: { tokenFile: '/a' }, ...secrets({ tokenFile: '/b' }) }],
+  ])('%s', (_, logins, error) => {
+    const cluster = JSON.parse(JSON.stringify({ server, eks, cidrs: ['10.0.0.0/8'], ...logins }))
+    expect(parseErrors(configOf({}, cluster))).toEqual(
+      error ? [expect.stringContaining(`clusters[0].${error}`)] : [],
+    )
   })
 })
 

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
 import { packageVersion } from '#cli/common/package.ts'
+import { connectLogin } from '#functions/adapters/cluster-login/connect.ts'
+import { openLogin } from '#functions/adapters/cluster-login/open.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { createController } from '#functions/controller.ts'
 import { getClusterPolicies } from '#functions/deployment/deployment.ts'
-import { logIn } from '#functions/fleet/login.ts'
 import { toRunRecord } from '#functions/fleet/run-record.ts'
 import { syncCluster } from '#functions/fleet/sync.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
@@ -99,7 +100,7 @@ async function start({ running = 'pods secrets', isPrivate, isOld, fallsBack }: 
   let app = createApp(embedded, platform, ALL_PHASES)
 
   async function syncFiles(resources: string) {
-    const client = await logIn(config.clusters[0]!.controller!, platform, signal)
+    const client = await connectLogin(openLogin(config.clusters[0]!.controller!, platform), signal)
     const options = { ...platform, token: TOKEN, signal, settleMs: 0 }
     return syncCluster(await deploy(resources), config.clusters[0]!, client, options)
   }

@@ -7,7 +7,13 @@ import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { sortDistinct } from './arns.ts'
 import { allowAzureLogins } from './azure.ts'
-import { allowEvents, allowPolicyBundle, allowSealing, allowVerifying } from './permissions.ts'
+import {
+  allowClusterLogins,
+  allowEvents,
+  allowPolicyBundle,
+  allowSealing,
+  allowVerifying,
+} from './permissions.ts'
 import { allowSecrets } from './secrets.ts'
 import type { FunctionName, FunctionRequirements, Requirements, Schedule } from './types.ts'
 import { listAllVariables, listVariables } from './variables.ts'
@@ -65,7 +71,7 @@ function describeFunction(deployment: Deployment, name: FunctionName): FunctionR
       ...(clusters.length === 0 ? [] : allowVerifying(config, policies)),
       ...allowPolicyBundle(config),
       ...allowAzureLogins(config, clusters.length > 0),
-      // The controller's login to EKS needs no permission: the cluster's access entry names the role.
+      ...allowClusterLogins(config, name),
       ...(name === 'controller' ? [] : allowEvents(config, name)),
       ...allowSecrets(config, listAllVariables(config, name)),
     ],

@@ -1,12 +1,13 @@
 import { listKeyReferences } from '#cli/common/pin-keys.ts'
 import type { Config } from '#functions/deployment/config.ts'
+import { listLogins } from '#functions/deployment/logins.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
 import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'
 import { formatArn, OWN, sortDistinct } from './arns.ts'
 import { allowKeys, findFetchedKeys } from './keys.ts'
 import { allowRegistries } from './registries.ts'
-import type { Permission, Purpose } from './types.ts'
+import type { FunctionName, Permission, Purpose } from './types.ts'
 
 /** Mutate and validate derive the same hourly key from the KMS key, to seal and to open. */
 export function allowSealing({ outcomes: { key } }: Config): Permission[] {
@@ -58,6 +59,14 @@ export function allowEvents({ events, kms }: Config, phase: ReviewPhase): Permis
   if (buses.length === 0) return []
   const resources = sortDistinct(buses)
   return [{ purpose: 'events', actions: ['events:PutEvents'], conditions: [], resources }]
+}
+
+/** A login to EKS as the function's own role needs no permission: an access entry names the role. */
+export function allowClusterLogins({ clusters }: Config, name: FunctionName): Permission[] {
+  const logins = clusters.flatMap((cluster) => listLogins(cluster, name))
+  const resources = sortDistinct(logins.flatMap(({ login }) => login.eks?.roleArn ?? []))
+  if (resources.length === 0) return []
+  return [{ purpose: 'cluster-login', actions: ['sts:AssumeRole'], conditions: [], resources }]
 }
 
 function allowPublicKeys(purpose: Purpose, references: string[], config: Config): Permission[] {

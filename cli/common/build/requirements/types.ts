@@ -44,6 +44,7 @@ export type Purpose =
   | 'registry-read'
   | 'registry-pull-through'
   | 'azure-login'
+  | 'cluster-login'
   | 'events'
   | 'secrets'
 

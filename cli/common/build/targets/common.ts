@@ -1,5 +1,6 @@
 import { listKeyReferences } from '#cli/common/pin-keys.ts'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
+import { listLogins } from '#functions/deployment/logins.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { partitionOf } from '#shared/signature/keys/kms-reference.ts'
@@ -14,6 +15,7 @@ export function findCommonErrors(selection: Selection): Diagnostic[] {
     ...findPaths(selection),
     ...findOtherPartitions(selection),
     ...findAzureTokenFiles(selection),
+    ...findClusterTokenFiles(selection),
     ...findGoogleErrors(selection),
   ]
 }
@@ -25,6 +27,17 @@ function findAzureTokenFiles({ whole }: Selection): Diagnostic[] {
       path: `${path}.tokenFileEnv`,
       message: 'only a server has a token file: use awsRole or clientSecretEnv',
     }))
+}
+
+function findClusterTokenFiles(selection: Selection): Diagnostic[] {
+  return listClusters(selection).flatMap(({ cluster, path }) =>
+    listLogins(cluster)
+      .filter(({ login }) => login.tokenFile !== undefined)
+      .map(({ name }) => ({
+        path: `${path}.${name}.tokenFile`,
+        message: 'only a server has a token file: use eks or tokenEnv',
+      })),
+  )
 }
 
 function findPaths(selection: Selection): Diagnostic[] {
@@ -82,7 +95,9 @@ function listAwsCalls(selection: Selection): { path: string; what: string; regio
       call(`secrets.variables.${name}`, 'the secret', region),
     ),
     ...listClusters(selection).flatMap(({ cluster, path }) =>
-      call(`${path}.controller.eks`, 'the cluster', cluster.controller?.eks?.region),
+      listLogins(cluster).flatMap(({ name, login }) =>
+        call(`${path}.${name}.eks`, 'the cluster', login.eks?.region),
+      ),
     ),
   ]
 }

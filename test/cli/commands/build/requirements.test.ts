@@ -394,3 +394,30 @@ describe('stored variables', () => {
     ])
   })
 })
+
+test('each function may assume the roles of the logins that it uses, and no others', async () => {
+  const arn = 'arn:aws:iam::111122223333:role/'
+  const as = (name: string) => ({ eks: { roleArn: arn + name } })
+  const prod = {
+    server: 'https://prod.example',
+    eks: { cluster: 'prod', region: 'eu-west-1' },
+    cidrs: ['10.0.0.0/8'],
+    imageReview: true,
+    api: as('api'),
+    pullSecrets: { ...as('secrets'), namespaces: ['shop'] },
+    controller: { ...as('controller'), audit: true },
+  }
+  const { functions } = await describeProject({ clusters: { prod } })
+  const roles = Object.entries(functions).map(([name, { permissions }]) => [
+    name,
+    permissions
+      .filter(({ actions }) => actions.includes('sts:AssumeRole'))
+      .flatMap(({ resources }) => resources.map((each) => each.replace(arn, ''))),
+  ])
+  expect(Object.fromEntries(roles)).toEqual({
+    mutate: ['api', 'secrets'],
+    validate: ['api', 'secrets'],
+    'image-review': ['api'],
+    controller: ['api', 'controller'],
+  })
+})

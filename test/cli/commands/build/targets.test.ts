@@ -107,6 +107,11 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
     workers: ['clusters[0].caFile: Workers only'],
   },
   {
+    name: "a file with a cluster's token",
+    clusters: { prod: { server: 'https://prod.example', api: { tokenFile: '/run/token' } } },
+    both: ['clusters[0].api.tokenFile: only a server'],
+  },
+  {
     name: 'a private CA that no login uses',
     clusters: { prod: { server: 'https://prod.example', ...PRIVATE } },
   },
