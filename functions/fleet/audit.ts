@@ -49,6 +49,8 @@ export interface AuditOptions extends Pick<ClusterOptions, 'signal' | 'onProgres
   live?: Live | undefined
   /** Judge by these policies, and mark the findings that the deployment's own do not give. */
   proposed?: readonly CompiledPolicy[] | undefined
+  /** The deployment's own policies may not be in force yet, so they excuse no denial. */
+  isUndeployed?: boolean
 }
 
 /**
@@ -57,9 +59,13 @@ export interface AuditOptions extends Pick<ClusterOptions, 'signal' | 'onProgres
  */
 export async function auditClusters(
   { config, policies: own }: Pick<Deployment, 'config' | 'policies'>,
-  targets: readonly AuditTarget[],
-  { platform: given, signal, live, proposed, onProgress }: AuditOptions,
+  asked: readonly AuditTarget[],
+  { platform: given, signal, live, proposed, isUndeployed, onProgress }: AuditOptions,
 ): Promise<AuditReport> {
+  const targets = asked.map(
+    (target): AuditTarget =>
+      isUndeployed ? { ...target, cluster: { ...target.cluster, mode: 'audit' } } : target,
+  )
   const platform = withSecrets(config, given)
   const { now = Date.now } = platform
   const time = new Date(now()).toISOString()

@@ -155,6 +155,7 @@ Examples:
   $ countersign audit --cluster prod-eu -o csv --output-file audit.csv
   $ countersign audit --write-reports
   $ countersign audit --signers
-  $ countersign audit --policies policies-next
+  $ countersign audit --policies policies        # all that the edited policies would deny
+  $ countersign audit --policies policies-next   # only what today's policies do not deny
   $ ${DUMP_COMMAND} | countersign audit -f - --cluster prod-eu
 `

@@ -8,6 +8,7 @@ import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployme
 import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { loadPolicyFolder } from '#cli/config/policy-files.ts'
+import { isWithin, resolveRealPath } from '#cli/files/paths.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeNetwork } from '#functions/adapters/network-node.ts'
 import { getFetch, type Platform } from '#functions/adapters/ports.ts'
@@ -39,7 +40,10 @@ export interface InputOptions {
 
 /** Reads everything that `auditClusters` needs. Throws for bad input, before any cluster is called. */
 export async function loadInputs(io: Io, options: InputOptions) {
-  const { deployment } = await loadDeployment(options.config, onStderr(io, 'audit'))
+  const { deployment, policies: ownFolder } = await loadDeployment(
+    options.config,
+    onStderr(io, 'audit'),
+  )
   const { config } = deployment
   const clusters = findClusters(config, options.cluster, options.config)
   const [first] = clusters
@@ -84,6 +88,10 @@ export async function loadInputs(io: Io, options: InputOptions) {
     deployment,
     targets,
     proposed,
+    // The files may have been edited in place, and then nothing tells what the clusters enforce.
+    isUndeployed:
+      options.policies !== undefined &&
+      isWithin(resolveRealPath(options.policies), resolveRealPath(ownFolder)),
     platform,
     live,
     signal: io.signal,

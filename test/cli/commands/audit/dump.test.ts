@@ -546,6 +546,16 @@ describe('--policies', () => {
     expect(found).toEqual({ code: 0, isNew: [[false]] })
   })
 
+  test.each([
+    ['Deny', 'policies', 1],
+    ['Deny', './policies/', 1],
+    ['Audit', 'policies', 0],
+  ])("takes no %s as deployed in the config's own folder %s", async (action, own, expected) => {
+    const policies = [policyWith(`  validationActions: [${action}]`)]
+    const args = ['--policies', `${folder}/${own}`]
+    expect((await audit([unsignedPod('b')], { policies, args })).code).toBe(expected)
+  })
+
   test('judges a policy that opts out of background scans too', async () => {
     const spec = '  evaluation: {background: {enabled: false}}'
     const other = policyText(world.keys, { spec, attestors: ['other'] })
