@@ -40,6 +40,10 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     'Build the functions for Lambda and Workers',
     async () => (await import('./commands/build/command.ts')).buildCommand,
   ],
+  deploy: [
+    'Build and deploy a project, and record its endpoint',
+    async () => (await import('./commands/deploy/command.ts')).deployCommand,
+  ],
   bundle: [
     'Sign policies for running functions to load',
     async () => (await import('./commands/bundle/command.ts')).bundleCommand,

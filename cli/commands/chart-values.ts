@@ -1,20 +1,7 @@
-import path from 'node:path'
 import { Command } from 'commander'
+import { renderChartValues } from '#cli/common/chart-values.ts'
 import { configOption } from '#cli/common/config-option.ts'
-import { loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
-import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
-import { readPolicyFolder } from '#cli/config/policy-files.ts'
-import { countErrors, readText } from '#cli/files/read.ts'
-import { resolveFrom } from '#cli/files/resolve.ts'
-import type { Config } from '#functions/deployment/config.ts'
-import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-
-/** The chart mounts the policies in this folder, beside the config. */
-const POLICY_FOLDER = 'policies'
-
-/** Paths that leave the config's folder, or that another volume of the chart would hide. */
-const UNMOUNTABLE = /^(\/|\.\.|[a-zA-Z]:|(policies|tls|client-ca)\/)/
 
 export function chartValuesCommand(cli: Cli): Command {
   return new Command('chart-values')
@@ -27,56 +14,9 @@ export function chartValuesCommand(cli: Cli): Command {
 }
 
 async function run(io: Io, configFile: string): Promise<ExitCode> {
-  const { deployment, policies } = await loadDeployment(configFile, onStderr(io, 'chart-values'))
-  const named = await readNamedFiles(deployment.config, path.dirname(configFile))
-  const { files } = await readPolicyFolder(policies)
-  const errors: Diagnostic[] = [...named.keys()]
-    .filter((name) => UNMOUNTABLE.test(name))
-    .map((name) => ({
-      path: name,
-      message:
-        "the chart cannot mount this path: use a relative one in the config's folder, outside policies, tls and client-ca",
-    }))
-  if (normalize(deployment.config.policies) !== POLICY_FOLDER) {
-    const message = `the chart mounts the policies beside the config: move them to the folder ${POLICY_FOLDER}`
-    errors.unshift({ path: 'policies', message })
-  }
-  if (errors.length > 0) {
-    throw new AdmissionError('CONFIG_INVALID', `${configFile}: ${countErrors(errors)}`, { errors })
-  }
-  const values = {
-    config: (await readText(configFile, 'CONFIG_INVALID')).text,
-    policies: Object.fromEntries(
-      files.map(({ file, text }) => [normalize(path.relative(policies, file)), text]),
-    ),
-    files: Object.fromEntries(named),
-  }
-  io.out(`# Written by \`countersign chart-values\`.\n${kubernetesYaml(values)}`)
+  const values = await renderChartValues(io, 'chart-values', configFile)
+  io.out(`# Written by \`countersign chart-values\`.\n${values}`)
   return 0
-}
-
-/** The text of each file that the server or the controller reads, by its path in the config. */
-async function readNamedFiles(config: Config, folder: string): Promise<Map<string, string>> {
-  const files = new Map<string, string>()
-  const roots = (config.trust ?? []).flatMap(({ trustedRoot, root }) => [trustedRoot, root])
-  const key = config.policyBundle?.key
-  for (const name of [...roots, key !== undefined && 'file' in key ? key.file : undefined]) {
-    if (name === undefined) continue
-    const { text } = await readText(resolveFrom(folder, name), 'CONFIG_INVALID')
-    files.set(normalize(name), text)
-  }
-  for (const { api, events, pullSecrets, controller, webhooks } of config.clusters) {
-    for (const section of [api, events, pullSecrets, controller, webhooks]) {
-      // `ca` has only the certificates. The file may also hold a private key.
-      if (section?.caFile && section.ca) files.set(normalize(section.caFile), section.ca)
-    }
-  }
-  for (const { caFile, ca = '' } of config.registries.tls ?? []) files.set(normalize(caFile), ca)
-  return files
-}
-
-function normalize(name: string): string {
-  return path.posix.normalize(name.replaceAll(path.sep, '/')).replace(/\/$/, '')
 }
 
 const HELP = `

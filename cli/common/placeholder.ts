@@ -5,6 +5,11 @@ import type { Diagnostic } from '#shared/errors.ts'
 /** Names that RFC 2606 reserves for examples, so that no endpoint can have them. */
 const EXAMPLE_HOST = /(^|\.)(example(\.(com|net|org))?|invalid)\.?$/
 
+/** Whether a URL has the host of an example. */
+export function isPlaceholder(url: string): boolean {
+  return EXAMPLE_HOST.test(new URL(url).hostname)
+}
+
 /** Warns of each `endpoint` that these clusters would call and that is still an example's. */
 export function findPlaceholders(
   config: Config,
@@ -12,10 +17,10 @@ export function findPlaceholders(
 ): Diagnostic[] {
   const notes = new Map<string, string>()
   for (const cluster of clusters) {
-    const host = Object.values(expandEndpoint(getClusterEndpoint(config, cluster)))
-      .map((url: string) => new URL(url).hostname)
-      .find((name) => EXAMPLE_HOST.test(name))
-    if (host === undefined) continue
+    const urls: string[] = Object.values(expandEndpoint(getClusterEndpoint(config, cluster)))
+    const url = urls.find(isPlaceholder)
+    if (url === undefined) continue
+    const host = new URL(url).hostname
     const path =
       cluster.webhooks?.endpoint === undefined
         ? 'endpoint'

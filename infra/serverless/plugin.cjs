@@ -1,5 +1,5 @@
 // The osls plugin that turns the output of `countersign build` into functions, roles and alarms.
-const { readFileSync } = require('node:fs')
+const { readFileSync, writeFileSync } = require('node:fs')
 const path = require('node:path')
 const { parseDocument } = require('yaml')
 const { readBuild } = require('./build.cjs')
@@ -51,6 +51,7 @@ module.exports = class Countersign {
       initialize: () => this.#addService(),
       'after:package:compileFunctions': () => this.#coolAliases(),
       'before:aws:deploy:deploy:createStack': () => this.#checkUrls(),
+      'after:aws:info:gatherData': () => this.#saveOutputs(),
       'before:deploy:function:initialize': () => this.#checkSingleDeployment(),
     }
   }
@@ -114,6 +115,17 @@ module.exports = class Countersign {
       readGiven({ flags: this.#options.param }).replaceUrls === 'true',
     )
     if (error !== undefined) this.#fail(error)
+  }
+
+  /** `countersign deploy` takes the URLs from this file. osls reads the outputs after every deployment. */
+  #saveOutputs() {
+    const file = process.env.COUNTERSIGN_OUTPUTS_FILE
+    if (!file) return
+    const { outputs } = this.#serverless.pluginManager.plugins.find(
+      (plugin) => plugin.gatheredData,
+    ).gatheredData
+    const entries = outputs.map(({ OutputKey, OutputValue }) => [OutputKey, OutputValue])
+    writeFileSync(file, JSON.stringify(Object.fromEntries(entries)))
   }
 
   #checkSingleDeployment() {

@@ -1,9 +1,8 @@
-import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
-import { ROOT } from '#test/docs/pages.ts'
 import { call } from '#test/fakes/served.ts'
 import { ALL_OPTIONS, CHART, type ChartPod, prepareContainer, standInCrd } from './parts/chart.ts'
 import { pod } from './parts/objects.ts'
@@ -14,6 +13,10 @@ import { describeCluster, images, ns, stage } from './parts/suite.ts'
 import { succeeded } from './parts/workspace.ts'
 
 const port = await freePort()
+
+/** Without a kubelet, no Pod becomes ready, so Helm must not wait. */
+const DEPLOY =
+  'cd new; countersign deploy --target server -- --wait=hookOnly --set image.repository=example.com/released,image.tag=v2'
 
 describeCluster('the chart in a cluster', () => {
   const kubectl = async (line: string, input?: string | object) =>
@@ -52,21 +55,47 @@ describeCluster('the chart in a cluster', () => {
     const { metadata, spec } = await service()
     expect((await kubectl('apply -f -', serverFile('kubernetes.yaml'))).stderr).toBe('')
 
-    await stage.project.countersign('init new --target server --endpoint https://admission.test')
-    const project = path.join(stage.workspace.folder, 'new')
-    mkdirSync(path.join(project, 'node_modules'))
-    symlinkSync(ROOT, path.join(project, 'node_modules/countersign'))
-    const { scripts } = JSON.parse(readFileSync(path.join(project, 'package.json'), 'utf8'))
-    // Without a kubelet, no Pod becomes ready.
-    const deploy = scripts.deploy.replace(' --wait', '')
-    await shell(
-      `cd new; ${deploy} --force-conflicts --set image.repository=example.com/released,image.tag=v2`,
+    const pin = '--package https://packages.example.com/countersign.tgz'
+    await stage.project.countersign(
+      `init new --target server --endpoint https://admission.test ${pin}`,
     )
+    await shell('cp tls.pem new/tls.crt; cp tls.key new/')
+    await shell(`${DEPLOY} --force-conflicts`)
     expect(await service()).toMatchObject({ metadata: { uid: metadata.uid }, spec })
     const deployment = await get('/apis/apps/v1/namespaces/countersign/deployments/countersign')
     expect(deployment.spec.template.spec.containers).toMatchObject([
       { image: 'example.com/released:v2' },
     ])
+  })
+
+  test("deploy keeps the Secrets equal to the project's files, and restarts the Pods for them", async () => {
+    const readSecret = async (name: string) =>
+      (await get(`/api/v1/namespaces/countersign/secrets/${name}`)).data
+    const readGeneration = async (name = 'countersign') =>
+      (await get(`/apis/apps/v1/namespaces/countersign/deployments/${name}`)).metadata.generation
+    const [sealing, before] = [await readSecret('countersign'), await readGeneration()]
+    expect(Object.keys(sealing)).toEqual(['COUNTERSIGN_SEAL'])
+    expect((await readSecret('countersign-tls'))['tls.key']).toBe(btoa(stage.tls.key))
+    // A CI job has none of the secret files.
+    await shell(`mkdir kept; mv new/secrets.env new/tls.key kept; (${DEPLOY}); mv kept/* new`)
+    expect([await readSecret('countersign'), await readGeneration()]).toEqual([sealing, before])
+
+    await shell('echo MORE=1 >> new/secrets.env')
+    const { stdout, stderr } = await shell(`${DEPLOY} --dry-run=client`)
+    expect(stdout + stderr).not.toContain(atob(sealing.COUNTERSIGN_SEAL))
+    expect(await readSecret('countersign')).toEqual(sealing)
+    await shell(DEPLOY)
+    expect(await readGeneration()).toBe(before + 1)
+
+    const controller = '{server: "https://api.test", tokenEnv: KUBE_TOKEN, audit: true}'
+    await shell(`echo '    controller: ${controller}' >> new/countersign.yaml`)
+    expect(await stage.project.shell(DEPLOY)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('needs KUBE_TOKEN in controller.env'),
+    })
+    await shell(`echo KUBE_TOKEN=a > new/controller.env; ${DEPLOY}`)
+    expect(await readSecret('countersign-controller')).toEqual({ KUBE_TOKEN: btoa('a') })
+    expect(await readGeneration('countersign-controller')).toBe(1)
   })
 
   describe('with every option', () => {

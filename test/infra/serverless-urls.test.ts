@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
+import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -36,6 +36,19 @@ type Way = keyof typeof WAYS
 
 const SLOW = 300_000
 const isMissing = withoutTools !== undefined || withoutCfnLint
+
+/** Starts a stand-in for AWS, and returns the variables that lead osls to it. */
+async function listen(server: Server) {
+  onTestFinished(() => void server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    AWS_ACCESS_KEY_ID: 'test',
+    AWS_SECRET_ACCESS_KEY: 'test',
+    // osls does not read NO_PROXY, and every call goes to the endpoint above.
+    ...{ HTTPS_PROXY: '', HTTP_PROXY: '', https_proxy: '', http_proxy: '' },
+  }
+}
 
 describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
   let folder: string
@@ -219,15 +232,7 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
       const error = `<Error><Code>${code}</Code><Message>${message}</Message></Error>`
       return response.writeHead(400).end(`<ErrorResponse>${error}</ErrorResponse>`)
     })
-    onTestFinished(() => void server.close())
-    await once(server.listen(0, '127.0.0.1'), 'listening')
-    const env = {
-      AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-      AWS_ACCESS_KEY_ID: 'test',
-      AWS_SECRET_ACCESS_KEY: 'test',
-      // osls does not read NO_PROXY, and every call goes to the endpoint above.
-      ...{ HTTPS_PROXY: '', HTTP_PROXY: '', https_proxy: '', http_proxy: '' },
-    }
+    const env = await listen(server)
     return (await run(tool('osls'), ['deploy', ...args], { cwd: folder, env })).text
   }
 
@@ -282,6 +287,31 @@ describe.skipIf(isMissing)(suite('a project on AWS, with cfn-lint'), () => {
     async () => {
       const text = await deploy(templates.first, ['function', '--function', 'mutate'])
       expect(text).toContain('does not update the alias that clusters call')
+    },
+    SLOW,
+  )
+
+  test(
+    "the plugin gives the stack's outputs to countersign deploy",
+    async () => {
+      const names = Object.keys(templates.grown.Outputs ?? {}).filter((id) => /^\w+Url$/.test(id))
+      expect(names).toEqual(expect.arrayContaining(['MutateUrl', 'ValidateUrl', 'ImageReviewUrl']))
+      const output = '<OutputKey>MutateUrl</OutputKey><OutputValue>https://m.test/</OutputValue>'
+      const stacks = `<Stacks><member><Outputs><member>${output}</member></Outputs></member></Stacks>`
+      const server = createServer(async (request, response) => {
+        const action = /Action=(\w+)/.exec((await request.toArray()).join(''))?.[1]
+        const result = action === 'DescribeStacks' ? stacks : '<StackResourceSummaries/>'
+        response.end(
+          `<${action}Response><${action}Result>${result}</${action}Result></${action}Response>`,
+        )
+      })
+      const file = `${folder}/outputs.json`
+      // A deployment ends with the same steps as `info`.
+      await succeeds(tool('osls'), ['info'], {
+        ...(await listen(server)),
+        COUNTERSIGN_OUTPUTS_FILE: file,
+      })
+      expect(JSON.parse(await readFile(file, 'utf8'))).toEqual({ MutateUrl: 'https://m.test/' })
     },
     SLOW,
   )

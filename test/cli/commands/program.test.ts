@@ -13,6 +13,7 @@ const COMMANDS = [
   'controller',
   'rbac',
   'build',
+  'deploy',
   'bundle',
   'webhooks',
   'sync',

@@ -96,7 +96,8 @@ describe('a file in the policy folder that is not read', () => {
   })
 
   test('is named by every command that takes a config, unless it reads no policies', async () => {
-    const lines = [...READERS, ...WARNING_ALL, 'tokens', 'trust', 'sign', 'attest']
+    // deploy leaves the policies to build, or to the code of chart-values.
+    const lines = [...READERS, ...WARNING_ALL, 'deploy', 'tokens', 'trust', 'sign', 'attest']
     for (const [name, [, load]] of Object.entries(COMMANDS)) {
       const command = (await load())({ io: recorder().io, action: () => async () => undefined })
       const options = [command, ...command.commands].flatMap((each) => each.options)

@@ -1,0 +1,93 @@
+import path from 'node:path'
+import { Command, Option } from 'commander'
+import { configOption } from '#cli/common/config-option.ts'
+import { CommandError } from '#cli/common/errors.ts'
+import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
+import { findPlaceholders } from '#cli/common/placeholder.ts'
+import { saveConfig } from '#cli/config/edit.ts'
+import { readConfig } from '#cli/config/files.ts'
+import { readYaml } from '#cli/files/yaml.ts'
+import { deployAws } from './aws.ts'
+import { deployCloudflare } from './cloudflare.ts'
+import { isOfOtherDeployment, planEndpoint } from './endpoint.ts'
+import type { Job } from './job.ts'
+import { deployServer } from './server.ts'
+import { deployTerraform } from './terraform.ts'
+import { Tools } from './tools.ts'
+
+const TARGETS = {
+  aws: deployAws,
+  terraform: deployTerraform,
+  cloudflare: deployCloudflare,
+  server: deployServer,
+}
+
+interface Flags {
+  config: string
+  target: keyof typeof TARGETS
+}
+
+/** `countersign deploy` is what `npm run deploy` runs in a project of `init --target`. */
+export function deployCommand(cli: Cli): Command {
+  return new Command('deploy')
+    .description('Build and deploy a project of init --target, and record its endpoint.')
+    .argument('[arguments...]', "after --: for the target's tool")
+    .addOption(
+      new Option('--target <target>', 'the target that the project was created for')
+        .choices(Object.keys(TARGETS))
+        .makeOptionMandatory(),
+    )
+    .addOption(configOption('required'))
+    .addHelpText('after', HELP)
+    .action(cli.action('deploy', (args: string[], flags: Flags) => run(cli.io, args, flags)))
+}
+
+async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitCode> {
+  const { config: configFile, target } = flags
+  const folder = path.dirname(configFile)
+  let { config } = await readConfig(configFile)
+  const job: Job = { io, tools: new Tools(io, folder), configFile, folder, config, args }
+  const { endpoint, isDryRun } = await TARGETS[target](job)
+  if (isDryRun) return 0
+  const changes = endpoint === undefined ? [] : planEndpoint(config.endpoint, endpoint)
+  if (changes.length > 0) {
+    config = await saveConfig(await readYaml(configFile), changes)
+    io.out(
+      `Recorded the endpoint in ${configFile}; commit that. The functions hold a copy of the config, so they are deployed once more.\n`,
+    )
+    await TARGETS[target]({ ...job, config })
+  }
+  const [placeholder] = findPlaceholders(config)
+  if (placeholder !== undefined)
+    throw new CommandError(`deployed, but ${placeholder.path}: ${placeholder.message}`)
+  if (endpoint !== undefined && isOfOtherDeployment(config.endpoint, endpoint)) {
+    io.err(
+      `countersign deploy: ${configFile} has the endpoint of another deployment, which was left as it is. If the clusters are to call this one, set \`endpoint: ${JSON.stringify(endpoint, null, 1).replaceAll(/\n */g, ' ')}\` and deploy again\n`,
+    )
+    return 0
+  }
+  io.out('Deployed. Next: countersign sync, then countersign status.\n')
+  return 0
+}
+
+const HELP = `
+It runs the project's \`npm run build\`, and then these tools in the folder of the config:
+
+  terraform    tofu or terraform: init, and apply with the arguments
+  aws          cdk deploy, and osls deploy with the arguments
+  cloudflare   wrangler deploy with the arguments and secrets.env, and for a controller's Worker
+               with controller.env
+  server       no build; kubectl for the Secrets from secrets.env, controller.env, tls.crt and
+               tls.key, and helm upgrade --install with values.yaml and the arguments
+
+If the config's endpoint is still a placeholder, deploy replaces it with the URLs that the platform
+assigned, and deploys once more. It never changes another endpoint. It changes no webhooks: run
+\`countersign sync\` afterwards.
+
+Exit codes: 0 deployed, 2 bad input, a tool failed, or the endpoint is still a placeholder.
+
+Examples:
+  $ countersign deploy --target aws
+  $ countersign deploy --target terraform -- -auto-approve
+  $ countersign deploy --target server -- --kube-context management
+`

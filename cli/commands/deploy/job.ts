@@ -1,0 +1,47 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import type { Io } from '#cli/common/io.ts'
+import type { Config } from '#functions/deployment/config.ts'
+import type { Tools } from './tools.ts'
+
+/** What a target needs in order to deploy a project once. */
+export interface Job {
+  io: Io
+  tools: Tools
+  configFile: string
+  /** The folder of the config, and of the target's files. */
+  folder: string
+  config: Config
+  /** The user's arguments for the target's tool. */
+  args: readonly string[]
+}
+
+/** What a target did. It has no endpoint if its platform assigned none. */
+export interface Deployed {
+  endpoint?: Config['endpoint'] | undefined
+  isDryRun?: boolean
+}
+
+/** Whether the arguments have one of these flags, with or without `=VALUE`. */
+export function findFlag(args: readonly string[], ...flags: string[]): string | undefined {
+  return flags.find((flag) => args.some((each) => each === flag || each.startsWith(`${flag}=`)))
+}
+
+/** Whether the arguments ask the tool to change nothing. */
+export function isDryRun(args: readonly string[]): boolean {
+  return args.some((each) => /^--dry-run(=(?!false$|none$)|$)/.test(each))
+}
+
+/** Lends `work` the path of a file in a temporary folder that only the user can open. */
+export async function withScratchFile<Result>(
+  name: string,
+  work: (file: string) => Promise<Result>,
+): Promise<Result> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'countersign-deploy-'))
+  try {
+    return await work(path.join(folder, name))
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,87 @@
+import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import path from 'node:path'
+import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
+import type { Io } from '#cli/common/io.ts'
+import { fileReason } from '#cli/files/file-reason.ts'
+
+/** On Windows, npm installs a program as a script that only a shell can run. */
+const IS_WINDOWS = process.platform === 'win32'
+const EXTENSIONS = IS_WINDOWS ? ['.exe', '.cmd'] : ['']
+
+interface RunOptions {
+  /** Standard input. Without it, the program can ask the user. */
+  input?: string
+  env?: Readonly<Record<string, string>>
+}
+
+/** Runs the user's deployment tools in the project, with the user's terminal and credentials. */
+export class Tools {
+  readonly #io: Io
+  readonly #folder: string
+  readonly #searched: string[]
+
+  constructor(io: Io, folder: string) {
+    this.#io = io
+    this.#folder = folder
+    const others = (io.env.PATH ?? io.env.Path ?? '').split(path.delimiter).filter(Boolean)
+    this.#searched = [path.resolve(folder, 'node_modules/.bin'), ...others]
+  }
+
+  /** Returns the path of a program of the project, or else of one on the PATH. */
+  find(name: string): string | undefined {
+    return this.#searched
+      .flatMap((folder) => EXTENSIONS.map((extension) => path.resolve(folder, name + extension)))
+      .find(existsSync)
+  }
+
+  /** Runs a program and shows its output. Throws `CommandError` if it fails. */
+  async run(name: string, args: readonly string[], options: RunOptions = {}): Promise<void> {
+    await this.#spawn(name, args, 'inherit', options)
+  }
+
+  /** Like `run`, but returns the standard output instead of showing it. */
+  read(name: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
+    return this.#spawn(name, args, 'pipe', options)
+  }
+
+  async #spawn(
+    name: string,
+    args: readonly string[],
+    stdout: 'inherit' | 'pipe',
+    { input, env }: RunOptions,
+  ): Promise<string> {
+    refuseInterrupted(this.#io.signal)
+    const program = this.find(name)
+    if (program === undefined) throw new CommandError(describeMissing(name))
+    const shell = program.endsWith('.cmd')
+    const quote = (word: string) => (shell ? `"${word.replaceAll('"', '""')}"` : word)
+    // No signal is passed on. Ctrl-C reaches the program too, and a second one makes Terraform
+    // stop without saving its state.
+    const child = spawn(quote(program), args.map(quote), {
+      cwd: this.#folder,
+      env: { ...this.#io.env, PATH: this.#searched.join(path.delimiter), ...env },
+      stdio: [input === undefined ? 'inherit' : 'pipe', stdout, 'inherit'],
+      shell,
+    })
+    // A program may end without reading its input. Its exit code tells why.
+    child.stdin?.on('error', () => undefined).end(input)
+    const chunks: Buffer[] = []
+    child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
+    const failure = await new Promise<string | undefined>((resolve) => {
+      child.on('error', (thrown) => resolve(`could not be run: ${fileReason(thrown)}`))
+      child.on('close', (code, signal) =>
+        resolve(code === 0 ? undefined : `ended with ${signal ?? `exit code ${code}`}`),
+      )
+    })
+    // Later arguments may be secrets, such as `-var=password=…`.
+    if (failure !== undefined) throw new CommandError(`${name} ${args[0]} ${failure}`)
+    return Buffer.concat(chunks).toString()
+  }
+}
+
+function describeMissing(name: string): string {
+  return ['cdk', 'osls', 'wrangler'].includes(name)
+    ? `${name} is not installed in the project: run npm install`
+    : `${name} is not on the PATH: install it`
+}
