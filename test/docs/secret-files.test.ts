@@ -67,7 +67,7 @@ test.each([
   const git = (...args: string[]) =>
     execFileSync('git', args, { cwd: folder, env, encoding: 'utf8', stdio: 'pipe' })
   git('init')
-  const secrets = [...SECRETS, ...own]
-  const ignored = git('check-ignore', ...secrets, ...others)
-  expect(ignored.trim().split('\n')).toEqual(secrets)
+  const secrets = [...SECRETS, ...own, 'tokens/.gitignore']
+  const ignored = git('check-ignore', ...new Set([...secrets, ...others]))
+  expect(ignored.trim().split('\n')).toEqual([...new Set(secrets)])
 })

@@ -30,7 +30,7 @@ describe.skipIf(withoutTools)(suite('a project for Cloudflare'), () => {
     })
     const own = { binding: 'OWN', service: 'other' }
     await write('wrangler.controller.jsonc', { services: [own], env: { staging: {} } })
-    expect(await succeeds('npm run deploy:controller -- --dry-run')).not.toContain('Unexpected')
+    expect(await succeeds('npm run deploy -- --dry-run')).not.toContain('Unexpected')
     const webhooks = await generated('wrangler')
     expect(webhooks).not.toHaveProperty('triggers')
     expect(webhooks).toMatchObject({

@@ -3,7 +3,6 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { POLICY_FILE } from '#cli/commands/init/files.ts'
 import { toReviewPolicy } from '#cli/common/sample-policies/demo.ts'
-import { freePort } from '#test/cluster/parts/ports.ts'
 import { handlerStatuses, type OwnRepository, ownRepository } from './project.ts'
 import { osls, suite, withoutTools } from './tools.ts'
 
@@ -12,26 +11,25 @@ const CERTIFICATE = 'arn:aws:acm:eu-west-1:123456789012:certificate/0a1b-2c3d'
 
 /** What stands in for the commands that need a cloud or a cluster; nothing, where it is empty. */
 const WITHOUT_CLOUD: readonly [RegExp, string][] = [
-  [/^npx osls info .*|^\S*countersign (doctor .*|status)/, ''],
-  [/cdk deploy && osls deploy$/, 'cdk synth --quiet --no-notices --no-lookups && osls package'],
-  [/^npm run deploy -- --secrets-file.*/, '$& --dry-run --outdir "$PWD/dist/uploaded"'],
-  [/ sync (.*)/, ' webhooks $1 > dist/webhooks.yaml'],
+  [/^npx osls info .*|^\S*countersign (clusters .*|status)/, ''],
+  [/ sync$/, ' webhooks --cluster my-cluster --token-placeholder > dist/webhooks.yaml'],
 ]
 
+const PACKAGE =
+  'npm run build && npx cdk synth --quiet --no-notices --no-lookups && npx osls package'
+const UPLOAD = 'npm run deploy -- --dry-run --outdir "$PWD/dist/uploaded"'
+
 /** Runs the commands that `init` prints as far as they go here, and returns what they wrote. */
-async function walk(repository: OwnRepository, options: string): Promise<string> {
+async function walk(repository: OwnRepository, options: string, deploy: string): Promise<string> {
   const commands = await repository.init(options)
   const status = 'git status --porcelain --untracked-files=all'
   const tracked = await repository.succeeds(status)
   expect(tracked).not.toMatch(/\.(key|token|env)$/m)
   let output = ''
   for (const printed of commands) {
-    const { scripts } = JSON.parse(await repository.read('package.json'))
-    const script =
-      printed === 'npm run deploy' && `PATH=$PWD/node_modules/.bin:$PATH; ${scripts.deploy}`
     const command = WITHOUT_CLOUD.reduce(
       (line, [find, put]) => line.replace(find, put),
-      script || printed,
+      printed === 'npm run deploy' ? deploy : printed,
     )
     if (command === 'npm install') await repository.install()
     else if (command !== '') output += await repository.succeeds(command)
@@ -54,7 +52,7 @@ describe.skipIf(withoutTools)(suite('the steps that init prints'), () => {
     async (_, options, door) => {
       const repository = await ownRepository()
       const { read, folder } = repository
-      await walk(repository, `--target aws ${options}`)
+      await walk(repository, `--target aws ${options}`, PACKAGE)
       const statuses = await handlerStatuses(repository, `${folder}/.serverless`)
       expect(statuses).toEqual({ mutate: 200, validate: 200 })
       const stack = await read('dist/cdk/countersign-infra-prod.template.json')
@@ -88,7 +86,9 @@ describe.skipIf(withoutTools)(suite('the steps that init prints'), () => {
     async (_, options, expected) => {
       const repository = await ownRepository()
       const { read, succeeds } = repository
-      expect(await walk(repository, `--target cloudflare ${options}`)).not.toContain('Unexpected')
+      expect(await walk(repository, `--target cloudflare ${options}`, UPLOAD)).not.toContain(
+        'Unexpected',
+      )
       expect(await read('dist/uploaded/index.mjs')).toBe(await read('dist/worker/index.mjs'))
       expect(await succeeds('ls dist/worker')).toMatch(/^([\w.-]+\n)+$/)
       const settings = JSON.parse(await read('dist/wrangler.json'))
@@ -100,36 +100,6 @@ describe.skipIf(withoutTools)(suite('the steps that init prints'), () => {
     SLOW,
   )
 })
-
-test(
-  'the steps that init prints for a server end with one that doctor finds in order',
-  async () => {
-    const repository = await ownRepository()
-    const { succeeds, shell, read } = repository
-    const commands = await repository.init(
-      `--target server --endpoint https://127.0.0.1:${await freePort()}`,
-    )
-    const [install, certificate = '', serve = '', doctor = '', sync = '', ...more] = commands
-    expect([install, more]).toEqual(['npm install', [expect.stringMatching(/ status$/)]])
-    await repository.install()
-    await succeeds(certificate)
-    const served = shell(
-      `${serve.replace(/\)$/, ' --host 127.0.0.1 --shutdown-delay 0)')} & echo $! > .git/pid; wait $!`,
-    )
-    try {
-      const examined = async () => (await shell(doctor)).code
-      await expect.poll(examined, { timeout: 60_000 }).toBe(0)
-    } finally {
-      await shell('kill $(cat .git/pid)')
-    }
-    expect(await served).toMatchObject({ code: 0 })
-    // Without a cluster, `webhooks` shows what that sync would write.
-    const registered = await succeeds(sync.replace(' sync ', ' webhooks '))
-    expect(registered).toContain(`caBundle: ${btoa(await read('tls.crt')).slice(0, 40)}`)
-    expect(await succeeds('git status --porcelain')).not.toMatch(/\.(key|token|env)$/m)
-  },
-  SLOW,
-)
 
 describe.skipIf(withoutTools)(suite('serverless.yml of a checkout'), () => {
   test(

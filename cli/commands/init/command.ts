@@ -6,10 +6,13 @@ import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
 import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
+import { getTokenFile, saveToken } from '#cli/common/token-files.ts'
 import { isThere } from '#cli/files/write.ts'
 import {
   CONFIG_FILE,
   IGNORE_FILE,
+  type NextStep,
+  PLACEHOLDER_CLUSTER,
   POLICY_FILE,
   PRIVATE_KEY_FILE,
   type Project,
@@ -22,10 +25,10 @@ import {
   STEPS_FILE,
 } from './files.ts'
 import { checkOptions, type InitOptions, isOnAws, resolveRegion, TARGET_NAMES } from './options.ts'
+import { setUpRegistries } from './registries.ts'
 import { planDeployment } from './steps.ts'
 import { STACK_KEYS } from './targets/aws.ts'
 import { CERTIFICATE } from './targets/server.ts'
-import type { NextStep } from './targets/types.ts'
 import { type NewFile, SECRET_MODE, writeNew } from './write.ts'
 
 /** `countersign init` creates a project that is ready for `dev` and `build`. */
@@ -38,9 +41,13 @@ export function initCommand(cli: Cli): Command {
         TARGET_NAMES,
       ),
     )
-    .option('--cluster <name>', 'name of the first cluster', 'my-cluster')
+    .option('--images <glob...>', 'the images that must be signed (default: all)')
+    .option('--cluster <name>', 'name of the first cluster', PLACEHOLDER_CLUSTER)
     .option('--endpoint <url>', 'URL that clusters will call (default: a placeholder)')
-    .option('--region <region>', 'region of the keys in AWS KMS (default: eu-central-1)')
+    .option(
+      '--region <region>',
+      'region of the keys in AWS KMS (default: that of ECR in --images, or eu-central-1)',
+    )
     .option('--certificate-arn <arn>', 'ACM certificate of the endpoint, for aws and terraform')
     .option('--package <spec>', 'Countersign to pin: git+URL#COMMIT, or a .tgz (default: this one)')
     .option('--key', 'generate a local test key pair instead of using AWS KMS')
@@ -64,19 +71,24 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
     tokenHash: await hashToken(token),
     endpoint: options.endpoint ?? EXAMPLE_ENDPOINT,
     region: resolveRegion(options),
+    registries: setUpRegistries(options),
     kms: isOnAws(target)
       ? STACK_KEYS
       : { signing: SIGNING_KEY, ...(!isLocal && { sealing: SEALING_KEY }) },
     ...(keys && { publicKey: keys.publicKey }),
     ...(target === 'server' && { caFile: CERTIFICATE }),
   }
-  const plan = target && (await planDeployment(target, { project, token, options }))
+  const plan = target && (await planDeployment(target, project, options))
   const guide = (await hasReadme(folder)) ? STEPS_FILE : README_FILE
   const files: NewFile[] = [
     { name: CONFIG_FILE, text: renderConfig(project) },
     {
       name: POLICY_FILE,
-      text: renderPolicy({ publicKey: keys?.publicKey, kmsKey: project.kms.signing }),
+      text: renderPolicy({
+        publicKey: keys?.publicKey,
+        kmsKey: project.kms.signing,
+        images: options.images,
+      }),
     },
     ...(plan?.files ?? [{ name: guide, text: renderGuide(project) }]),
   ]
@@ -90,7 +102,12 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   if (!hasIgnoreFile) files.push({ name: IGNORE_FILE, text: ignored })
   // Git follows no link here. A target refuses one, because its steps keep secrets in files.
   const isAppended = hasIgnoreFile && (plan !== undefined || (await lstat(ignoreFile)).isFile())
-  await writeNew(folder, files, isAppended ? ignored : undefined)
+  const configFile = path.join(folder, CONFIG_FILE)
+  await writeNew(folder, files, isAppended ? ignored : undefined, () =>
+    saveToken(configFile, project.cluster, token),
+  )
+  const tokenFile = path.relative(folder, getTokenFile(configFile, project.cluster))
+  files.push({ name: tokenFile, text: token, mode: SECRET_MODE })
   const written = files.map(({ name }) => path.join(folder, name))
   const steps = plan && [...changeDirectory(folder), ...plan.steps]
   const data = { cluster: project.cluster, token, files: written, ...(steps && { steps }) }
@@ -98,11 +115,16 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   const next = steps
     ? formatSteps(io, folder, steps)
     : [
-        `${bold('token')} of ${project.cluster}: ${token}  ${dim('shown only once; the config stores its hash')}`,
-        `Next: run countersign dev --config ${path.join(folder, CONFIG_FILE)}, then follow the steps in ${path.join(folder, guide)}.`,
+        `${bold('token')} of ${project.cluster}: ${token}  ${dim('the config stores its hash')}`,
+        `Next: run countersign dev --config ${configFile}, then follow the steps in ${path.join(folder, guide)}.`,
       ]
   print(io, options.output, data, () =>
-    [...formatFiles(io, folder, files), ...next, AUDIT_NOTE].join('\n'),
+    [
+      ...formatFiles(io, folder, files),
+      ...next,
+      ...(options.images || target ? project.registries.notes : []),
+      AUDIT_NOTE,
+    ].join('\n'),
   )
   if (hasIgnoreFile) {
     io.err(
@@ -157,10 +179,15 @@ function formatSteps(io: Io, folder: string, steps: readonly NextStep[]): string
 const HELP = `
 If any of the files already exists, nothing is written. The next steps are saved to ${README_FILE},
 or to ${STEPS_FILE} if the folder has a README. The project's secrets are added to .gitignore.
+The first cluster's token is saved to tokens/NAME.token.
+
+--images limits the policy to these globs, in which * also matches a slash. For ECR, Google's
+registries, ACR and GHCR it adds the provider to the config, and a step for any login to save. A
+registry that is not a public host is added to registries.allow.
 
 With --target, the project is ready to deploy and can live in an existing repository: the steps are
-saved to ${STEPS_FILE}, and the token is saved to a file. Its package.json pins this
-Countersign: by the URL it was installed from, or as a packed file.
+saved to ${STEPS_FILE}. Its package.json pins this Countersign: by the URL it was installed from,
+or as a packed file.
 
   aws          Lambda and KMS keys. Uses Function URLs, or an HTTP API at --endpoint
   terraform    the same, with Terraform or OpenTofu
@@ -169,6 +196,7 @@ Countersign: by the URL it was installed from, or as a packed file.
 
 Examples:
   $ countersign init
+  $ countersign init admission --target terraform --images 'registry.example.com/shop/*'
   $ countersign init --target aws --cluster prod-eu --region eu-west-1
   $ countersign init admission --target cloudflare --endpoint https://admission.example.com
   $ countersign init /tmp/try --key

@@ -9,12 +9,31 @@ export interface Project {
   tokenHash: string
   endpoint: string
   region: string
+  registries: RegistrySetup
   /** References to AWS KMS keys. Without `sealing`, that key comes from an environment variable. */
   kms: { signing: string; sealing?: string }
   /** The PEM public key of a local key pair; absent if images are signed with a KMS key. */
   publicKey?: string
 }
 
+/** A step for the user: a description, and shell commands to run in the project. */
+export interface NextStep {
+  text: string
+  commands: readonly string[]
+}
+
+/** What `--images` adds to a project. */
+export interface RegistrySetup {
+  /** The sections `registries` and `secrets` of the config, as YAML. */
+  yaml: string
+  /** The steps that save the logins which those sections name. */
+  steps: NextStep[]
+  /** What the user has to know about the registries that got no login. */
+  notes: string[]
+}
+
+/** `clusters add` replaces a cluster of this name. */
+export const PLACEHOLDER_CLUSTER = 'my-cluster'
 export const CONFIG_FILE = 'countersign.yaml'
 export const POLICY_FILE = 'policies/signed-images.yaml'
 export const README_FILE = 'README.md'
@@ -36,6 +55,7 @@ export function renderConfig({
   region,
   kms,
   caFile,
+  registries,
 }: Project): string {
   const key =
     kms.sealing !== undefined
@@ -50,18 +70,16 @@ kms:
 policies: policies
 # Lets you deploy changed policies and update the clusters' webhooks in either order.
 staleWebhooks: evaluate
-# The URL that clusters call. Set it after you deploy.
+# The URL that clusters call.
 endpoint: ${endpoint}
 outcomes:
   # The key of the seal, which carries verification results from mutate to validate.
   key:
     ${key}
-clusters:
+${registries.yaml}# Add clusters with \`countersign clusters add\`. Their tokens stand here as SHA-256 hashes.
+${caFile === undefined ? '' : "# webhooks.caFile is the CA of the endpoint's certificate. Remove it for a public CA.\n"}clusters:
   - name: ${JSON.stringify(cluster)}
-    # If the cluster's kubectl context has another name, give it here.
-    # context: NAME
-${caFile === undefined ? '' : `    # The CA of the endpoint's certificate. Remove this for a public CA.\n    webhooks:\n      caFile: ${caFile}\n`}    # SHA-256 hashes of the cluster's tokens. Add a new token with \`countersign tokens rotate\`.
-    tokens:
+${caFile === undefined ? '' : `    webhooks:\n      caFile: ${caFile}\n`}    tokens:
       - "${tokenHash}"
     timeouts:
       mutateSeconds: 10
@@ -95,22 +113,40 @@ export const GUIDE_INTRO = `# Image verification
 
 \`${CONFIG_FILE}\` lists the clusters and keys, and \`policies/\` holds the image policies.`
 
+/** The step that takes the project's clusters from the kubeconfig. */
+export function describeAddingClusters(cluster: string, program: string): NextStep {
+  return cluster === PLACEHOLDER_CLUSTER
+    ? {
+        text: 'Add the clusters of your kubeconfig. The command lists them and asks first. To take only some, name them in the place of --all.',
+        commands: [`${program} clusters add --all`],
+      }
+    : {
+        text: `Look at the cluster in the kubectl context ${cluster}, and record its platform. If the context has another name, add --context NAME.`,
+        commands: [`${program} clusters add ${cluster}`],
+      }
+}
+
 /** Renders the next steps of a project without a target. */
-export function renderGuide({ cluster, publicKey, region }: Project): string {
-  const target = `--config ${CONFIG_FILE} --cluster ${cluster}`
+export function renderGuide({ cluster, publicKey, region, registries }: Project): string {
+  const config = `--config ${CONFIG_FILE}`
+  const inline = ({ text, commands }: NextStep) =>
+    [text, ...commands.map((command) => `\`${command}\``)].join(' ')
+  const steps = [
+    `Check the config and the policies: \`countersign lint ${config}\``,
+    ...registries.steps.map(inline),
+    `Run the webhooks locally: \`countersign dev ${config}\``,
+    publicKey === undefined ? renderKmsStep(region) : LOCAL_KEY_STEP,
+    inline(describeAddingClusters(cluster, 'countersign')),
+    `Build the functions: \`countersign build ${config} --out dist\`. Deploy them (\`countersign init --target\` writes deployment templates), and set \`endpoint\` to their URL.`,
+    `Register the webhooks: \`countersign sync ${config}\``,
+    `See that the clusters are protected: \`countersign status ${config}\``,
+    `To deny unsigned images, set \`validationActions: [Deny]\` in \`${POLICY_FILE}\`. Sign or exempt what this lists, until it exits with 0: \`countersign audit ${config} --policies policies\`. Then build, deploy and sync again.`,
+  ]
   return `${GUIDE_INTRO}
 
-1. Check the config and the policies: \`countersign lint --config ${CONFIG_FILE}\`
-2. Run the webhooks locally: \`countersign dev --config ${CONFIG_FILE}\`
-3. ${publicKey === undefined ? renderKmsStep(region) : LOCAL_KEY_STEP}
-4. Build the functions: \`countersign build --config ${CONFIG_FILE} --out dist\`. Deploy them (\`countersign init --target\` writes deployment templates), and set \`endpoint\` to their URL.
-5. Save the token that \`init\` printed as \`${cluster}.token\`, which Git ignores, or type it with \`--token-file -\`. Check the deployment: \`countersign doctor ${target} --token-file ${cluster}.token\`
-6. Register the webhooks in the kubectl context \`${cluster}\`, or in the one that you set as the cluster's \`context\`: \`countersign sync ${target} --token-file ${cluster}.token\`
-7. See that the cluster is protected: \`countersign status --config ${CONFIG_FILE}\`
-8. Copy \`policies\` to \`policies-next\`, and set \`validationActions: [Deny]\` there. Sign or exempt what this lists, until it exits with 0: \`countersign audit --config ${CONFIG_FILE} --policies policies-next\`
-9. Put \`policies-next\` in the place of \`policies\`, then build and deploy. Repeat steps 6 and 7.
+${steps.map((text, index) => `${index + 1}. ${text}`).join('\n')}
 
-The token is part of the cluster's webhook URLs, so keep it in a secret store. If you lose it, create another with \`countersign tokens rotate ${target}\`.
+A cluster's token is part of its webhook URLs. Git ignores \`tokens/\`, so keep a copy in a secret store. If you lose a token, create another with \`countersign tokens rotate ${config} --cluster NAME\`.
 `
 }
 

@@ -3,7 +3,9 @@ import type { Format } from '#cli/common/io.ts'
 import { CLUSTER_NAME } from '#cli/config/schema/cluster.ts'
 import { ENDPOINT_URL } from '#cli/config/schema/endpoint.ts'
 import { AWS_REGION, getRejection } from '#cli/config/schema/values.ts'
+import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
 import type { Diagnostic } from '#shared/errors.ts'
+import { checkGlob, listRegistries } from './images.ts'
 
 export const TARGET_NAMES = ['aws', 'terraform', 'cloudflare', 'server'] as const
 
@@ -15,6 +17,7 @@ export function isOnAws(target: InitOptions['target']): boolean {
 export interface InitOptions {
   target?: (typeof TARGET_NAMES)[number]
   cluster: string
+  images?: string[]
   endpoint?: string
   region?: string
   certificateArn?: string
@@ -26,14 +29,17 @@ export interface InitOptions {
 const CERTIFICATE_ARN = /^arn:aws[a-z-]*:acm:([a-z0-9-]+):\d{12}:certificate\/[\w-]+$/
 const DEFAULT_REGION = 'eu-central-1'
 
-/** Returns `--region`, or else the certificate's region, or else the default. */
-export function resolveRegion({ region, certificateArn = '' }: InitOptions): string {
-  return region ?? CERTIFICATE_ARN.exec(certificateArn)?.[1] ?? DEFAULT_REGION
+/** Returns `--region`, or else the certificate's region, or else that of ECR, or else the default. */
+export function resolveRegion({ region, certificateArn = '', images }: InitOptions): string {
+  const ecr = listRegistries(images)
+    .map(findEcrApi)
+    .find((api) => api?.service === 'ecr')
+  return region ?? CERTIFICATE_ARN.exec(certificateArn)?.[1] ?? ecr?.region ?? DEFAULT_REGION
 }
 
 /** Throws `CommandError` listing every option that is invalid in a config or for the target. */
 export function checkOptions(options: InitOptions): void {
-  throwIfAny('invalid value for', checkValues(options))
+  throwIfAny('invalid value for', [...checkValues(options), ...checkImages(options)])
   throwIfAny('missing or conflicting option', [
     ...checkTarget(options),
     ...checkCertificate(options),
@@ -60,6 +66,13 @@ function checkValues({ cluster, endpoint, region }: InitOptions): Diagnostic[] {
       getRejection(rule, value) ??
       (isPlain ? undefined : 'must not contain a quote, backslash or #, or end with a colon')
     return message === undefined ? [] : [{ path: option, message }]
+  })
+}
+
+function checkImages({ images = [] }: InitOptions): Diagnostic[] {
+  return images.flatMap((glob) => {
+    const message = checkGlob(glob)
+    return message === undefined ? [] : [{ path: `--images ${JSON.stringify(glob)}`, message }]
   })
 }
 

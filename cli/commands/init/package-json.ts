@@ -10,6 +10,8 @@ import type { NewFile } from './write.ts'
  */
 export const COUNTERSIGN = 'node_modules/.bin/countersign'
 
+export const DEPLOY = 'npm run deploy'
+
 type Manifest = Partial<Record<'dependencies' | 'devDependencies', Record<string, string>>>
 
 /** Creates a package.json that pins Countersign, and the tools in the versions it is tested with. */

@@ -1,6 +1,7 @@
 import {
-  CONFIG_FILE,
+  describeAddingClusters,
   GUIDE_INTRO,
+  type NextStep,
   POLICY_FILE,
   PRIVATE_KEY_FILE,
   type Project,
@@ -8,13 +9,12 @@ import {
   STEPS_FILE,
 } from './files.ts'
 import type { InitOptions } from './options.ts'
-import { COUNTERSIGN, createPackageJson } from './package-json.ts'
+import { COUNTERSIGN, createPackageJson, DEPLOY } from './package-json.ts'
 import { choosePin } from './pin.ts'
 import { setUpAws } from './targets/aws.ts'
 import { setUpCloudflare } from './targets/cloudflare.ts'
 import { setUpServer } from './targets/server.ts'
 import { setUpTerraform } from './targets/terraform.ts'
-import type { NextStep } from './targets/types.ts'
 import { type NewFile, SECRET_MODE } from './write.ts'
 
 const TARGETS = {
@@ -27,26 +27,28 @@ const TARGETS = {
 /** Returns a target's files and ignore patterns, and the steps up to registering the webhooks. */
 export async function planDeployment(
   target: keyof typeof TARGETS,
-  { project, token, options }: { project: Project; token: string; options: InitOptions },
+  project: Project,
+  options: InitOptions,
 ): Promise<{ files: NewFile[]; ignored: string; steps: NextStep[] }> {
-  const { files, ignored, redeploy, ...setup } = await TARGETS[target](project, options)
+  const { files, ignored, redeploy = [DEPLOY], ...setup } = await TARGETS[target](project, options)
   const pin = await choosePin(options.package)
-  const packageJson = await createPackageJson(pin.spec, setup.tools, setup.scripts)
+  const packageJson = await createPackageJson(pin.spec, setup.tools, {
+    ...setup.scripts,
+    // npm appends the arguments of `npm run deploy -- …`, which are for the target's tool.
+    deploy: `countersign deploy --target ${target} --`,
+  })
   const packed = pin.files.map(({ name }) => name)
-  const tokenFile = { name: `${project.cluster}.token`, text: `${token}\n`, mode: SECRET_MODE }
-  const cluster = `--cluster ${project.cluster} --token-file ${tokenFile.name}`
   const steps = [
     {
       text: `Install the pinned versions, and commit ${[...packed, 'package-lock.json'].join(' and ')}.`,
       commands: [pin.install],
     },
+    ...project.registries.steps,
+    ...(setup.preparation ?? []),
+    describeAddingClusters(project.cluster, COUNTERSIGN),
     ...setup.steps,
-    { text: 'Check the deployment.', commands: [`${COUNTERSIGN} doctor ${cluster}`] },
-    {
-      text: `Register the webhooks in the kubectl context ${project.cluster}. If the cluster's context has another name, set context in ${CONFIG_FILE} first.`,
-      commands: [`${COUNTERSIGN} sync ${cluster}`],
-    },
-    { text: 'See that the cluster is protected.', commands: [`${COUNTERSIGN} status`] },
+    { text: 'Register the webhooks in the clusters.', commands: [`${COUNTERSIGN} sync`] },
+    { text: 'See that the clusters are protected.', commands: [`${COUNTERSIGN} status`] },
   ]
   const secrets = [
     ...files.filter(({ mode }) => mode === SECRET_MODE).map(({ name }) => name),
@@ -62,17 +64,17 @@ export async function planDeployment(
     steps,
     redeploy,
     upgrade: pin.upgrade,
-    secrets: [tokenFile.name, ...secrets],
+    secrets: ['tokens/', ...secrets],
   })
   return {
-    files: [packageJson, ...pin.files, ...files, tokenFile, { name: STEPS_FILE, text: guide }],
+    files: [packageJson, ...pin.files, ...files, { name: STEPS_FILE, text: guide }],
     ignored: renderIgnored(patterns),
     steps,
   }
 }
 
 function renderSteps(
-  { publicKey, kms, region }: Project,
+  { publicKey, kms, region, registries }: Project,
   parts: {
     steps: readonly NextStep[]
     redeploy: readonly string[]
@@ -83,7 +85,8 @@ function renderSteps(
   const block = (commands: readonly string[], indent = '') =>
     ['```sh', ...commands, '```'].map((line) => `${indent}${line}`).join('\n')
   const steps = parts.steps.map(
-    ({ text, commands }, index) => `${index + 1}. ${text}\n\n${block(commands, '   ')}`,
+    ({ text, commands }, index) =>
+      `${index + 1}. ${text}${commands.length === 0 ? '' : `\n\n${block(commands, '   ')}`}`,
   )
   const key = publicKey === undefined ? `${kms.signing} --region ${region}` : PRIVATE_KEY_FILE
   return `${GUIDE_INTRO} Git ignores the secrets, so keep ${parts.secrets.map((name) => `\`${name}\``).join(', ')} in your secret store.
@@ -92,23 +95,19 @@ function renderSteps(
 
 Run the commands in this folder. \`countersign\` stands for \`${COUNTERSIGN}\`, the version that \`package.json\` pins. Never install it by name: the package of that name on the public registry is not this project.
 
-${steps.join('\n\n')}
+${[...steps, ...registries.notes].join('\n\n')}
 
 ## Enforce
 
-The policy starts in Audit mode. Limit its \`matchImageReferences\` to your registry. If that has a private address, list it in \`registries.allow\` too. Sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
+The policy starts in Audit mode. Sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
 
-Copy \`policies\` to \`policies-next\`, and set \`validationActions: [Deny]\` there. \`countersign audit\` then lists what runs, or waits to run, and would be denied. Sign or exempt that, until it exits with 0:
+To deny unsigned images, set \`validationActions: [Deny]\` in that file. The what-if then lists what runs, or waits to run, and would be denied. Sign or exempt that, until it exits with 0:
 
-${block([`${COUNTERSIGN} audit --policies policies-next`])}
+${block([`${COUNTERSIGN} audit --policies policies`])}
 
-Put \`policies-next\` in the place of \`policies\`. After this and every other change, deploy:
+After this and every other change, deploy and sync:
 
-${block(parts.redeploy)}
-
-Then update the webhooks, and check the result:
-
-${block([`${COUNTERSIGN} sync`, `${COUNTERSIGN} status`])}
+${block([...parts.redeploy, `${COUNTERSIGN} sync`, `${COUNTERSIGN} status`])}
 
 ## Upgrade
 

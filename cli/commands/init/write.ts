@@ -3,6 +3,7 @@ import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isThere, makeFolder, missingFolders, removeAll } from '#cli/files/write.ts'
+import { AdmissionError } from '#shared/errors.ts'
 import { CONFIG_FILE, IGNORE_FILE } from './files.ts'
 
 /** A file of a new project, with a path relative to the project. */
@@ -16,13 +17,14 @@ export interface NewFile {
 export const SECRET_MODE = 0o600
 
 /**
- * Writes all of the files or none, and appends `moreIgnored` to the existing .gitignore.
+ * Writes all of the files or none, runs `save`, and appends `moreIgnored` to the existing .gitignore.
  * Throws `CommandError` with every file that already exists.
  */
 export async function writeNew(
   folder: string,
   files: readonly NewFile[],
-  moreIgnored?: string,
+  moreIgnored: string | undefined,
+  save: () => Promise<unknown>,
 ): Promise<void> {
   await assertNoneExist(folder, files)
   const ignoreFile = path.join(folder, IGNORE_FILE)
@@ -39,10 +41,12 @@ export async function writeNew(
       await writeFile(file, text, { mode, flag: 'wx' })
       created.push(file)
     }
+    await save()
     // The existing file may not end with a line break.
     if (moreIgnored !== undefined) await appendFile(ignoreFile, `\n${moreIgnored}`)
   } catch (thrown) {
     await removeAll(created)
+    if (thrown instanceof AdmissionError) throw thrown
     const message = `cannot write to ${folder}: ${fileReason(thrown)}`
     throw new CommandError(message, { cause: thrown })
   }

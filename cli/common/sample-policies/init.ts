@@ -7,6 +7,8 @@ interface PolicyOptions {
   /** A PEM public key. Without one, the policy uses `kmsKey`. */
   publicKey?: string | undefined
   kmsKey?: string
+  /** The globs of the images that must be signed. */
+  images?: readonly string[] | undefined
   action?: 'Audit' | 'Deny'
   attestor?: string
   /** How denial messages refer to the key. */
@@ -17,12 +19,18 @@ interface PolicyOptions {
 export function renderPolicy({
   publicKey,
   kmsKey = SIGNING_KEY,
+  images,
   action = 'Audit',
   attestor = 'project',
   keyName = 'the key of this project',
 }: PolicyOptions): string {
   const key = publicKey === undefined ? `kms: ${kmsKey}` : `data: |\n${indent(publicKey, 12)}`
-  return `# Every image of a Pod or workload, in a container or a volume, must be signed with ${keyName}.
+  const globs = (images ?? ['*']).map((glob) => `    - glob: ${JSON.stringify(glob)}`)
+  const hint =
+    images === undefined
+      ? 'To limit the policy to your registry, use ghcr.io/your-org/*.'
+      : 'Every other image is admitted without a check.'
+  return `# Every ${images === undefined ? '' : 'matching '}image of a Pod or workload, in a container or a volume, must be signed with ${keyName}.
 apiVersion: policies.kyverno.io/v1
 kind: ImageValidatingPolicy
 metadata:
@@ -56,9 +64,9 @@ spec:
         oldObject == null || !has(oldObject.spec) ||
         object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
         != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
-  # Only matching images are checked. To limit the policy to your registry, use ghcr.io/your-org/*.
+  # Only matching images are checked. ${hint}
   matchImageReferences:
-    - glob: "*"
+${globs.join('\n')}
   # Containers of every kind are found automatically. Image volumes must be listed.
   images:
     - name: volumes

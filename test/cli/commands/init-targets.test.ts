@@ -19,7 +19,7 @@ const init = (line: string) => countersign(['init', folder, ...line.split(' ').f
 const read = (name: string) => readFile(inside(name), 'utf8')
 const names = async (below = '') => (await readdir(inside(below))).sort()
 
-const COMMON = '.gitignore COUNTERSIGN.md README.md countersign.yaml my-cluster.token policies'
+const COMMON = '.gitignore COUNTERSIGN.md README.md countersign.yaml policies tokens'
 const PACKED = `countersign-${packageVersion()}.tgz`
 const COMMIT = 'a'.repeat(40)
 const LOCAL = 'image-signing.key image-signing.pub secrets.env'
@@ -51,10 +51,13 @@ describe('init --target', () => {
     const { devDependencies = {} } = JSON.parse(await read('package.json').catch(() => '{}'))
     expect(Object.keys(devDependencies).join(' ')).toBe(tools)
 
-    const token = (await read('my-cluster.token')).trim()
+    const token = (await read('tokens/my-cluster.token')).trim()
     expect(await read('countersign.yaml')).toContain(hashOf(token))
     expect(out + (await read('COUNTERSIGN.md'))).not.toContain(token)
-    for (const name of (await names()).filter((each) => /\.(token|key|env)$/.test(each))) {
+    for (const name of [
+      'tokens/my-cluster.token',
+      ...(await names()).filter((each) => /\.(key|env)$/.test(each)),
+    ]) {
       expect((await stat(inside(name))).mode & 0o777, name).toBe(0o600)
     }
     const [enter, ...commands] = out.match(/(?<=^ {4})\S.*/gm) ?? []

@@ -26,6 +26,11 @@ const PLAIN = [
   'policies',
   'policies/signed-images.yaml',
 ]
+const listTokens = (cluster = 'my-cluster') => [
+  'tokens',
+  'tokens/.gitignore',
+  `tokens/${cluster}.token`,
+]
 
 describe('init', () => {
   test('writes a config, a policy that audits, and the next steps', async () => {
@@ -36,7 +41,8 @@ describe('init', () => {
       'https://a.example.com/x',
     )
     expect({ code, err }).toEqual({ code: 0, err: '' })
-    expect(await names()).toEqual(PLAIN)
+    expect(await names()).toEqual([...PLAIN, ...listTokens('prod-eu')])
+    expect(await read('tokens/prod-eu.token')).toBe(`${tokenIn(out)}\n`)
     const config = await read('countersign.yaml')
     expect(config).toContain(hashOf(tokenIn(out)))
     expect(config).toContain('\nstaleWebhooks: evaluate\n')
@@ -45,7 +51,7 @@ describe('init', () => {
     const guide = await read('README.md')
     expect(guide).toContain('aws kms create-key --region eu-central-1')
     expect(guide).toContain('countersign sign --key awskms:///alias/image-signing --region eu-')
-    expect(guide).toContain('doctor --config countersign.yaml --cluster prod-eu')
+    expect(guide).toContain('clusters add prod-eu')
     for (const name of PLAIN.filter((each) => each !== 'policies')) {
       expect(await read(name)).not.toContain(tokenIn(out))
     }
@@ -53,7 +59,9 @@ describe('init', () => {
 
   test('--key makes a pair, the private one for its owner alone and never to be committed', async () => {
     expect((await init('--key')).code).toBe(0)
-    expect(await names()).toEqual([...PLAIN, 'image-signing.key', 'image-signing.pub'].sort())
+    expect(await names()).toEqual(
+      [...PLAIN, ...listTokens(), 'image-signing.key', 'image-signing.pub'].sort(),
+    )
     expect((await stat(path.join(folder, 'image-signing.key'))).mode & 0o777).toBe(0o600)
     const key = createPrivateKey(await read('image-signing.key'))
     const pub = createPublicKey(key).export({ type: 'spki', format: 'pem' })
@@ -129,9 +137,9 @@ describe('init', () => {
       const { code, out } = await init()
       expect([code, await read(name)]).toEqual([0, 'mine'])
       const others = PLAIN.filter((each) => each !== 'README.md')
-      expect(await names()).toEqual([...others, name, 'COUNTERSIGN.md'].sort())
+      expect(await names()).toEqual([...others, ...listTokens(), name, 'COUNTERSIGN.md'].sort())
       expect(out).toContain(`the steps in ${path.join(folder, 'COUNTERSIGN.md')}.`)
-      expect(await read('COUNTERSIGN.md')).toContain('countersign doctor')
+      expect(await read('COUNTERSIGN.md')).toContain('countersign clusters add --all')
       expect((await countersign(['lint', folder, '--strict'])).code).toBe(0)
     },
   )

@@ -1,5 +1,6 @@
-import { CONFIG_FILE, type Project } from '../files.ts'
+import type { Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
+import { DEPLOY } from '../package-json.ts'
 import { createJsonFile } from '../templates.ts'
 import type { TargetSetup } from './types.ts'
 
@@ -11,7 +12,6 @@ export const STACK_KEYS = {
   sealing: `awskms:///alias/countersign-seal-${STAGE}`,
 }
 
-const DEPLOY = 'npm run deploy'
 /** The project refers to the installed templates, so that an upgrade brings new ones. */
 const TEMPLATES = 'node_modules/countersign'
 
@@ -40,11 +40,7 @@ export async function setUpAws(
   const hasDomain = certificateArn !== undefined
   return {
     tools: ['aws-cdk', 'aws-cdk-lib', 'constructs', 'osls'],
-    // The keys are in a stack of their own, which outlives the functions.
-    scripts: {
-      build: 'countersign build --target aws',
-      deploy: 'npm run build && cdk deploy && osls deploy',
-    },
+    scripts: { build: 'countersign build --target aws' },
     files: [
       createJsonFile('cdk.json', {
         app: `node ${TEMPLATES}/infra/stack/synth.mjs`,
@@ -63,20 +59,17 @@ export async function setUpAws(
     ignored: ['/.serverless/'],
     steps: [
       {
-        text: `For images in private ECR, add \`registries: {credentials: [{provider: amazon, hosts: [HOST]}]}\` to ${CONFIG_FILE}. For a pull-through cache, add \`pullThroughCaches: [HOST/PREFIX]\` beside \`hosts\`. The roles follow from that. Then check the config.`,
-        commands: ['npm run lint'],
-      },
-      {
         text: `With your AWS credentials in the environment, deploy the keys, functions and alarms to ${region}. The functions reserve 100 concurrent executions; a new AWS account needs a Lambda quota increase for that.`,
         commands: [DEPLOY],
       },
-      {
-        text: hasDomain
-          ? `Point the DNS record of ${new URL(endpoint).host} at the output TokenDomainTarget.`
-          : `Copy the outputs MutateUrl and ValidateUrl into ${CONFIG_FILE}, as \`endpoint: {mutate: URL, validate: URL}\`.`,
-        commands: ['npx osls info --verbose'],
-      },
+      ...(hasDomain
+        ? [
+            {
+              text: `Point the DNS record of ${new URL(endpoint).host} at the output TokenDomainTarget.`,
+              commands: ['npx osls info --verbose'],
+            },
+          ]
+        : []),
     ],
-    redeploy: [DEPLOY],
   }
 }

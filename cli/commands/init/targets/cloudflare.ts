@@ -1,14 +1,13 @@
 import { CONFIG_FILE, type Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
-import { createSecretsFile, SECRETS_FILE } from '../templates.ts'
+import { DEPLOY } from '../package-json.ts'
+import { createSecretsFile } from '../templates.ts'
 import type { NewFile } from '../write.ts'
 import type { TargetSetup } from './types.ts'
 
 const SCRIPTS = {
   build:
     'countersign build --target cloudflare && node node_modules/countersign/infra/cloudflare/configure.mjs',
-  deploy: 'npm run build && wrangler deploy --config dist/wrangler.json',
-  'deploy:controller': 'npm run build && wrangler deploy --config dist/wrangler.controller.json',
 }
 
 /** Sets up one Worker at the endpoint, or else on workers.dev. */
@@ -21,30 +20,26 @@ export async function setUpCloudflare(_: Project, { endpoint }: InitOptions): Pr
     ? `"routes": [{ "pattern": "${host}", "custom_domain": true }]`
     : `// For your own domain, replace this with "routes": [{ "pattern": "HOST", "custom_domain": true }].
   "workers_dev": true`
-  const copyUrl = ` Then copy the URL that it prints into ${CONFIG_FILE}, as \`endpoint\`.`
   return {
     tools: ['wrangler'],
     scripts: SCRIPTS,
     files: [
-      createWranglerFile('wrangler.jsonc', 'deploy', [`"name": "${name}"`, address]),
-      createWranglerFile('wrangler.controller.jsonc', 'deploy:controller', [
-        `"name": "${name}-controller"`,
-      ]),
+      createWranglerFile('wrangler.jsonc', [`"name": "${name}"`, address]),
+      createWranglerFile('wrangler.controller.jsonc', [`"name": "${name}-controller"`]),
       createSecretsFile(),
     ],
     ignored: ['/.wrangler/'],
     steps: [
       {
-        text: `Build and deploy the Worker with its sealing key; wrangler asks you to log in. Production needs the paid plan: the free plan limits a request to 10 ms of CPU time.${host === undefined ? copyUrl : ''}`,
-        commands: [`npm run deploy -- --secrets-file ${SECRETS_FILE}`],
+        text: `Build and deploy the Worker with its sealing key; wrangler asks you to log in. Production needs the paid plan: the free plan limits a request to 10 ms of CPU time.`,
+        commands: [DEPLOY],
       },
     ],
-    redeploy: ['npm run deploy'],
   }
 }
 
-function createWranglerFile(name: string, script: string, members: readonly string[]): NewFile {
-  const text = `// Your own settings. \`npm run ${script}\` adds the bundle and the secrets that ${CONFIG_FILE} names.
+function createWranglerFile(name: string, members: readonly string[]): NewFile {
+  const text = `// Your own settings. \`${DEPLOY}\` adds the bundle and the secrets that ${CONFIG_FILE} names.
 {
   "$schema": "node_modules/wrangler/config-schema.json",
   ${members.join(',\n  ')}

@@ -1,9 +1,9 @@
-import { CONFIG_FILE, type Project } from '../files.ts'
+import type { Project } from '../files.ts'
 import type { InitOptions } from '../options.ts'
+import { DEPLOY } from '../package-json.ts'
 import type { TargetSetup } from './types.ts'
 
 const MODULE = './node_modules/countersign/infra/terraform/aws'
-const BUILD = 'npm run build'
 
 /** Sets up the package's Terraform module, with an HTTP API at the endpoint or else Function URLs. */
 export async function setUpTerraform(
@@ -19,17 +19,18 @@ export async function setUpTerraform(
     ignored: ['/.terraform/', '/*.tfstate', '/*.tfstate.*'],
     steps: [
       {
-        text: `With your AWS credentials in the environment, build and deploy to ${project.region}; \`terraform\` works like \`tofu\`. Git ignores the state, so add your backend to main.tf first. The functions reserve 100 concurrent executions; a new AWS account needs a Lambda quota increase for that.`,
-        commands: [BUILD, 'tofu init', 'tofu apply'],
+        text: `With your AWS credentials in the environment, deploy to ${project.region} with OpenTofu or Terraform. Git ignores the state, so add your backend to main.tf first. The functions reserve 100 concurrent executions; a new AWS account needs a Lambda quota increase for that.`,
+        commands: [DEPLOY],
       },
-      {
-        text: hasDomain
-          ? `Point the DNS record of ${new URL(project.endpoint).host} at this name.`
-          : `Copy this output into ${CONFIG_FILE}, as \`endpoint\`.`,
-        commands: [`tofu output -json ${output}`],
-      },
+      ...(hasDomain
+        ? [
+            {
+              text: `Point the DNS record of ${new URL(project.endpoint).host} at the output ${output}, which the deployment has printed.`,
+              commands: [],
+            },
+          ]
+        : []),
     ],
-    redeploy: [BUILD, 'tofu apply'],
   }
 }
 
@@ -54,7 +55,7 @@ module "countersign" {
   ${inputs}
 }
 
-output "${output}" {
+${certificateArn === undefined ? '# `npm run deploy` records this output in the config.\n' : ''}output "${output}" {
   value = module.countersign.${output}
 }
 `

@@ -1,10 +1,5 @@
+import type { NextStep } from '../files.ts'
 import type { NewFile } from '../write.ts'
-
-/** A step for the user: a description, and shell commands to run in the project. */
-export interface NextStep {
-  text: string
-  commands: readonly string[]
-}
 
 /** The files and steps that a deployment target adds to a project. */
 export interface TargetSetup {
@@ -15,8 +10,10 @@ export interface TargetSetup {
   files: readonly NewFile[]
   /** Patterns for .gitignore, beside those of every project. */
   ignored: readonly string[]
-  /** The steps from `npm install` to running functions, without the install itself. */
+  /** The steps that the config needs in order to load, before clusters are added. */
+  preparation?: readonly NextStep[]
+  /** The steps from a config with clusters to running functions. */
   steps: readonly NextStep[]
-  /** The commands to run after a change to the config or the policies. */
-  redeploy: readonly string[]
+  /** The commands to run after a change to the config or the policies, if not `npm run deploy`. */
+  redeploy?: readonly string[]
 }

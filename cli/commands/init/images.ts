@@ -1,0 +1,52 @@
+import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { isPublicHostName } from '#shared/http/address.ts'
+import { compileGlob } from '#shared/policy/glob.ts'
+
+/** The characters with which a glob can match more than one text. */
+const WILDCARD = /[*?[{]/
+const HOST = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?$/
+
+/** Returns why a glob of `--images` would not match what its author means. */
+export function checkGlob(glob: string): string | undefined {
+  try {
+    compileGlob(glob)
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return thrown.message
+    throw thrown
+  }
+  if (glob.includes('://')) return 'an image has no scheme: leave out everything up to ://'
+  if (/[^\w*?[\]{},!./:@-]|\/\/|^[./:]|^[^{]*,/.test(glob))
+    return "expected one glob of image names, such as 'registry.example.com/shop/*'"
+  // Only a tag may have capitals.
+  if (/[A-Z]/.test(glob.replace(/:[^/]*$/, ''))) return 'an image name has no capital letters'
+  const hasVersion = /\/.*[:@]|^[^./]+:(?!\d+$)[^/]+$/.test(glob)
+  if (glob.endsWith('*') || hasVersion) return undefined
+  const name = glob.replace(/\/$/, '')
+  return `matches no image with a version: write '${name}/*' for every repository below it${glob.includes('/') ? `, or '${name}:*' for every tag of this one` : ''}`
+}
+
+/** The registry that a glob names. It is undefined if the glob can match several. */
+export function findRegistry(glob: string): string | undefined {
+  const [first = '', ...rest] = glob.split('/')
+  if (WILDCARD.test(rest.length === 0 ? first.replace(/:.*/, '') : first)) return undefined
+  const isHost = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost')
+  if (!isHost) return 'docker.io'
+  return HOST.test(first) ? first.replace(/:443$/, '') : undefined
+}
+
+/** The distinct registries that these globs name. */
+export function listRegistries(globs: readonly string[] = []): string[] {
+  return [...new Set(globs.flatMap((glob) => findRegistry(glob) ?? []))]
+}
+
+/** Whether a registry has to be listed in `registries.allow`. */
+export function isPrivateHost(host: string): boolean {
+  return !isPublicHostName(host.replace(/:\d+$/, ''))
+}
+
+/** The provider that logs in to a registry. ECR Public needs no login. */
+export function findProvider(host: string) {
+  if (findEcrApi(host)?.service === 'ecr-public') return undefined
+  return (['amazon', 'google', 'azure', 'github'] as const).find((each) => isHostOf(each, host))
+}

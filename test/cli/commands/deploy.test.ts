@@ -1,0 +1,155 @@
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
+import { saveConfig } from '#cli/config/edit.ts'
+import { readYaml } from '#cli/files/yaml.ts'
+import { countersign } from '../harness.ts'
+
+// The tools are scripts here. The suites `infra` and `cluster` run the real ones.
+
+const url = (name: string) => `https://${name}.lambda-url.eu-central-1.on.aws`
+const URLS = { mutate: url('m'), validate: url('v') }
+const PLACEHOLDER = 'https://admission.example.com'
+const CONTROLLER = { server: 'https://api.shop.dev', tokenEnv: 'KUBE_TOKEN', audit: true }
+
+const printOutputs = (endpoint: unknown) =>
+  `[ $1 != output ] || echo '${JSON.stringify({ endpoint: { value: endpoint } })}'`
+
+/** A project whose only programs are these scripts. Each notes its call. */
+async function createProject(flags: string, scripts: Record<string, string>) {
+  const folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  const pin = '--package=https://packages.example.com/countersign.tgz'
+  await countersign(['init', folder, pin, ...flags.split(' ')])
+  const file = path.join(folder, 'countersign.yaml')
+  const read = (name: string) => readFile(path.join(folder, name), 'utf8').catch(() => '')
+  const write = (name: string, text: string) =>
+    writeFile(path.join(folder, name), text, { mode: 0o700 })
+  await mkdir(path.join(folder, 'bin'))
+  for (const [name, script] of Object.entries({ npm: '', ...scripts }))
+    await write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@" >> calls\n${script}\n`)
+  return {
+    read,
+    write,
+    set: async (value: unknown, ...path: (string | number)[]) =>
+      saveConfig(await readYaml(file), [{ path, value }]),
+    /** Runs the project's script as npm does. */
+    async deploy(...args: string[]) {
+      await write('calls', '')
+      const [, ...words] = JSON.parse(await read('package.json')).scripts.deploy.split(' ')
+      const env = { PATH: path.join(folder, 'bin'), COUNTERSIGN_CONFIG: file }
+      const ran = await countersign([...words, ...args], { env })
+      const calls = (await read('calls')).split('\n').filter(Boolean)
+      return { ...ran, calls, endpoint: parse(await read('countersign.yaml')).endpoint }
+    },
+  }
+}
+
+describe('deploy --target terraform', () => {
+  const ONCE = [
+    'npm run --silent build',
+    'tofu init',
+    'tofu apply -auto-approve',
+    'tofu output -json',
+  ]
+
+  test('records the endpoint and deploys it, and a second run changes nothing', async () => {
+    const { deploy, read } = await createProject('--target terraform', { tofu: printOutputs(URLS) })
+    const comments = (await read('countersign.yaml')).match(/#.*/g)
+    const first = await deploy('-auto-approve')
+    expect(first).toMatchObject({ code: 0, endpoint: URLS, calls: [...ONCE, ...ONCE] })
+    const recorded = await read('countersign.yaml')
+    expect(recorded.match(/#.*/g)).toEqual(comments)
+    expect(await deploy('-auto-approve')).toMatchObject({ code: 0, calls: ONCE })
+    expect(await read('countersign.yaml')).toBe(recorded)
+  })
+
+  test.each([
+    ['a domain in front', 'https://gate.shop.dev', 'https://gate.shop.dev', false],
+    ["another stage's URLs", { ...URLS, mutate: url('o') }, { ...URLS, mutate: url('o') }, true],
+    [
+      'a new function',
+      { ...URLS, imageReview: PLACEHOLDER },
+      { ...URLS, imageReview: url('i') },
+      false,
+    ],
+  ])('replaces only placeholders, with %s', async (_, before, endpoint, isNoted) => {
+    const tofu = printOutputs({ ...URLS, imageReview: url('i') })
+    const { deploy, set } = await createProject('--target terraform', { tofu })
+    await set(before, 'endpoint')
+    const ran = await deploy()
+    expect(ran).toMatchObject({ code: 0, endpoint })
+    expect(ran.err.includes(`"mutate": "${URLS.mutate}"`)).toBe(isNoted)
+  })
+
+  test.each([
+    ['terraform', '', 'terraform'],
+    ['tofu terraform', '', 'tofu'],
+    ['tofu terraform', '# This file is maintained automatically by "terraform init".', 'terraform'],
+  ])('of %s, with the lock file %j, runs %s', async (installed, lock, chosen) => {
+    const scripts = installed.split(' ').map((name) => [name, printOutputs(URLS)])
+    const { deploy, write } = await createProject('--target terraform', Object.fromEntries(scripts))
+    await write('.terraform.lock.hcl', lock)
+    expect((await deploy()).calls).toContain(`${chosen} apply`)
+  })
+
+  test.each([
+    ['no tool', {}, 'neither tofu nor terraform is on the PATH', 0],
+    ['a failed build', { npm: 'exit 2', tofu: '' }, 'npm run ended with exit code 2', 1],
+    ['a refused plan', { tofu: '[ $1 = init ]' }, 'tofu apply ended with exit code 1', 3],
+    ['no output', { tofu: printOutputs(undefined) }, 'admission.example.com is a placeholder', 4],
+  ])('fails with %s, and records nothing', async (_, scripts, message, count) => {
+    const { deploy } = await createProject('--target terraform', scripts)
+    const { code, err, calls, endpoint } = await deploy('-var=password=hidden')
+    expect([code, calls.length, endpoint]).toEqual([2, count, PLACEHOLDER])
+    expect(err).toContain(message)
+    expect(err).not.toContain('hidden')
+  })
+})
+
+test('deploy --target aws deploys the keys first, and gives its arguments to osls', async () => {
+  const outputs = JSON.stringify({ MutateUrl: `${URLS.mutate}/`, ValidateUrl: `${URLS.validate}/` })
+  const osls = `echo '${outputs}' > "$COUNTERSIGN_OUTPUTS_FILE"`
+  const { deploy } = await createProject('--target aws', { cdk: '', osls })
+  const once = ['npm run --silent build', 'cdk deploy', 'osls deploy --config own.yml']
+  expect(await deploy('--config', 'own.yml')).toMatchObject({
+    code: 0,
+    endpoint: URLS,
+    calls: [...once, ...once],
+  })
+})
+
+describe('deploy --target cloudflare', () => {
+  const report = (...targets: string[]) =>
+    `echo '${JSON.stringify({ type: 'deploy', targets })}' > "$WRANGLER_OUTPUT_FILE_PATH"
+[ "$4" != --secrets-file ] || /bin/cat "$5" > "\${3#dist/}.secrets"`
+  const DEV = 'https://countersign.shop.workers.dev'
+
+  test.each([
+    [[DEV], [], { code: 0, endpoint: DEV }],
+    [[DEV, 'gate.shop.dev (custom domain)'], [], { code: 0, endpoint: 'https://gate.shop.dev' }],
+    [[], ['--dry-run'], { code: 0, endpoint: PLACEHOLDER, out: '' }],
+    [['shop.dev/*'], [], { code: 2, endpoint: PLACEHOLDER }],
+  ])('with the addresses %j and the arguments %j', async (targets, args, expected) => {
+    const { deploy } = await createProject('--target cloudflare', { wrangler: report(...targets) })
+    expect(await deploy(...args)).toMatchObject(expected)
+  })
+
+  test("gives the controller its own variables and the registry's, but no sealing key", async () => {
+    const flags = '--target cloudflare --images ghcr.io/shop/*'
+    const { deploy, set, write, read } = await createProject(flags, { wrangler: report(DEV) })
+    await set(CONTROLLER, 'clusters', 0, 'controller')
+    await write('secrets.env', "COUNTERSIGN_SEAL=seal\nGHCR_TOKEN='read'\n")
+    await write('controller.env', 'KUBE_TOKEN=write\n')
+    expect(await deploy()).toMatchObject({ code: 0 })
+    const sent = async (name: string) => JSON.parse(await read(`${name}.json.secrets`))
+    expect(await sent('wrangler')).toEqual({ COUNTERSIGN_SEAL: 'seal', GHCR_TOKEN: 'read' })
+    expect(await sent('wrangler.controller')).toEqual({ KUBE_TOKEN: 'write', GHCR_TOKEN: 'read' })
+    for (const flag of ['--secrets-file=secrets.env', '--name=gate']) {
+      const err = expect.stringContaining("would also apply to the controller's Worker")
+      expect(await deploy(flag)).toMatchObject({ code: 2, err, calls: [] })
+    }
+  })
+})
