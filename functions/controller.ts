@@ -75,6 +75,7 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
   const options = {
     // It is always read again, since an outdated token would be written into the webhooks.
     token: webhookTokenEnv && (await readVariable(platform, webhookTokenEnv, signal, true)),
+    keepNewerToken: true,
     // The same bytes as `countersign sync` writes, so that neither sees drift in the other's work.
     caBundle: ca && btoa(ca.replaceAll('\r', '')),
     fetch: getFetch(platform),

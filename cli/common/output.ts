@@ -29,6 +29,11 @@ export function printError(io: Io, command: string, thrown: unknown): ExitCode {
   return 2
 }
 
+/** Prints a command's warnings on standard error, where they spoil no piped output. */
+export function warnOnStderr(io: Io, command: string): (message: string) => void {
+  return (message) => io.err(escapePlain(`countersign ${command}: warning: ${oneLine(message)}\n`))
+}
+
 /** Errors one a line: `file:line:column  field: message`. */
 export function listErrors(errors: readonly Diagnostic[]): string {
   const lines = errors.map(joinField).map(({ path, message }) => `  ${path}  ${oneLine(message)}\n`)

@@ -82,19 +82,9 @@ export async function readSavedTokens(
   return saved
 }
 
-/** Deletes a cluster's saved tokens: all, or those with these hashes. Throws `CommandError`. */
-export async function removeTokens(
-  configFile: string,
-  name: string,
-  hashes?: readonly string[],
-): Promise<void> {
-  const files =
-    hashes === undefined
-      ? await listFiles(configFile, name)
-      : (await readSavedTokens(configFile, name, () => undefined))
-          .filter(({ hash }) => hashes.includes(hash))
-          .map(({ file }) => file)
-  for (const file of files) {
+/** Deletes all saved tokens of a cluster. Throws `CommandError`. */
+export async function removeTokens(configFile: string, name: string): Promise<void> {
+  for (const file of await listFiles(configFile, name)) {
     await rm(file, { force: true }).catch((cause: unknown) => {
       throw new CommandError(`cannot delete ${file}: ${fileReason(cause)}`, { cause })
     })

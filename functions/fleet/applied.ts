@@ -35,17 +35,10 @@ export async function readApplied(
   return { all, ...findInstallation(all, getIdentity(subject)) }
 }
 
-/** `chooseToken` among the given token and those of the stored webhooks. */
-export function chooseAppliedToken(
-  subject: Subject,
-  given: string | undefined,
-  stored: readonly JsonObject[],
-) {
-  return chooseToken(
-    subject,
-    given,
-    listUrls(stored).map(({ token }) => token),
-  )
+/** `chooseToken` among the tokens of the stored webhooks. */
+export function chooseAppliedToken(subject: Subject, stored: readonly JsonObject[]) {
+  const tokens = listUrls(stored).map(({ token }) => token)
+  return chooseToken(subject, tokens)
 }
 
 /** Returns the token to generate the webhooks with, and makes it the mask's current one. */

@@ -147,7 +147,7 @@ async function examine(run: Run): Promise<void> {
     readApplied(run, client, mask),
     listNamespaces(client),
   ])
-  const chosen = chooseAppliedToken(run, undefined, applied.own)
+  const chosen = chooseAppliedToken(run, applied.own)
   const caBundle = await getCaBundle(run, applied.own)
   const { wanted } = await generateObjects(run, maskToken(mask, chosen?.token), caBundle)
   result.breakGlass = listBreakGlass(namespaces, wanted)
@@ -198,7 +198,7 @@ async function probeStatic(
     return recordOutcomes(run, outcomes)
   }
   const found = 'the cluster has no webhooks of this config'
-  const fix = `run \`${commands.sync} --token-file FILE\``
+  const fix = `run \`${commands.sync}\``
   if (cluster.imageReview === undefined && (has('unmarked') || !(await mayHaveStatic(client)))) {
     Object.assign(result, { webhooks: 'missing', dryRun: 'failed' })
     result.problems.push(

@@ -1,3 +1,4 @@
+import { hashSettings } from '#functions/deployment/settings-hash.ts'
 import { KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -14,7 +15,12 @@ import { groupWebhooks } from '#shared/tools/fleet/sync/probe-groups.ts'
 import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
 import { describeFiles } from './applied.ts'
 import type { Deployed } from './sync-order.ts'
-import { checkDeployment, getEndpointFetch, PrecheckError } from './sync-precheck.ts'
+import {
+  checkDeployment,
+  getEndpointFetch,
+  isTokenRefusal,
+  PrecheckError,
+} from './sync-precheck.ts'
 import type { SyncRun } from './sync-types.ts'
 
 // How a sync learns what the functions run. Both ways set `functions` and add warnings in its result.
@@ -67,6 +73,33 @@ export async function askThroughCluster(
   )
   const reports = listReports(outcomes)
   return reports.some(({ phase }) => phase === 'validate') ? reports : []
+}
+
+/**
+ * Whether the functions run the settings of these files, the tokens among them. They are asked with
+ * this token, or else through the stored webhooks. Undefined if they do not say.
+ */
+export async function areSettingsDeployed(
+  context: SyncRun,
+  ask: { token: string; caBundle: string | undefined; stored: readonly JsonObject[] },
+): Promise<boolean | undefined> {
+  const { deployment, cluster, client, hash } = context
+  const fetch = await getEndpointFetch(context, ask.caBundle)
+  let reports: readonly Deployed[] = []
+  try {
+    reports = (await checkDeployment({ ...context, token: ask.token, fetch })).deployed
+  } catch (thrown) {
+    // The check that follows, with the token that is chosen, reports any other failure.
+    if (isTokenRefusal(thrown)) return false
+  }
+  if (reports.length === 0) {
+    const namespaces = await listNamespaces(client).catch(assumeDefaultNamespace)
+    const groups = groupWebhooks(ask.stored, hash)
+    reports = listReports(await probeGroups(groups, { client, namespaces }))
+  }
+  const told = reports.flatMap(({ config }) => config ?? [])
+  const wanted = hashSettings(deployment.config, cluster, hash)
+  return told.length === 0 ? undefined : told.every((each) => each === wanted)
 }
 
 /** A login for `--check` alone need not have the right to list namespaces. */

@@ -157,6 +157,12 @@ class HttpStatusError extends Error {
   }
 }
 
+/** True for the error of `checkDeployment` that says that the functions do not know the token. */
+export function isTokenRefusal(thrown: unknown): boolean {
+  const cause = thrown instanceof PrecheckError ? thrown.cause : undefined
+  return cause instanceof HttpStatusError && cause.status === 404
+}
+
 async function readDeployed(check: Precheck, phase: Phase): Promise<Deployed> {
   const { warnings, auditAnnotations } = await review(check, phase)
   const path = getWebhookPath(check.cluster.name, check.token, phase)
@@ -208,8 +214,26 @@ async function review(
   } catch (thrown) {
     if (outer.aborted) throw thrown
     const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown
-    const reason = cause instanceof Error ? cause.message : String(cause)
-    const message = `${what} does not answer: ${reason}; deploy this config, or run \`countersign doctor\``
+    const message = `${what} ${describeFailure(cause, cluster)}`
     throw new PrecheckError('down', 'HTTP_UNAVAILABLE', message, cause)
   }
+}
+
+/** Node's codes for a certificate whose issuer is unknown, and for any other fault of a certificate. */
+const UNKNOWN_ISSUER = /^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|SELF_SIGNED|^CERT_SIGNATURE_FAILURE$/
+const BAD_CERTIFICATE = /CERT/
+
+function describeFailure(cause: unknown, { name, webhooks }: ClusterConfig): string {
+  const reason = cause instanceof Error ? cause.message : String(cause)
+  const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
+  const doctor = `run \`countersign doctor --cluster ${name}\``
+  if (UNKNOWN_ISSUER.test(code)) {
+    const fix = webhooks?.caFile
+      ? 'put the CA that issued it into the file of webhooks.caFile'
+      : `if a private CA issued it, name that CA's file in webhooks.caFile of cluster ${name}`
+    return `has a certificate that is not trusted: ${reason}; ${fix}, and run \`countersign sync\``
+  }
+  if (BAD_CERTIFICATE.test(code))
+    return `has a certificate that is not valid: ${reason}; replace it, or ${doctor}`
+  return `does not answer: ${reason}; deploy this config, or ${doctor}`
 }

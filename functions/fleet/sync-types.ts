@@ -20,8 +20,12 @@ export interface SyncOptions {
   keepNeeded?: boolean
   /** The sequence of the policy bundle that the policies are from. */
   sequence?: number | undefined
-  /** Needed unless the applied webhooks have the newest one. */
+  /** The token to write. Without it, the newer of the applied and the saved one is written. */
   token?: string | undefined
+  /** An applied token stays if it is newer than `token`. The controller sets it, since its variable may lag. */
+  keepNewerToken?: boolean
+  /** The tokens that are saved beside the config, the latest first. */
+  savedTokens?: readonly { file: string; token: string }[]
   /** `webhooks.caFile` as base64 of PEM. Without it, the applied one stays. */
   caBundle?: string | undefined
   fetch: FetchPort

@@ -11,7 +11,7 @@ import { getWebhooks } from '#shared/tools/fleet/sync/objects.ts'
 import { generateCompanionPolicies } from '#shared/tools/webhook/companion/generate.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { CLUSTER_LABEL, configurationName, DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
-import { isUrlToken, parseWebhookUrl } from '#shared/tools/webhook/url.ts'
+import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
 import { resolveTarget } from './target.ts'
 import { selectPolicies, toWebhookOptions } from './webhooks.ts'
@@ -24,7 +24,7 @@ export interface Subject {
 }
 
 /** The place of a token among the cluster's, oldest first; -1 if it is not one of them. */
-function rankToken({ cluster, hash }: Subject, token: string): number {
+export function rankToken({ cluster, hash }: Subject, token: string): number {
   return cluster.tokens.indexOf(toHex(hash.sha256(utf8(token))))
 }
 
@@ -47,21 +47,13 @@ export function getIdentity(subject: Subject): Identity {
   }
 }
 
-/**
- * The newest of the cluster's tokens among the given one and those of the applied webhooks.
- * Undefined if there is none. Throws `CONFIG_INVALID` if the given one is not the cluster's.
- */
+/** The newest of these tokens that the config lists for the cluster, if there is one. */
 export function chooseToken(
   subject: Subject,
-  given: string | undefined,
-  applied: readonly string[],
+  candidates: readonly string[],
 ): { token: string; isSuperseded: boolean } | undefined {
-  const { name, tokens } = subject.cluster
-  if (given !== undefined && (rankToken(subject, given) < 0 || !isUrlToken(given))) {
-    const message = `the token does not match cluster ${name}: it was revoked, belongs to another cluster, or was created with another config`
-    throw new AdmissionError('CONFIG_INVALID', message)
-  }
-  const [newest] = [...(given === undefined ? [] : [given]), ...applied]
+  const { tokens } = subject.cluster
+  const [newest] = candidates
     .map((token) => ({ token, rank: rankToken(subject, token) }))
     .filter(({ rank }) => rank >= 0)
     .sort((a, b) => b.rank - a.rank)

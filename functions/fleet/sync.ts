@@ -5,7 +5,6 @@ import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { type JsonObject, mapStrings } from '#shared/json.ts'
 import { wait } from '#shared/timeout.ts'
 import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
-import { listUrls } from '#shared/tools/fleet/sync/installation.ts'
 import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
 import {
   describeObject,
@@ -16,9 +15,10 @@ import {
 import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
 import { findLosingPolicies } from '#shared/tools/fleet/sync/removed.ts'
 import { rollOut } from '#shared/tools/fleet/sync/roll-out.ts'
-import { chooseAppliedToken, compareObjects, maskToken, readApplied } from './applied.ts'
+import { compareObjects, maskToken, readApplied } from './applied.ts'
 import { askDirectly, askThroughCluster } from './sync-functions.ts'
 import { type Deployed, explainMayBeNewer, refuseOlderBundle } from './sync-order.ts'
+import { chooseSyncToken } from './sync-token.ts'
 import type { SyncOptions, SyncResult, SyncRun } from './sync-types.ts'
 import { chooseCaBundle, generateObjects } from './sync-wanted.ts'
 
@@ -135,27 +135,13 @@ function warnOfLoss(
 
 /** Generates the cluster's objects, and checks that they may replace the stored ones. */
 async function prepare(context: SyncRun, stored: readonly JsonObject[]) {
-  const { cluster, mask, result, mode = 'apply' } = context
-  const chosen = chooseAppliedToken(context, context.token, stored)
-  const give = 'give it with --token-file or --token-dir'
-  if (chosen === undefined) {
-    const found =
-      listUrls(stored).length === 0 ? 'no webhooks are applied' : 'the applied token is revoked'
-    const message = `${found}, and the config has only the hash of the token: ${give}`
-    if (mode === 'apply') throw new AdmissionError('CONFIG_INVALID', message)
-    result.warnings.push(message)
-  } else if (chosen.isSuperseded) {
-    result.warnings.push(`a rotation has made a newer token: ${give}, before \`tokens revoke\``)
-  }
+  const { cluster, mask, result } = context
   const caBundle = chooseCaBundle(cluster, context.caBundle, stored)
-  const { wanted, warnings } = await generateObjects(
-    context,
-    maskToken(mask, chosen?.token),
-    caBundle,
-  )
+  const { token, isCurrent } = await chooseSyncToken(context, stored, caBundle)
+  const { wanted, warnings } = await generateObjects(context, maskToken(mask, token), caBundle)
   result.warnings.push(...warnings)
   const unstated = findUnstatedChoices(stored, wanted, cluster.webhooks ?? {})
   if (unstated.length > 0) throw new AdmissionError('CONFIG_INVALID', unstated.join('; '))
-  const deployed = chosen === undefined ? [] : await askDirectly(context, chosen.token, caBundle)
-  return { wanted, isTokenCurrent: chosen?.isSuperseded === false, deployed }
+  const deployed = token === undefined ? [] : await askDirectly(context, token, caBundle)
+  return { wanted, isTokenCurrent: isCurrent, deployed }
 }

@@ -272,7 +272,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       expect.poll(look, { timeout: 20_000 }).toMatchObject(expected),
     )
     if (!row.isMended) return
-    const command = /run `(.*?)`/.exec(advice!)![1]!.replace('FILE', 'tokens/one.token')
+    const command = /run `(.*?)`/.exec(advice!)![1]!
     // The contexts of this kubeconfig have only the rights of a sync.
     succeeded(
       await (command.startsWith('kubectl')

@@ -1,7 +1,9 @@
 import { MutateErrors } from '#cli/common/explanation.ts'
-import { newToken } from '#cli/common/token.ts'
+import { hashToken, newToken } from '#cli/common/token.ts'
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { checkTls } from '#cli/common/webhooks/tls-check.ts'
+import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
+import { describeUnlistedToken } from '#functions/fleet/sync-token.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { Caller, type TimedResponse } from './caller.ts'
 import { checkDns, checkEgress, checkUrl } from './connection.ts'
@@ -215,9 +217,15 @@ async function checkAuth(
       'the endpoint accepts any token or is not Countersign: check the routes of the gateway or load balancer'
     return fail('auth', found, fix)
   }
+  if (!cluster.tokens.includes(await hashToken(target.token))) {
+    const found = describeUnlistedToken('the token', cluster)
+    const fix = `run doctor without --token-file and ${TOKEN_VARIABLE}, so that it takes the token of the webhooks`
+    if (right.status === 404) return fail('auth', found, fix)
+    return warn('auth', `${found}; the endpoint accepts it until this config is deployed`, fix)
+  }
   if (right.status !== 404) return ok('auth', 'the token is accepted, and a wrong token gets 404')
   const causes = [
-    'the token is not deployed: deploy, or run `countersign tokens rotate`',
+    'the token is not deployed: deploy this config',
     ...(cluster.notAfter ? [`access for the cluster expires at ${cluster.notAfter}`] : []),
     ...(cluster.cidrs
       ? [

@@ -21,12 +21,12 @@ import type { AdmissionError } from '#shared/errors.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/types.ts'
 import { loadAppliedWebhooks } from './applied.ts'
-import { readAppliedToken } from './applied-token.ts'
 import { runChecks } from './checks.ts'
 import { pickTestImage } from './image.ts'
 import { checkMirrors } from './mirrors.ts'
 import { checkPullSecrets } from './pull-secrets.ts'
 import { checkSecrets } from './secrets.ts'
+import { findToken } from './token.ts'
 import type { ProbeTarget } from './types.ts'
 
 interface DoctorOptions {
@@ -54,7 +54,7 @@ export function doctorCommand(cli: Cli): Command {
     .addOption(configOption('required'))
     .option(
       '--token-file <file>',
-      `the token of the cluster, - for standard input (default: $${TOKEN_VARIABLE}, or that of its webhooks)`,
+      `the token of the cluster, - for standard input (default: $${TOKEN_VARIABLE}, that of its webhooks, or tokens/NAME.token)`,
     )
     .option(...KUBECONFIG_OPTION)
     .option('--endpoint <url>', 'call this URL instead of the endpoint in the config')
@@ -105,7 +105,7 @@ async function toProbeTarget(
   const cluster = findCluster(config, options.cluster, options.config)
   const token =
     (await readToken(io, options.tokenFile)) ??
-    (await readAppliedToken(io, options, { deployment, cluster, hash: nodeHash }))
+    (await findToken(io, options, { deployment, cluster, hash: nodeHash }))
   if (token === '') throw refusal(`${options.tokenFile} holds no token`)
   const caPath = getCaFile(options, cluster)
   const ca = caPath && (await readPem(caPath))
@@ -189,7 +189,7 @@ cluster has imageReview. It changes nothing. The token is sent only to a host wi
 certificate. It cannot test whether the control plane may call out, which \`countersign status\` does.
 
 Without a token, it reads the one in the cluster's webhooks, through the kubeconfig as sync does.
-With a token, it needs no access to the cluster.
+If it cannot, it takes tokens/NAME.token. With a token, it needs no access to the cluster.
 
 The Pod runs --image, or else an image in the first registry that matchImageReferences names. If
 there is neither, it has no image, and the functions call no registry. A policy that ends in an
@@ -217,8 +217,8 @@ Exit codes: 0 no check failed (there may be warnings), 1 a check failed, 2 bad i
 
 Examples:
   $ countersign doctor --cluster prod-eu
-  $ countersign doctor --cluster prod-eu --token-file prod-eu.token
-  $ countersign doctor --cluster prod-eu --token-file prod-eu.token --applied applied.yaml
+  $ countersign doctor --cluster prod-eu --token-file tokens/prod-eu.token
+  $ countersign doctor --cluster prod-eu --applied applied.yaml
   $ countersign doctor --cluster prod-eu --endpoint https://localhost:8443 --ca-bundle .countersign/ca.pem --token-file -
 `
 

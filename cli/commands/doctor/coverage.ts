@@ -36,7 +36,7 @@ export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Di
     const beyond = cluster.api === undefined ? findMissingSelectors(need, webhooks) : []
     return { unsent: about(unsent), others: about([...weaker, ...beyond]) }
   })
-  const apply = `deploy, then \`countersign webhooks --cluster ${cluster.name} --token-file FILE | kubectl apply -f -\` with the same options as before`
+  const apply = `deploy, then \`countersign webhooks --cluster ${cluster.name} | kubectl apply -f -\` with the same options as before`
   // `kubectl apply` removes only what an earlier apply had set.
   const fix = `${apply}; to remove fields that were added in the cluster, use \`kubectl replace -f -\``
   const unsent = describeDifferences(found.flatMap((each) => each.unsent))

@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
+import { confirm } from '#cli/common/confirm.ts'
 import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.ts'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
@@ -15,7 +16,7 @@ import { createResult, syncCluster } from '#functions/fleet/sync.ts'
 import type { SyncResult } from '#functions/fleet/sync-types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { formatResult, formatSkipped, toData } from './report.ts'
-import { readTokens } from './tokens.ts'
+import { readTokens, type Tokens } from './tokens.ts'
 
 interface Flags {
   config: string
@@ -26,6 +27,7 @@ interface Flags {
   dryRun?: true
   check?: true
   remove?: true
+  yes?: true
   output: Format
 }
 
@@ -45,6 +47,7 @@ export function syncCommand(cli: Cli): Command {
     .option('--dry-run', 'write nothing: print a diff, without tokens')
     .addOption(new Option('--check', 'write nothing: exit with 1 on drift').conflicts('dryRun'))
     .option('--remove', 'delete the webhooks and their companions')
+    .option('--yes', 'do not ask before --remove')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(cli.action('sync', (flags: Flags) => run(cli.io, flags)))
@@ -59,12 +62,14 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   if (placeholder !== undefined)
     throw new CommandError(`${placeholder.path}: ${placeholder.message}`)
   const tokens = await readTokens(io, flags, deployment, clusters)
+  if (flags.remove && !(flags.yes || flags.dryRun || flags.check))
+    await confirmRemoval(io, clusters)
 
   const results: SyncResult[] = []
   const view = { showsDiff: flags.dryRun === true }
   for (const cluster of clusters) {
     io.status?.(`${cluster.name} (${results.length + 1} of ${clusters.length})`)
-    const result = await syncOne(io, flags, { deployment, cluster, token: tokens.get(cluster) })
+    const result = await syncOne(io, flags, { deployment, cluster, tokens: tokens.get(cluster) })
     io.status?.('')
     results.push(result)
     if (flags.output === 'text') print(io, 'text', result, () => formatResult(io, result, view))
@@ -78,21 +83,28 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
   return !flags.dryRun && results.some(({ status }) => status === 'drift') ? 1 : 0
 }
 
+/** A script is not asked. Throws `CommandError` if the answer is no. */
+async function confirmRemoval(io: Io, clusters: readonly ClusterConfig[]): Promise<void> {
+  const names = clusters.map(({ name }) => name).join(', ')
+  const question = `Delete the webhooks of ${names}? No policy is enforced there afterwards.`
+  if ((await confirm(io, question)) === false) throw new CommandError('nothing was deleted')
+}
+
 interface Job {
   deployment: Deployment
   cluster: ClusterConfig
-  token: string | undefined
+  tokens: Tokens | undefined
 }
 
 async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
-  const { deployment, cluster, token } = job
+  const { deployment, cluster, tokens } = job
   try {
     const caFile = flags.remove ? undefined : getCaFile(flags, cluster)
     const ca = caFile === undefined ? undefined : await readCaBundle(caFile, Date.now())
     return await syncCluster(deployment, cluster, await connectCluster(cluster, io, flags), {
       mode: (flags.check && 'check') ?? (flags.dryRun && 'dry-run') ?? 'apply',
       remove: flags.remove === true,
-      token,
+      ...tokens,
       caBundle: ca?.base64,
       fetch: nodeFetch,
       trustingFetch,
@@ -107,8 +119,9 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
 }
 
 const HELP = `
-A cluster is reached by the kubeconfig context in clusters[].context, or else of its name. Give its
-token the first time and after a rotation; otherwise it is read from the applied webhooks.
+A cluster is reached by the kubeconfig context in clusters[].context, or else of its name. A token
+that a flag gives is written. Otherwise sync keeps the applied one, or writes the one in
+tokens/NAME.token beside the config if that is newer and deployed.
 
 One cluster after the other, sync checks that the deployment answers and has the policies, writes
 what differs, and creates a Pod as a dry run. If the functions do not answer that, the cluster is
@@ -117,13 +130,15 @@ rolled back and the rollout stops. A cluster that fails before any write does no
 The flags of \`countersign webhooks\` have keys under clusters[].webhooks in the config. If the
 applied webhooks were made with such a flag and its key is not set, sync stops and names the key.
 
+On a terminal, --remove asks first.
+
 Exit codes: 0 done, 1 drift (--check, or a token that a rotation has superseded), 2 a cluster
 failed, or bad input.
 
 Examples:
-  $ countersign sync --token-dir tokens
+  $ countersign sync
   $ countersign sync --dry-run
   $ countersign sync --check -o json
-  $ countersign sync --cluster prod-eu --token-file prod-eu.token
+  $ countersign sync --cluster prod-eu --token-file -
   $ countersign sync --cluster prod-eu --remove
 `

@@ -2,32 +2,46 @@ import { readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { warnOnStderr } from '#cli/common/output.ts'
+import { readSavedTokens } from '#cli/common/token-files.ts'
 import { readToken } from '#cli/common/webhooks/token.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
-import { chooseToken } from '#functions/fleet/sync-wanted.ts'
+import { checkToken } from '#functions/fleet/sync-token.ts'
+import type { SyncOptions } from '#functions/fleet/sync-types.ts'
 
-/** The tokens that the flags give. All are checked here, so that a wrong one stops no rollout half-way. */
+export type Tokens = Pick<SyncOptions, 'token' | 'savedTokens'>
+
+/**
+ * The token that the flags give for each cluster, or else its saved ones. All that are given are
+ * checked here, so that a wrong one stops no rollout half-way.
+ */
 export async function readTokens(
   io: Io,
-  { tokenFile, tokenDir }: { tokenFile?: string; tokenDir?: string },
+  { config, tokenFile, tokenDir }: { config: string; tokenFile?: string; tokenDir?: string },
   deployment: Deployment,
   clusters: readonly ClusterConfig[],
-): Promise<Map<ClusterConfig, string | undefined>> {
+): Promise<Map<ClusterConfig, Tokens>> {
   if (tokenFile !== undefined && clusters.length > 1)
     throw new CommandError(
       '--token-file is for one cluster: name it with --cluster, or use --token-dir',
     )
   const files = tokenDir === undefined ? [] : await listFolder(tokenDir)
-  const tokens = new Map<ClusterConfig, string | undefined>()
+  const tokens = new Map<ClusterConfig, Tokens>()
   for (const cluster of clusters) {
     const name = [`${cluster.name}.token`, cluster.name].find((each) => files.includes(each))
     const file = tokenFile ?? (name && path.join(tokenDir ?? '', name))
-    if (file === undefined) continue
-    const given = await readToken(io, file)
-    tokens.set(cluster, chooseToken({ deployment, cluster, hash: nodeHash }, given, [])?.token)
+    const token = file === undefined ? undefined : await readToken(io, file)
+    if (token === undefined) {
+      const warn = warnOnStderr(io, 'sync')
+      tokens.set(cluster, { savedTokens: await readSavedTokens(config, cluster.name, warn) })
+      continue
+    }
+    const source = file === '-' ? 'the token' : `the token in ${file}`
+    checkToken({ deployment, cluster, hash: nodeHash }, token, source)
+    tokens.set(cluster, { token })
   }
   return tokens
 }

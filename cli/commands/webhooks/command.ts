@@ -31,7 +31,7 @@ export function webhooksCommand(cli: Cli): Command {
     .addOption(configOption('required'))
     .option(
       '--token-file <file>',
-      'the token of the cluster, - for standard input (default: $COUNTERSIGN_TOKEN)',
+      'the token of the cluster, - for standard input (default: $COUNTERSIGN_TOKEN, or tokens/NAME.token)',
     )
     .option(
       '--token-placeholder [text]',
@@ -192,10 +192,10 @@ kubectl apply leaves companions that are no longer printed, which \`countersign 
 Exit codes: 0 written, 1 the files differ (--check), 2 bad input (nothing is written).
 
 Examples:
-  $ countersign webhooks --cluster prod-eu --token-file prod-eu.token | kubectl apply -f -
+  $ countersign webhooks --cluster prod-eu | kubectl apply -f -
   $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu
   $ countersign webhooks --cluster prod-eu --token-placeholder --flavour kustomize --out deploy/prod-eu --check
   $ countersign webhooks --cluster edge --token-file - --flavour static --kubernetes 1.37 --out out/edge
-  $ countersign webhooks --cluster edge --token-file - --flavour image-policy --out out/edge
+  $ countersign webhooks --cluster edge --flavour image-policy --out out/edge
   $ countersign webhooks --cluster prod-eu --token-placeholder --companion -o text
 `

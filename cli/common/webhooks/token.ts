@@ -1,10 +1,12 @@
 import { readBoundedBytes } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
 import { hashToken } from '#cli/common/token.ts'
+import { MAX_TOKEN_INPUT_BYTES, readSavedTokens } from '#cli/common/token-files.ts'
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { readText } from '#cli/files/read.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { describeUnlistedToken } from '#functions/fleet/sync-token.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isUrlToken } from '#shared/tools/webhook/url.ts'
 
@@ -28,17 +30,14 @@ const PLACEHOLDER = `\${${TOKEN_VARIABLE}}`
 /** Printable ASCII that forms a single path segment other than `.` and `..`. */
 const PLACEHOLDER_TEXT = /^(?!\.{1,2}$)(?!.*[/?#])[!-~]+$/
 
-/** Longest input that is read for a token, bytes. */
-const MAX_TOKEN_INPUT_BYTES = 4096
-
 /**
- * The placeholder, or the cluster's token from a file, standard input or the environment, checked
- * against the hashes in the config. Throws `CONFIG_INVALID`, never quoting the token, if it is
- * missing or does not belong to this cluster.
+ * The placeholder, or the cluster's token from a file, standard input, the environment or else its
+ * saved ones, checked against the hashes in the config. Throws `CONFIG_INVALID`, never quoting the
+ * token, if it is missing or does not belong to this cluster.
  */
 export async function resolveUrlToken(
   io: Io,
-  { tokenFile, tokenPlaceholder }: TokenSource,
+  { config, tokenFile, tokenPlaceholder }: TokenSource & { config: string },
   cluster: ClusterConfig,
 ): Promise<UrlToken> {
   if (tokenPlaceholder !== undefined) {
@@ -48,26 +47,38 @@ export async function resolveUrlToken(
     }
     return { text, isPlaceholder: true, notes: [] }
   }
-  const given = await readToken(io, tokenFile)
-  if (given === undefined) {
-    throw refusal(
-      `the config has only the hash of the token of ${cluster.name}: give the token with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}, or write the URLs with --token-placeholder. \`countersign tokens rotate\` creates a new one`,
-    )
-  }
+  const named = await readToken(io, tokenFile)
+  const given = named ?? (await readSavedToken(config, cluster))
   const place = cluster.tokens.indexOf(await hashToken(given))
-  if (place < 0) {
-    throw refusal(
-      `the token does not match cluster ${cluster.name}: it was revoked, belongs to another cluster, or was created with another config`,
-    )
-  }
+  if (place < 0) throw refusal(describeUnlistedToken('the token', cluster))
   if (!isUrlToken(given)) {
     throw refusal(
       `the token of cluster ${cluster.name} is not a valid URL path segment (letters, digits and - _ ~ .): create a new one with \`countersign tokens rotate\``,
     )
   }
-  const isOlder = cluster.tokens.length > 1 && place === 0
-  const note = `this is the older token of ${cluster.name}: \`tokens revoke\` will remove it`
-  return { text: given, isPlaceholder: false, notes: isOlder ? [note] : [] }
+  const notes = [
+    cluster.tokens.length > 1 &&
+      place === 0 &&
+      `this is the older token of ${cluster.name}: \`tokens revoke\` will remove it`,
+    place > 0 &&
+      named === undefined &&
+      `this is the newer token of ${cluster.name}: deploy this config before you apply it`,
+  ]
+  return { text: given, isPlaceholder: false, notes: notes.filter((note) => note !== false) }
+}
+
+/** Only the newest token will do: this command cannot see whether the cluster has left the older one. */
+async function readSavedToken(config: string, cluster: ClusterConfig): Promise<string> {
+  const reasons: string[] = []
+  const saved = await readSavedTokens(config, cluster.name, (message) => reasons.push(message))
+  const newest = saved.find(({ hash }) => hash === cluster.tokens.at(-1))
+  if (newest !== undefined) return newest.token
+  const older = saved.find(({ hash }) => cluster.tokens.includes(hash))
+  if (older !== undefined) reasons.push(`${older.file} has the older token of a rotation`)
+  else if (saved[0]) reasons.push(`the hash of the token in ${saved[0].file} is not in the config`)
+  throw refusal(
+    `${[`the config has only the hash of the token of ${cluster.name}`, ...reasons].join(', and ')}: give the token with --token-file FILE (- for standard input) or in ${TOKEN_VARIABLE}, or write the URLs with --token-placeholder. If nobody has it, run \`countersign tokens rotate --cluster ${cluster.name}\` and follow its steps`,
+  )
 }
 
 /** The token of a file, of standard input (`-`) or of the environment; undefined when it is given nowhere. */

@@ -4,6 +4,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import * as der from '#cli/crypto/der.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
+import { hashOf } from '#test/fakes/review.ts'
 import { type CertificateOptions, extension, mint, mintRoot, pemOf } from '../../fakes/pki.ts'
 import {
   CONFIG,
@@ -13,6 +14,7 @@ import {
   folder,
   listening,
   POLICY,
+  TOKEN,
   useDoctorProject,
 } from './doctor-setup.ts'
 
@@ -304,19 +306,37 @@ describe('doctor', () => {
     })
   })
 
+  test.each([
+    ['fails', 'token', 'x'.repeat(32), 'fail'],
+    [
+      'warns until that is deployed',
+      'countersign.yaml',
+      CONFIG.replace(hashOf(TOKEN), hashOf('x')),
+      'warn',
+    ],
+  ])('%s for a token whose hash is not in the config', async (_, name, text, status) => {
+    const endpoint = await deploy()
+    await writeFile(path.join(folder, name), text)
+    const found = expect.stringMatching(/its hash is not in the config, so it was revoked/)
+    expect((await doctor(endpoint)).of('auth')).toMatchObject({ status, found })
+  })
+
   test('sees a token that is not deployed, and says what else it may be', async () => {
     const endpoint = await deploy()
     await writeFile(path.join(folder, 'token'), 'x'.repeat(32))
     await writeFile(
       path.join(folder, 'countersign.yaml'),
-      CONFIG.replace('    timeouts', '    cidrs: [203.0.113.0/24]\n    timeouts'),
+      CONFIG.replace(
+        /tokens: .*/,
+        `tokens: ["${hashOf('x'.repeat(32))}"]\n    cidrs: [203.0.113.0/24]`,
+      ),
     )
     const { code, of } = await doctor(endpoint)
     expect(code).toBe(1)
     expect(of('auth')).toMatchObject({
       status: 'fail',
       found: 'the endpoint rejected the token (404)',
-      fix: expect.stringMatching(/tokens rotate.*is not in cidrs.*not in the deployed config/),
+      fix: expect.stringMatching(/deploy this config.*is not in cidrs.*not in the deployed config/),
     })
     expect(of('mutate')?.status).toBe('skip')
   })

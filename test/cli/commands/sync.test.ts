@@ -50,6 +50,24 @@ describe('countersign sync refuses before it reaches any cluster', () => {
   })
 })
 
+describe('sync --remove', () => {
+  test.each([
+    ['stops at a no', '', 'n', 1, /nothing was deleted/],
+    ['goes on after a yes', '', 'y', 1, /kubectl/],
+    ['does not ask with --yes', '--yes', 'n', 0, /kubectl/],
+    ['does not ask for a dry run', '--dry-run', 'n', 0, /kubectl/],
+    ['goes on without a terminal', '', undefined, 0, /kubectl/],
+  ])('%s', async (_, flag, answer, count, said) => {
+    const questions: string[] = []
+    const ask = async (question: string) => (questions.push(question) && answer) || ''
+    const args = ['sync', '--config', config, '--cluster', 'edge', '--remove', flag].filter(Boolean)
+    // Without kubectl on the PATH, a sync that goes on fails there.
+    const { out, err } = await countersign(args, { env: { PATH: folder }, ...(answer && { ask }) })
+    expect(questions).toEqual(Array(count).fill(expect.stringContaining('webhooks of edge?')))
+    expect(out + err).toMatch(said)
+  })
+})
+
 async function deploy() {
   const { deployment } = await readDeployment(config)
   const deny = async () => denied('no')
@@ -104,6 +122,10 @@ describe('the answer of the functions to the test Pod', () => {
 
 describe('the check of the deployment', () => {
   const refused: FetchPort = () => Promise.reject(new Error('ECONNREFUSED'))
+  const failsWith =
+    (code: string): FetchPort =>
+    () =>
+      Promise.reject(Object.assign(new Error('refused'), { code }))
   const redirects: FetchPort = async () => new Response('', { status: 307 })
   const older: FetchPort = async (_, { body }) =>
     Response.json({
@@ -132,6 +154,24 @@ describe('the check of the deployment', () => {
       /^the validate .* does not accept the token/,
     ],
     ['fails without a connection', { fetch: refused }, /^the validate .* ECONNREFUSED/],
+    [
+      'names webhooks.caFile for a private CA',
+      { fetch: failsWith('DEPTH_ZERO_SELF_SIGNED_CERT') },
+      /not trusted.*name that CA's file in webhooks\.caFile of cluster prod-eu/,
+    ],
+    [
+      'says that webhooks.caFile holds another CA',
+      {
+        fetch: failsWith('UNABLE_TO_VERIFY_LEAF_SIGNATURE'),
+        cluster: { webhooks: { caFile: 'ca.pem' } },
+      },
+      /put the CA that issued it into the file of webhooks\.caFile/,
+    ],
+    [
+      'advises no deployment for an expired certificate',
+      { fetch: failsWith('CERT_HAS_EXPIRED') },
+      /not valid: refused; replace it/,
+    ],
     ['fails for a redirect', { fetch: redirects }, /^the validate .* HTTP 307/],
     [
       'fails for functions that do not know the test Pod',

@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { readDeployment } from '#cli/common/deployment.ts'
@@ -233,6 +233,22 @@ describe('countersign webhooks', () => {
       const fromFile = await webhooks(['--cluster', 'edge', '--token-file', file])
       expect(fromFile.out).toContain(`/v1/edge/${TOKEN}/ivpol/`)
     })
+
+    test.each([
+      ['tokens/edge.token', NEWER, 0, /the newer token of edge: deploy this config before/],
+      ['edge.token', NEWER, 0, /the newer token of edge/],
+      ['tokens/edge.token', TOKEN, 2, /edge\.token has the older token of a rotation/],
+      ['tokens/edge.token', 'revoked', 2, /the hash of the token in \S+ is not in the config/],
+    ])(
+      'that is saved in %s is used only if it is the newest: %s',
+      async (name, token, code, says) => {
+        await mkdir(path.join(folder, 'tokens'))
+        await writeFile(path.join(folder, name), token)
+        const ran = await webhooks(['--cluster', 'edge'])
+        expect([ran.code, ran.out.includes(`/v1/edge/${token}/`)]).toEqual([code, code === 0])
+        expect(ran.err.replaceAll(/\s+/g, ' ')).toMatch(says)
+      },
+    )
 
     test.each([
       { name: 'none', args: [], changes: {}, says: /give the token with --token-file FILE/ },

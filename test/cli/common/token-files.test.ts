@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { confirm } from '#cli/common/confirm.ts'
-import { hashToken } from '#cli/common/token.ts'
 import { readSavedTokens, removeTokens, saveToken } from '#cli/common/token-files.ts'
 import { recorder } from '../harness.ts'
 
@@ -64,12 +63,10 @@ describe('saved tokens', () => {
     expect(await readdir(at('tokens'))).toEqual(['.gitignore'])
   })
 
-  test('tokens are removed by hash or all at once, and those of other clusters stay', async () => {
+  test('all tokens of a cluster are removed, and those of other clusters stay', async () => {
     await writeFile(at('east.token'), 'first\n')
     for (const token of ['one', 'two']) await saveToken(config, 'east', token)
     await saveToken(config, 'west', 'one')
-    await removeTokens(config, 'east', [await hashToken('one')])
-    expect(await saved('east')).toEqual(['two', 'first'])
     await removeTokens(config, 'east')
     expect([await saved('east'), await saved('west')]).toEqual([[], ['one']])
   })

@@ -35,10 +35,7 @@ export function judgeWebhooks(
   { stored, wanted, changes, unstated, token }: Comparison,
   { sync, kubectl }: Commands,
 ): { state: WebhooksState; problems: Problem[] } {
-  const withToken = `\`${sync} --token-file FILE\` with the newest token`
-  const fix = [...unstated, `run ${token === 'revoked' ? withToken : `\`${sync}\``}`].join(
-    '; then ',
-  )
+  const fix = [...unstated, `run \`${sync}\``].join('; then ')
   const missing = changes.filter(({ action }) => action === 'create')
   const drifted = changes.filter(({ action }) => action !== 'create')
   const opened = findOpened(stored, wanted)
@@ -66,7 +63,7 @@ export function judgeWebhooks(
       note(
         'token',
         'the webhooks have the older token of a rotation',
-        `run ${withToken}, before \`countersign tokens revoke\``,
+        `deploy, and run \`${sync}\` where the newer token is saved, before \`countersign tokens revoke\``,
       ),
   ].filter((problem) => problem !== false)
   const worst = problems.find(({ level }) => level === 'fail')

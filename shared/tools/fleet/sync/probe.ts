@@ -146,10 +146,16 @@ async function tryPods(
   return found
 }
 
+const UNTRUSTED =
+  " (the webhooks lack the CA of the endpoint's certificate: name it in webhooks.caFile, and run `countersign sync`)"
+
 function readDryRun({ warnings, refusal }: DryRun, group: WebhookGroup): [ProbeResult, string] {
   // The API server names the webhook only in its message.
   const unreached = /failed calling webhook "([^"]+)"/.exec(refusal ?? '')?.[1] ?? ''
-  if (group.isOurWebhook(unreached)) return ['call-failed', `was refused: ${refusal}`]
+  if (group.isOurWebhook(unreached)) {
+    const cause = refusal?.includes('signed by unknown authority') ? UNTRUSTED : ''
+    return ['call-failed', `was refused: ${refusal}${cause}`]
+  }
   const answers = [...warnings.matchAll(/countersign answered ([0-9a-f]+)(?:: ([^"]*))?/g)].filter(
     ([, hash = '']) => group.isOwnAnswer(hash),
   )

@@ -1,0 +1,123 @@
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import type { JsonObject } from '#shared/json.ts'
+import { listUrls } from '#shared/tools/fleet/sync/installation.ts'
+import { isUrlToken } from '#shared/tools/webhook/url.ts'
+import { chooseAppliedToken } from './applied.ts'
+import { areSettingsDeployed } from './sync-functions.ts'
+import type { SyncRun } from './sync-types.ts'
+import { chooseToken, rankToken, type Subject } from './sync-wanted.ts'
+
+// Which token a sync writes: the given one, or else the newer of the applied and the saved one.
+
+export interface TokenChoice {
+  /** Absent if the sync has none that it may write. */
+  token?: string
+  /** False while a rotation waits for another sync. */
+  isCurrent: boolean
+}
+
+/** Why a token is not the cluster's. `source` says where it is from, such as `the token in FILE`. */
+export function describeUnlistedToken(source: string, { name }: ClusterConfig): string {
+  return `${source} does not match cluster ${name}: its hash is not in the config, so it was revoked, belongs to another cluster, or was created with another config`
+}
+
+/** How to come by a token that is neither applied nor saved. */
+export function describeGettingToken({ name }: ClusterConfig): string {
+  return `run \`countersign sync\` with it in tokens/${name}.token beside the config, or in --token-file. If nobody has it, run \`countersign tokens rotate --cluster ${name}\` and follow its steps`
+}
+
+/** Throws `CONFIG_INVALID` unless the token is one of the cluster's. */
+export function checkToken(subject: Subject, token: string, source: string): void {
+  if (rankToken(subject, token) < 0 || !isUrlToken(token))
+    throw new AdmissionError('CONFIG_INVALID', describeUnlistedToken(source, subject.cluster))
+}
+
+/** Adds its warnings to the result. Under `apply`, throws `CONFIG_INVALID` if there is no token. */
+export async function chooseSyncToken(
+  run: SyncRun,
+  stored: readonly JsonObject[],
+  caBundle: string | undefined,
+): Promise<TokenChoice> {
+  const { cluster, token: given, result } = run
+  if (given === undefined) return chooseSaved(run, stored, caBundle)
+  const variable = run.keepNewerToken && cluster.controller?.webhookTokenEnv
+  checkToken(run, given, variable ? `the token in ${variable}` : 'the token')
+  const applied = chooseAppliedToken(run, stored)
+  if (rankToken(run, given) === cluster.tokens.length - 1) return { token: given, isCurrent: true }
+  const hasNewer = applied?.isSuperseded === false
+  if (run.keepNewerToken) {
+    result.warnings.push(
+      `${variable || 'the controller'} has the older token of a rotation: store the newer one there, before \`tokens revoke\``,
+    )
+    return { token: hasNewer ? applied.token : given, isCurrent: hasNewer }
+  }
+  result.warnings.push(
+    'the given token counts as the older one, because the config lists its hash first, and `tokens revoke` drops that one: sync the newer token before, or list this hash last if it is the newer',
+  )
+  // Who replaces the newer token by hand has chosen between the two.
+  return { token: given, isCurrent: hasNewer }
+}
+
+async function chooseSaved(
+  run: SyncRun,
+  stored: readonly JsonObject[],
+  caBundle: string | undefined,
+): Promise<TokenChoice> {
+  const { cluster, savedTokens = [], mask, result } = run
+  const tokens = savedTokens.map(({ token }) => token)
+  const applied = chooseAppliedToken(run, stored)
+  const saved = chooseToken(run, tokens.filter(isUrlToken))
+  const hasWebhooks = listUrls(stored).length > 0
+  const file = savedTokens.find(({ token }) => token === saved?.token)?.file
+  const isNewer = saved && (!applied || (applied.isSuperseded && !saved.isSuperseded))
+  if (saved !== undefined) mask.add(saved.token)
+
+  if (isNewer && hasWebhooks) {
+    // The order of the hashes tells nothing if these files are outdated, or not yet deployed.
+    const isDeployed = await areSettingsDeployed(run, { token: saved.token, caBundle, stored })
+    // A token that the config does not list may get no answer, and has to be replaced all the same.
+    if (!(isDeployed ?? applied === undefined)) {
+      const why = `the token in ${file} is not written, because the functions ${isDeployed === false ? 'run another config' : 'did not say which config they run'}: update these files if they are outdated, or else deploy them first. To write it all the same, give it with --token-file`
+      if (applied === undefined)
+        return refuse(run, `the hash of the applied token is not in the config, and ${why}`)
+      result.warnings.push(why)
+      return { token: applied.token, isCurrent: false }
+    }
+  }
+
+  const chosen = isNewer ? saved : applied
+  const [latest] = savedTokens
+  if (latest !== undefined && (chosen === undefined || !tokens.includes(chosen.token)))
+    result.warnings.push(describeOutdatedFile(run, latest))
+  if (chosen === undefined) {
+    const found = hasWebhooks
+      ? 'the applied token is revoked (its hash is not in the config)'
+      : 'no webhooks are applied'
+    const fix = describeGettingToken(cluster)
+    return refuse(run, `${found}, and the config has only the hash of the token: ${fix}`)
+  }
+  if (chosen.isSuperseded)
+    result.warnings.push(
+      `a rotation has made a newer token: before \`tokens revoke\`, ${describeGettingToken(cluster)}`,
+    )
+  return { token: chosen.token, isCurrent: !chosen.isSuperseded }
+}
+
+/** The warning about a saved token that is not the one in use. */
+export function describeOutdatedFile(
+  subject: Subject,
+  { file, token }: { file: string; token: string },
+): string {
+  const why =
+    rankToken(subject, token) < 0
+      ? 'the hash of its token is not in the config'
+      : 'the cluster has a newer token'
+  return `${file} is outdated and not used, because ${why}: put the current token into it, or delete it`
+}
+
+function refuse({ mode = 'apply', result }: SyncRun, message: string): TokenChoice {
+  if (mode === 'apply') throw new AdmissionError('CONFIG_INVALID', message)
+  result.warnings.push(message)
+  return { isCurrent: false }
+}
