@@ -55,7 +55,10 @@ beforeEach(async () => {
 
 afterEach(() => rm(folder, { recursive: true }))
 
-const tokens = (...args: string[]) => countersign(['tokens', ...args, '--config', file])
+/** Without kubectl on the PATH, no cluster is reached. */
+const tokens = (...args: string[]) =>
+  countersign(['tokens', ...args, '--config', file], { env: { PATH: folder } })
+const saved = (name: string) => path.join(folder, 'tokens', `${name}.token`)
 const text = () => readFile(file, 'utf8')
 const hashesOf = async (cluster: string): Promise<string[]> =>
   parse(await text()).clusters.find((entry: { name: string }) => entry.name === cluster)?.tokens
@@ -80,23 +83,66 @@ describe('tokens', () => {
     expect(await text()).not.toContain(token)
   })
 
-  test('the command that writes all of it is named, since URLs of webhooks have names of policies, too', async () => {
-    const made = await tokens('new', '--cluster', 'prod-us')
-    expect(made.out).toContain(
-      `apply what \`countersign webhooks --cluster prod-us --config ${file} --token-file -\` with this token writes.`,
-    )
-    await tokens('revoke', '--cluster', 'busy')
-    const { out } = await tokens('rotate', '--cluster', 'busy')
-    expect(out).toMatch(
-      /apply what `countersign webhooks --cluster busy .*` with this token writes, then `countersign tokens revoke --cluster busy --config \S+`\.$/m,
-    )
+  test('new and rotate save the token that they print, and the one before is kept', async () => {
+    const first = tokenIn((await tokens('new', '--cluster', 'prod-us')).out)
+    expect(await readFile(saved('prod-us'), 'utf8')).toBe(`${first}\n`)
+    const second = tokenIn((await tokens('rotate', '--cluster', 'prod-us')).out)
+    expect(await readFile(saved('prod-us'), 'utf8')).toBe(`${second}\n`)
+    const kept = saved(`prod-us_${hashOf(first).slice(0, 12)}`)
+    expect(await readFile(kept, 'utf8')).toBe(`${first}\n`)
+  })
+
+  test('no hash is written if its token cannot be saved', async () => {
+    await writeFile(path.join(folder, 'tokens'), '')
+    expect(await tokens('rotate', '--cluster', 'prod-eu')).toMatchObject({ code: 2, out: '' })
+    expect(await text()).toBe(CONFIG)
+  })
+
+  test('no token is saved for a config that is invalid', async () => {
+    await writeFile(file, `${CONFIG}unknown: 1\n`)
+    expect((await tokens('rotate', '--cluster', 'prod-eu')).code).toBe(2)
+    expect(await readdir(folder)).toEqual(['countersign.yaml'])
+  })
+
+  test.each([
+    ['a cluster', '', ['Deploy', 'countersign sync', 'tokens revoke', 'Deploy again']],
+    [
+      'a cluster with image reviews',
+      'imageReview: true',
+      ['Deploy', 'sync', 'webhooks .* --flavour image-policy', 'tokens revoke', 'Deploy again'],
+    ],
+    [
+      'a cluster whose controller has the token',
+      'controller: { server: "https://eu.example", tokenEnv: A, sync: true, webhookTokenEnv: HOOK }',
+      ['Deploy', 'countersign sync', "controller's HOOK", 'tokens revoke', 'Deploy again'],
+    ],
+  ])('rotate names the steps for %s', async (_, setting, steps) => {
+    await writeFile(file, CONFIG.replace('  - name: busy', `    ${setting}\n  - name: busy`))
+    const { out } = await tokens('rotate', '--cluster', 'prod-eu')
+    expect(out.match(/^ {2}\d\. .*/gm)).toEqual(steps.map((step) => expect.stringMatching(step)))
+  })
+
+  test.each([
+    ['all clusters have', ['caFile: ca.pem', 'caFile: ca.pem'], { caFile: 'ca.pem' }],
+    ['one cluster lacks', ['caFile: ca.pem', ''], undefined],
+    ['differs between the clusters', ['caFile: ca.pem', 'caFile: other.pem'], undefined],
+    [
+      'all clusters of the common endpoint have',
+      ['caFile: other.pem, endpoint: "https://own.example"', 'caFile: ca.pem'],
+      { caFile: 'ca.pem' },
+    ],
+  ])('a new cluster and the CA that %s', async (_, settings, webhooks) => {
+    const withCa = (line: string) => `${line}    webhooks: { ${settings.shift()} }\n`
+    await writeFile(file, CONFIG.replaceAll(/- name: .*\n/g, withCa))
+    expect((await tokens('new', '--cluster', 'prod-us')).code).toBe(0)
+    expect(parse(await text()).clusters[2].webhooks).toEqual(webhooks)
   })
 
   test('the command that is named can be run as it stands', async () => {
     const odd = path.join(folder, "it's here.yaml")
     await writeFile(odd, CONFIG)
     const { out } = await countersign(['tokens', 'new', '--cluster', 'prod-us', '--config', odd])
-    expect(out).toContain(` --config '${folder}/it'\\''s here.yaml' --token-file -`)
+    expect(out).toContain(` --config '${folder}/it'\\''s here.yaml'\``)
   })
 
   test('a cluster with image reviews is reported where its API server asks, at the host of that function', async () => {
@@ -114,6 +160,7 @@ describe('tokens', () => {
       mutate: `https://m.example/v1/prod-eu/${token}/ivpol/mutate`,
       validate: `https://v.example/v1/prod-eu/${token}/ivpol/validate`,
       imageReview: `https://i.example/v1/prod-eu/${token}/image-review`,
+      tokenFile: saved('prod-eu'),
       config: file,
     })
     await writeFile(file, text)
@@ -121,7 +168,6 @@ describe('tokens', () => {
     expect(said.out).toMatch(
       /^images {4}https:\/\/i\.example\/v1\/prod-eu\/[0-9a-f]{40}\/image-review$/m,
     )
-    expect(said.out).toContain('--token-file - --image-policy`')
     await tokens('revoke', '--cluster', 'busy')
     expect((await tokens('rotate', '--cluster', 'busy')).out).not.toContain('image')
   })
@@ -159,7 +205,7 @@ describe('tokens', () => {
       ['revoke', '--cluster', 'prod-eu'],
       ['new', '--cluster', '1e3'],
     ]) {
-      expect(await tokens(...args)).toMatchObject({ code: 0, err: '' })
+      expect(await tokens(...args)).toMatchObject({ code: 0 })
     }
     expect(await hashesOf('prod-eu')).toEqual([expect.stringMatching(/^[0-9a-f]{64}$/)])
     expect(await hashesOf('prod-eu')).not.toContain(OLD)
@@ -170,8 +216,9 @@ describe('tokens', () => {
   test.each([
     {
       name: 'no list of clusters',
-      clusters: '',
-      after: (hash: string) => `clusters:\n  - name: new\n    tokens:\n      - "${hash}"\n`,
+      clusters: 'staleWebhooks: deny\n',
+      after: (hash: string) =>
+        `staleWebhooks: deny\nclusters:\n  - name: new\n    tokens:\n      - "${hash}"\n`,
     },
     {
       name: 'a list without a value',
@@ -182,7 +229,7 @@ describe('tokens', () => {
     {
       name: 'an empty list',
       clusters: 'clusters: [] # soon\n',
-      after: (hash: string) => `clusters: [{ "name": "new", "tokens": ["${hash}"] }] # soon\n`,
+      after: (hash: string) => `clusters: # soon\n  - name: new\n    tokens:\n      - "${hash}"\n`,
     },
     {
       name: 'a list on one line',
@@ -194,7 +241,7 @@ describe('tokens', () => {
       name: 'the cluster, without a token',
       clusters: 'clusters:\n- mode: audit\n  name: new # here\n  # soon\n  kubernetes: "1.31"\n',
       after: (hash: string) =>
-        `clusters:\n- mode: audit\n  name: new # here\n  tokens:\n    - "${hash}"\n  # soon\n  kubernetes: "1.31"\n`,
+        `clusters:\n- mode: audit\n  name: new # here\n  # soon\n  kubernetes: "1.31"\n  tokens:\n    - "${hash}"\n`,
     },
     {
       name: 'the cluster, on one line without a token',
@@ -204,7 +251,7 @@ describe('tokens', () => {
     {
       name: 'the cluster, with an empty list of tokens',
       clusters: 'clusters:\n  - name: new\n    tokens: [] # none\n',
-      after: (hash: string) => `clusters:\n  - name: new\n    tokens: ["${hash}"] # none\n`,
+      after: (hash: string) => `clusters:\n  - name: new\n    tokens: # none\n      - "${hash}"\n`,
     },
     {
       name: 'the cluster, with tokens that have no value',
@@ -234,9 +281,24 @@ describe('tokens', () => {
     expect(await hashesOf('busy')).toEqual([OLD])
   })
 
-  test('revoke drops the older of two', async () => {
-    expect((await tokens('revoke', '--cluster', 'busy')).code).toBe(0)
-    expect(await hashesOf('busy')).toEqual([OLD])
+  test('revoke warns and drops the older of two if it cannot read the cluster', async () => {
+    const { code, out, err } = await tokens('revoke', '--cluster', 'busy')
+    expect([code, await hashesOf('busy')]).toEqual([0, [OLD]])
+    expect(err).toMatch(/warning: cannot tell which token busy uses, .*kubectl/)
+    expect(out).toMatch(/deploying now locks it out.*countersign sync .*--token-file.*Deploy/s)
+  })
+
+  test.each([
+    [
+      'rotate with two tokens',
+      ['rotate'],
+      /2 active tokens.*tokens revoke --cluster busy .*--unused/,
+    ],
+    ['revoke --unused without the cluster', ['revoke', '--unused'], /cannot tell which token busy/],
+    ['revoke --unused --all', ['revoke', '--unused', '--all'], /cannot be used with/],
+  ])('%s is refused, with a way that keeps the token in use', async (_, args, says) => {
+    const { code, err } = await tokens(...args, '--cluster', 'busy')
+    expect([code, err, await text()]).toEqual([2, expect.stringMatching(says), CONFIG])
   })
 
   test('revoke --all leaves the hash of a token that nobody was shown', async () => {
@@ -258,6 +320,7 @@ describe('tokens', () => {
       token: expect.stringMatching(/^[0-9a-f]{40}$/),
       mutate: `https://admission.example.com/base/v1/prod-eu/${json.token}/ivpol/mutate`,
       validate: `https://admission.example.com/base/v1/prod-eu/${json.token}/ivpol/validate`,
+      tokenFile: saved('prod-eu'),
       config: file,
     })
     const yaml = parse((await tokens('revoke', '--cluster', 'prod-eu', '-o', 'yaml')).out)
@@ -269,11 +332,6 @@ describe('tokens', () => {
       name: 'new for a cluster that has one',
       args: ['new', '--cluster', 'prod-eu'],
       says: 'cluster prod-eu already has a token; `tokens rotate` adds a new one',
-    },
-    {
-      name: 'rotate with two live ones',
-      args: ['rotate', '--cluster', 'busy'],
-      says: 'cluster busy has 2 active tokens, which is the maximum; `tokens revoke` removes the older one',
     },
     {
       name: 'rotate for a cluster that is not there',
@@ -336,7 +394,7 @@ describe('tokens', () => {
     expect(await readdir(real)).toEqual(['config.yaml'])
   })
 
-  test('what cannot be written is one clear line, the file stays as it is, and nothing is left beside it', async () => {
+  test('what cannot be written is one clear line, the file stays as it is, and no copy of it is left', async () => {
     // Takes the place of what is written before it takes the place of the file.
     const long = path.join(folder, `${'x'.repeat(240)}.yaml`)
     await writeFile(long, CONFIG)
@@ -349,7 +407,7 @@ describe('tokens', () => {
       err: `countersign tokens rotate: cannot write ${long}: the name is too long\n`,
     })
     expect(await readFile(long, 'utf8')).toBe(CONFIG)
-    expect(await readdir(folder)).toEqual([path.basename(file), path.basename(long)].sort())
+    expect(await readdir(folder)).toEqual([path.basename(file), 'tokens', path.basename(long)])
   })
 
   test.each([

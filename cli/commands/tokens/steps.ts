@@ -1,0 +1,37 @@
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { formatCommand, type TokenOptions } from './entry.ts'
+
+// The steps that follow a change of tokens, in an order that never locks the cluster out.
+
+export function listFirstSteps(options: TokenOptions, cluster: ClusterConfig): string[] {
+  return ['Deploy.', ...listHandOverSteps(options, cluster)]
+}
+
+export function listRotationSteps(options: TokenOptions, cluster: ClusterConfig): string[] {
+  return [
+    ...listFirstSteps(options, cluster),
+    `Run ${formatCommand(options, 'tokens revoke')}.`,
+    'Deploy again. From then on only the new token is accepted.',
+  ]
+}
+
+/** The steps that bring the newest token to every place that holds one. */
+export function listHandOverSteps(
+  options: TokenOptions,
+  { name, imageReview, controller }: ClusterConfig,
+  syncFlags: readonly string[] = [],
+): string[] {
+  const sync = formatCommand(options, 'sync', ...syncFlags)
+  const files = ['--flavour', 'image-policy', '--out', `out/${name}`]
+  return [
+    `${imageReview ? 'If the cluster has webhooks too, run' : 'Run'} ${sync}. With Flux or Argo CD, put the token into their Secret instead; with static webhooks, install what \`countersign webhooks\` writes.`,
+    imageReview &&
+      `Run ${formatCommand(options, 'webhooks', ...files)}, or your usual command with --image-policy. Install the files on every API server, and restart it.`,
+    controller?.webhookTokenEnv &&
+      `Store the token in the controller's ${controller.webhookTokenEnv}.`,
+  ].filter((step) => typeof step === 'string')
+}
+
+export function formatSteps(steps: readonly string[]): string {
+  return `Next:\n${steps.map((step, index) => `  ${index + 1}. ${step}\n`).join('')}`
+}

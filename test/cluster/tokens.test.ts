@@ -1,0 +1,188 @@
+import { readFileSync, rmSync } from 'node:fs'
+import path from 'node:path'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { countersign } from '#test/cli/harness.ts'
+import { hashOf } from '#test/fakes/review.ts'
+import { MISSING, SEARCH_PATH } from './parts/programs.ts'
+import { type Fleet, startFleet, TOKENS } from './parts/sync.ts'
+import { Workspace } from './parts/workspace.ts'
+
+const { one: OLD, rotated: NEW } = TOKENS
+const RIGHT = { signed: 'admitted', unsigned: 'denied' }
+
+describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
+  const workspace = new Workspace()
+  const inside = (name: string) => path.join(workspace.folder, name)
+  let fleet: Fleet
+
+  /** Runs a command about the cluster `one`. With `answer`, it runs on a terminal. */
+  async function run(line: string, answer?: string) {
+    const questions: string[] = []
+    const ask = async (question: string) => (questions.push(question) && answer) || ''
+    const args = line.split(' ').map((word) => word.replace(/^@/, `${workspace.folder}/`))
+    const target = ['--cluster', 'one', '--config', inside('countersign.yaml')]
+    const env = { PATH: SEARCH_PATH, HOME: workspace.folder }
+    const { code, out, err } = await countersign([...args, ...target], {
+      env,
+      ...(answer && { ask }),
+    })
+    expect(out + err + questions.join()).not.toMatch(new RegExp(`${OLD}|${NEW}`))
+    return { code, said: out + err, questions }
+  }
+  const list = (tokens: string[], more: object = {}) =>
+    fleet.write({ one: { tokens: tokens.map(hashOf), ...more } })
+  const listed = () => parse(readFileSync(inside('countersign.yaml'), 'utf8')).clusters[0].tokens
+  const applied = async () => {
+    const urls = JSON.stringify(await fleet.one.objects()).matchAll(/\/v1\/one\/(\w+)\//g)
+    return [...new Set([...urls].map(([, token]) => token))]
+  }
+  const save = (token: string) => workspace.write('tokens/one.token', token)
+
+  async function apply(token: string): Promise<void> {
+    list([token])
+    expect(await fleet.sync({ token })).toMatchObject({ tested: true })
+  }
+
+  beforeAll(async () => {
+    fleet = await startFleet(workspace)
+  })
+  afterAll(() => workspace.close())
+  // The functions accept OLD and NEW, in that order.
+  beforeEach(async () => {
+    await fleet.one.clear()
+    rmSync(inside('tokens'), { recursive: true, force: true })
+  })
+
+  test.each([
+    ['a newer one that is listed first', OLD, [NEW, OLD], NEW],
+    ['the older one', NEW, [OLD, NEW], OLD],
+  ])('sync writes the token that it is given: %s', async (_, before, tokens, given) => {
+    await apply(before)
+    list(tokens)
+    workspace.write('given', given)
+    const said = expect.stringMatching(/synced.*the given token counts as the older one/s)
+    expect(await run('sync --token-file @given')).toMatchObject({ code: 0, said })
+    expect([await applied(), await fleet.one.verdicts()]).toEqual([[given], RIGHT])
+  })
+
+  test.each([
+    ['is newer', OLD, [OLD, NEW], NEW, NEW, 0, /synced/],
+    ['is older', NEW, [OLD, NEW], OLD, NEW, 0, /is outdated.*the cluster has a newer token/],
+    ['is revoked', NEW, [NEW], OLD, NEW, 0, /is outdated.*its token is not in the config/],
+    ['belongs to outdated files', NEW, [OLD], OLD, NEW, 2, /update these files if they are/],
+    ['is not deployed', OLD, [OLD, 'later'], 'later', OLD, 1, /not written.*deploy them first/],
+  ])('sync with a saved token that %s', async (_, before, tokens, saved, after, code, says) => {
+    await apply(before)
+    list(tokens)
+    save(saved)
+    expect(await run('sync')).toMatchObject({ code, said: expect.stringMatching(says) })
+    expect(await applied()).toEqual([after])
+  })
+
+  test('sync asks through the cluster whether a saved token is deployed, where it cannot call the functions', async () => {
+    await apply(OLD)
+    list([OLD, 'later'], { bearer: [hashOf('bearer')] })
+    save('later')
+    const said = expect.stringMatching(/not written, because the functions run another config/)
+    expect(await run('sync')).toMatchObject({ code: 1, said })
+    expect(await applied()).toEqual([OLD])
+  })
+
+  test.each([
+    ['itself', {}, /not trusted.*name that CA's file in webhooks\.caFile/],
+    ['from the API server', { bearer: [hashOf('bearer')] }, /unknown authority.*webhooks\.caFile/],
+  ])('sync names a private CA that it learns of %s', async (_, more, says) => {
+    list([OLD], { webhooks: {}, ...more })
+    save(OLD)
+    expect(await run('sync')).toMatchObject({ code: 2, said: expect.stringMatching(says) })
+    expect(await applied()).toEqual([])
+  })
+
+  test.each([
+    ['takes the applied token before an outdated file', NEW, {}, OLD, 0, /one\.token is outdated/],
+    ['takes the saved token of a cluster that is down', NEW, { context: 'down' }, NEW, 0, /using /],
+    [
+      'is not green while the applied token is revoked',
+      OLD,
+      {},
+      NEW,
+      2,
+      /webhooks of one is revoked/,
+    ],
+  ])('doctor %s', async (_, before, more, saved, code, says) => {
+    await apply(before)
+    list([NEW], more)
+    save(saved)
+    expect(await run('doctor --calls 1')).toMatchObject({ code, said: expect.stringMatching(says) })
+  })
+
+  test.each([
+    ['refuses without a terminal', OLD, '', undefined, 0, [OLD, NEW], /nothing was revoked.*--yes/],
+    ['stops at a no', OLD, '', 'n', 1, [OLD, NEW], /nothing was revoked/],
+    ['goes on after a yes', OLD, '', 'y', 1, [NEW], /deploying now locks the cluster out/],
+    ['goes on with --yes', OLD, ' --yes', 'n', 0, [NEW], /deploying now locks the cluster out/],
+    ['does not ask about a token that is not applied', NEW, '', 'n', 0, [NEW], /only the newer/],
+    ['--unused keeps the older token in use', OLD, ' --unused', 'n', 0, [OLD], /still accepted/],
+    ['--unused keeps the newer token in use', NEW, ' --unused', 'n', 0, [NEW], /only the newer/],
+    ['--all asks on a terminal', NEW, ' --all', 'n', 1, [OLD, NEW], /nothing was revoked/],
+  ])('revoke %s', async (_, before, flags, answer, asked, kept, says) => {
+    await apply(before)
+    list([OLD, NEW])
+    const { code, said, questions } = await run(`tokens revoke${flags}`, answer)
+    expect(said).toMatch(says)
+    expect([code, questions.length]).toEqual([kept.length === 2 ? 2 : 0, asked])
+    expect(listed()).toEqual(kept.map(hashOf))
+  })
+
+  test.each([
+    ['is down', { context: 'down' }, /could not be read/],
+    ['does not let the user list webhooks', { context: 'guest' }, /could not be read/],
+    ['has no webhooks', {}, /stores no webhooks/],
+    ['has image reviews', { imageReview: true }, /in a file of the API server/],
+  ])(
+    'revoke warns and revokes for a cluster that %s, and --unused refuses',
+    async (_, more, why) => {
+      list([OLD, NEW], more)
+      const said = expect.stringMatching(why)
+      expect(await run('tokens revoke --unused')).toMatchObject({ code: 2, said })
+      expect(await run('tokens revoke')).toMatchObject({ code: 0, said })
+      expect(listed()).toEqual([hashOf(NEW)])
+    },
+  )
+
+  test('revoke --all does not stop a script', async () => {
+    await apply(OLD)
+    expect((await run('tokens revoke --all')).code).toBe(0)
+    expect(listed()).not.toContain(hashOf(OLD))
+  })
+
+  test('the sync that revoke --yes names moves the cluster before the deployment', async () => {
+    await apply(OLD)
+    list([OLD, NEW])
+    save(NEW)
+    await follow((await run('tokens revoke --yes')).said.replace(/^ +\d\. Deploy.*/m, ''))
+    expect([await applied(), await fleet.one.verdicts()]).toEqual([[NEW], RIGHT])
+  })
+
+  // This one deploys other tokens, so it comes last.
+  test('after a lost token, the advice and the printed steps rotate, and the cluster is never locked out', async () => {
+    await apply(OLD)
+    list([OLD, hashOf('lost')])
+    const refusal = await run('tokens rotate')
+    await fleet.project.countersign(/`countersign (.*?)`/.exec(refusal.said)![1]!)
+    const { said } = await run('tokens rotate')
+    await follow(said)
+    const token = readFileSync(inside('tokens/one.token'), 'utf8').trim()
+    expect([await applied(), listed()]).toEqual([[token], [hashOf(token)]])
+  })
+
+  /** Takes the numbered steps of a command's output, and checks the cluster after each. */
+  async function follow(output: string): Promise<void> {
+    for (const [, step = ''] of output.matchAll(/^ +\d\. (.*)/gm)) {
+      if (step.startsWith('Deploy')) await fleet.project.deploy()
+      else await fleet.project.countersign(/`countersign (.*?)`/.exec(step)![1]!)
+      expect(await fleet.one.verdicts()).toEqual(RIGHT)
+    }
+  }
+})
