@@ -10,6 +10,8 @@ import { type Result, succeeded } from './parts/workspace.ts'
 async function follow(heading: string, block = 0): Promise<Result> {
   const script = readBlocks('clusters.md', heading, 'sh')[block]
   if (script === undefined) throw new Error(`the guide has too few commands under "${heading}"`)
+  // The guide's commands find the saved token by themselves.
+  await stage.project.shell('mkdir -p tokens && cp cluster.token tokens/prod-eu.token')
   const result = await stage.project.shell(
     script.replace('countersign doctor', `$& --image ${images.signed.pinned}`),
   )

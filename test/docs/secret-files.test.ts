@@ -19,7 +19,8 @@ const FLAG = /(?:--(?:token-file|tls-key|secrets-file|(?:from-)?env-file)|-keyou
 /** The files with secrets that a command reads or writes. */
 function findInCommand(command: string): string[] {
   const find = (pattern: RegExp) => [...command.matchAll(pattern)].map(([, name = '']) => name)
-  const hasToken = /^countersign webhooks .*--token-file|^kubectl get \S*webhookconf/.test(command)
+  const hasToken =
+    /^countersign webhooks (?!.*--token-placeholder)|^kubectl get \S*webhookconf/.test(command)
   return [
     ...find(FLAG),
     ...find(/^openssl genpkey .*-out (\S+)/g),
