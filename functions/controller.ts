@@ -15,6 +15,7 @@ import { checkWebhooks } from './fleet/other-cluster.ts'
 import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
 import { syncCluster } from './fleet/sync.ts'
 import { createPolicyReader } from './policy-bundle/current.ts'
+import { createVaultRenewal, type Renewal } from './vault-renewal.ts'
 
 /** One run, milliseconds: below the 15 minutes that a cron trigger lasts. */
 const MAX_RUN_MS = 14 * 60_000
@@ -34,12 +35,19 @@ interface Job {
 }
 
 /** The scheduled function: it syncs, audits and writes reports, as `clusters[].controller` says. */
-export function createController(embedded: Deployment, runtime: Platform): RunController {
+export function createController(
+  embedded: Deployment,
+  runtime: Platform,
+): RunController & { renew: Renewal | undefined } {
   const platform = withSecrets(embedded.config, runtime)
   const { now = Date.now, log } = platform
   const { config } = embedded
   const metrics = platform.metrics === true && config.metrics !== false
   const readPolicies = createPolicyReader(embedded, platform)
+
+  // Only an audit is given the Vault token.
+  const audits = config.clusters.some(({ controller }) => controller?.audit)
+  const renew = audits ? createVaultRenewal(config, platform) : undefined
 
   async function runTasks(run: ControllerRun, signal: AbortSignal): Promise<void> {
     const cluster = config.clusters.find(({ name }) => name === run.cluster)
@@ -55,15 +63,18 @@ export function createController(embedded: Deployment, runtime: Platform): RunCo
     if (controller.audit && synced !== 'outdated') await audit(job).catch(noteError(run, 'audit'))
   }
 
-  return async (cluster, signal) => {
+  const runController: RunController = async (cluster, signal) => {
     const started = now()
+    const renewal = renew?.()
     const run: ControllerRun = { cluster, warnings: [], errors: [] }
     await withTimeout(signal, MAX_RUN_MS, 'the run', (limited) => runTasks(run, limited)).catch(
       noteError(run, 'controller'),
     )
+    await renewal
     log(toRunRecord(run, { ms: now() - started, now: now(), metrics }))
     return run
   }
+  return Object.assign(runController, { renew })
 }
 
 /** Gives `outdated` if the functions run a newer policy bundle than the job has. */

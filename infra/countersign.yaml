@@ -46,7 +46,7 @@ kms:
   # that may read them. For a private CA on Lambda, set NODE_EXTRA_CA_CERTS.
   # vault:
   #   address: https://vault.example.com:8200
-  #   tokenEnv: VAULT_TOKEN
+  #   tokenEnv: VAULT_TOKEN # or aws: { role: NAME }, or kubernetes: { role: NAME }
   #   mount: transit
   #   namespace: admin/eu
 # registries:

@@ -37,12 +37,14 @@ export async function renderChartValues(
   if (errors.length > 0) {
     throw new AdmissionError('CONFIG_INVALID', `${configFile}: ${countErrors(errors)}`, { errors })
   }
+  const tokenFile = deployment.config.kms.vault?.kubernetes?.tokenFile
   const values = {
     config: (await readText(configFile, 'CONFIG_INVALID')).text,
     policies: Object.fromEntries(
       files.map(({ file, text }) => [normalize(path.relative(policies, file)), text]),
     ),
     files: Object.fromEntries(named),
+    ...(tokenFile !== undefined && { vault: { tokenFile } }),
   }
   return kubernetesYaml(values)
 }

@@ -5,6 +5,7 @@ import {
 } from '#functions/adapters/kms/cloud.ts'
 import type { CloudKeyPort } from '#shared/ports.ts'
 import { findAzureTokens } from './azure-login.ts'
+import { findVaultLogin } from './vault-login.ts'
 
 /** The clouds' keys for a command, which may also use the logins of the person who runs it. */
 export function openCloudKeys(kms: CloudSettings, platform: CloudPlatform): CloudKeyPort {
@@ -17,7 +18,11 @@ export function withUserLogins<Given extends CloudPlatform>(
   kms: CloudSettings,
   platform: Given,
 ): Given {
-  return { ...platform, azureTokens: findAzureTokens(kms.azure, platform) }
+  return {
+    ...platform,
+    azureTokens: findAzureTokens(kms.azure, platform),
+    vaultLogin: findVaultLogin(kms.vault, platform),
+  }
 }
 
 /** Without the config's key, application default credentials are used, and impersonate nobody. */

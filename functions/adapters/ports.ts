@@ -10,13 +10,8 @@ import type {
 } from '#shared/ports.ts'
 import { kmsKeyRing, secretKeyRing } from '#shared/seal/keyring.ts'
 import type { KeyRing } from '#shared/seal/types.ts'
-import {
-  type EnvVars,
-  getVariables,
-  readVariable,
-  toSecret,
-  type VariablePlatform,
-} from './variables.ts'
+import type { VaultLogin, VaultPlatform } from './kms/vault/open.ts'
+import { type EnvVars, getVariables, toSecret, type VariablePlatform } from './variables.ts'
 
 export { type EnvVars, getVariables, readSecret, toSecret } from './variables.ts'
 
@@ -52,6 +47,8 @@ export interface Platform extends VariablePlatform {
   beforeEnd?: (work: () => Promise<unknown>) => void
   /** AWS KMS when absent. */
   kms?: KmsPort
+  /** A command's own login, which replaces that of `kms.vault`. */
+  vaultLogin?: VaultLogin | undefined
 }
 
 /** A signed policy bundle that a process of this server has accepted. */
@@ -92,10 +89,9 @@ export function isStored({ secrets }: Pick<Config, 'secrets'>, name: string): bo
  */
 export function listAdmissionVariables(config: Config, { seals = true } = {}): string[] {
   const { key } = config.outcomes
-  const { vault } = config.kms
   return [
     ...getVariables(config.kms.google ?? {}),
-    ...(vault === undefined ? [] : [vault.tokenEnv]),
+    ...getVariables(config.kms.vault ?? {}),
     ...getVariables(config.kms.azure ?? {}),
     ...config.clusters.flatMap(({ api = {}, events = {} }) => [api, events].flatMap(getVariables)),
     ...(seals ? config.clusters.flatMap(({ pullSecrets = {} }) => getVariables(pullSecrets)) : []),
@@ -120,20 +116,12 @@ export function createKms(platform: Pick<Platform, 'env' | 'fetch' | 'kms'>): Km
   }
 }
 
-/** A VaultPort using the token in `tokenEnv`. Loaded on first use, as few deployments need it. */
-export function createLazyVault(
-  platform: Pick<Platform, 'env' | 'secrets' | 'fetch'>,
-  tokenEnv: string,
-): VaultPort {
+/** A VaultPort with this login. Loaded on first use, as few deployments need it. */
+export function createLazyVault(platform: VaultPlatform, login: VaultLogin): VaultPort {
   let loaded: VaultPort | undefined
   const load = async () => {
-    const { createVault, VAULT_TOKEN_HEADER } = await import('./kms/vault.ts')
-    const { resendAfterRotation } = await import('./secrets/resend.ts')
-    const header = { name: VAULT_TOKEN_HEADER, variable: tokenEnv }
-    loaded ??= createVault({
-      fetch: resendAfterRotation(getFetch(platform), platform, [header]),
-      token: (signal) => readVariable(platform, tokenEnv, signal),
-    })
+    const { openVault } = await import('./kms/vault/open.ts')
+    loaded ??= openVault(login, { ...platform, fetch: getFetch(platform) })
     return loaded
   }
   return {

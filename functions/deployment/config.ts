@@ -30,7 +30,7 @@ export interface Config {
     /** Keys that the functions' roles may read although no built policy names them. */
     additionalKeys?: readonly string[]
     azure?: AzureLogin
-    vault?: { address: string; tokenEnv: string; mount: string; namespace?: string }
+    vault?: VaultConfig
     google?: GoogleKms
     /** Added by `--pin-keys`. Never present in the config file. */
     pinned?: PinnedKeys
@@ -236,6 +236,23 @@ export type CredentialSource =
   | ({ kind: 'github'; tokenEnv: string } & OwnHosts)
 
 export type AzureCloudName = 'AzurePublicCloud' | 'AzureUSGovernmentCloud' | 'AzureChinaCloud'
+
+/** A Vault or OpenBao server. It has one of `tokenEnv`, `kubernetes` and `aws`. */
+export interface VaultConfig {
+  address: string
+  mount: string
+  namespace?: string
+  tokenEnv?: string
+  kubernetes?: VaultRole & { tokenFile: string }
+  aws?: VaultRole & { region?: string; serverId?: string }
+}
+
+/** A role of one of Vault's auth methods. */
+export interface VaultRole {
+  role: string
+  mount: string
+  namespace?: string
+}
 
 /** An application in Entra ID. It has one of `clientSecretEnv`, `tokenFileEnv` and `awsRole`. */
 export interface AzureLogin {

@@ -27,6 +27,7 @@ export function preload(
   const callsOut = verifies || sealsByKms || hasSinks || policyBundle !== undefined
   const bundleKey =
     policyBundle !== undefined && 'kms' in policyBundle.key ? policyBundle.key.kms : ''
+  const renewsToken = config.kms.vault?.tokenEnv !== undefined
   const stores = config.secrets?.variables.map(({ service }) => service) ?? []
   const chunks: Chunk[] = [
     [seals, () => import('#shared/engine/existing/controlled.ts')],
@@ -64,7 +65,8 @@ export function preload(
       ),
       () => import('#functions/adapters/aws/eks.ts'),
     ],
-    [callsOut || stores.length > 0, async () => platform.loadNetwork?.()],
+    [renewsToken, () => import('#functions/adapters/kms/vault/renewal.ts')],
+    [callsOut || renewsToken || stores.length > 0, async () => platform.loadNetwork?.()],
     ...(verifies ? toVerify(config, policies) : []),
   ]
   return Promise.all([
@@ -93,6 +95,8 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
       [kms.azure ?? {}, ...registries.credentials].some((each) => 'awsRole' in each),
       () => import('#functions/adapters/aws/web-identity.ts'),
     ],
+    [kms.vault !== undefined, () => import('#functions/adapters/kms/vault/open.ts')],
+    [kms.vault?.aws !== undefined, () => import('#functions/adapters/aws/sts-form.ts')],
     [hasCloudKey, () => import('#shared/signature/keys/kms-cloud.ts')],
     [
       attestors.some((each) => 'allVersions' in each),

@@ -6,9 +6,11 @@ import {
 import { portableHash } from '#functions/adapters/hash-portable.ts'
 import { createJsonLog } from '#functions/adapters/log.ts'
 import type { EnvVars } from '#functions/adapters/ports.ts'
+import { withSecrets } from '#functions/adapters/variables.ts'
 import { createApp } from '#functions/app.ts'
 import { parseDeployment } from '#functions/deployment/deployment.ts'
 import type { App } from '#functions/middleware/http.ts'
+import { renewOnRequests } from '#functions/vault-renewal.ts'
 import { MAX_WORKER_CLUSTER_MEMORY_BYTES } from '#shared/limits/cluster.ts'
 import { MAX_WORKER_ATTESTATION_BYTES } from '#shared/limits/registry.ts'
 import { MAX_BODY_BYTES, MAX_WORKER_REVIEW_MEMORY_BYTES } from '#shared/limits/review.ts'
@@ -28,22 +30,23 @@ interface Context {
  */
 let app: App | undefined
 
+function start(env: EnvVars): App {
+  const platform = withSecrets(deployment.config, {
+    env,
+    log,
+    hash: portableHash,
+    maxBodyBytes: MAX_BODY_BYTES,
+    maxReviewMemoryBytes: MAX_WORKER_REVIEW_MEMORY_BYTES,
+    maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
+    maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES,
+  })
+  return renewOnRequests(createApp(deployment, platform, ALL_PHASES), deployment.config, platform)
+}
+
 /** Both phases and image reviews in one Worker. Cloudflare overwrites `CF-Connecting-IP`, so callers cannot write it. */
 export default {
   fetch(request: Request, env: EnvVars, context?: Context): Promise<Response> {
-    app ??= createApp(
-      deployment,
-      {
-        env,
-        log,
-        hash: portableHash,
-        maxBodyBytes: MAX_BODY_BYTES,
-        maxReviewMemoryBytes: MAX_WORKER_REVIEW_MEMORY_BYTES,
-        maxAttestationBytes: MAX_WORKER_ATTESTATION_BYTES,
-        maxClusterMemoryBytes: MAX_WORKER_CLUSTER_MEMORY_BYTES,
-      },
-      ALL_PHASES,
-    )
+    app ??= start(env)
     return handleRequest(app, request, {
       address: request.headers.get('cf-connecting-ip') ?? undefined,
       // Set by Cloudflare; callers cannot write it.

@@ -25,8 +25,8 @@ function requireSecrets(file, settings, functions) {
   if (requirements.policyBundle?.source === 'r2' && !settings.r2_buckets?.length) {
     refuse(`${file}: policyBundle.r2 needs a bucket; add its binding to "r2_buckets"`)
   }
-  const names = functions.flatMap(({ variables, permissions }) =>
-    permissions.length === 0 ? variables : [...variables, ...AWS_CREDENTIALS],
+  const names = functions.flatMap(({ variables, permissions, usesAwsIdentity }) =>
+    permissions.length > 0 || usesAwsIdentity ? [...variables, ...AWS_CREDENTIALS] : variables,
   )
   const missing = names.filter((name) => settings.vars?.[name] === undefined)
   const required = [...new Set([...missing, ...(settings.secrets?.required ?? [])])].sort()

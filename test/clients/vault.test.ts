@@ -1,30 +1,19 @@
 import { beforeAll, expect, test } from 'vitest'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
-import { freePort } from '#test/cluster/parts/ports.ts'
 import { runningPod, storedNamespace } from '#test/fakes/running.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { cosign, describeSigning, hosts, newImage, passes, workspace } from './parts/signing.ts'
+import { type RealVault, serveVault } from './parts/vault.ts'
 
 describeSigning('rotating a key in Vault', ['vault'], () => {
-  const env = { VAULT_ADDR: '', VAULT_TOKEN: 'root-of-a-test' }
-
-  async function post(path: string, body: object = {}): Promise<void> {
-    const response = await fetch(`${env.VAULT_ADDR}/v1/${path}`, {
-      method: 'POST',
-      headers: { 'x-vault-token': env.VAULT_TOKEN },
-      body: JSON.stringify(body),
-    })
-    expect(response.ok, await response.text()).toBe(true)
-  }
+  const env = { VAULT_ADDR: '', VAULT_TOKEN: '' }
+  let vault: RealVault
+  const post = (path: string, body: object = {}) => vault.call(path, body)
 
   beforeAll(async () => {
-    const address = `127.0.0.1:${await freePort()}`
-    env.VAULT_ADDR = `http://${address}`
-    const flags = [`-dev-listen-address=${address}`, `-dev-root-token-id=${env.VAULT_TOKEN}`]
-    // The token is valid only some time after the server reports that it is healthy.
-    const mount = () => post('sys/mounts/transit', { type: 'transit' }).then(() => true)
-    await workspace.serve('vault', ['server', '-dev', '-dev-no-store-token', ...flags], mount)
+    vault = await serveVault(workspace)
+    Object.assign(env, { VAULT_ADDR: vault.address, VAULT_TOKEN: vault.rootToken })
   })
 
   /** Audits Pods with these images, and has Vault confirm every signature. */

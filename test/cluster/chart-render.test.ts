@@ -97,6 +97,26 @@ describe.skipIf(isMissing('helm'))('the chart', () => {
     expect(succeeded(await helm('template a', unmanaged)).stdout).not.toContain('break-glass')
   })
 
+  test.each([
+    ['its own image', OWN_IMAGE],
+    ['files', FILES],
+  ])('gives both Deployments a token for Vault alone, with %s', async (_, values) => {
+    const vault = { tokenFile: '/run/vault/jwt' }
+    const objects = await objectsOf({ ...values, vault, controller: { enabled: true } })
+    const pods = objects
+      .filter(({ kind }) => kind === 'Deployment')
+      .map(({ spec }) => spec.template.spec)
+    const serviceAccountToken = { path: 'jwt', audience: 'vault', expirationSeconds: 3600 }
+    const wanted = [
+      { name: 'vault-token', mountPath: '/run/vault', readOnly: true },
+      { name: 'vault-token', projected: { sources: [{ serviceAccountToken }] } },
+    ]
+    expect(pods.map((pod) => [pod.containers[0].volumeMounts.at(-1), pod.volumes.at(-1)])).toEqual([
+      wanted,
+      wanted,
+    ])
+  })
+
   test('closes the metrics and the controller under a network policy without peers', async () => {
     const enabled = { enabled: true }
     const objects = await objectsOf({ ...OWN_IMAGE, networkPolicy: enabled, controller: enabled })

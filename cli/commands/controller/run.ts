@@ -18,6 +18,9 @@ import { ControllerMetrics } from './metrics.ts'
 /** Runs at once: a cluster that hangs holds up no other, and few audits share the memory. */
 const CONCURRENT_RUNS = 4
 
+/** How often the controller checks whether the Vault token is due, milliseconds. */
+const RENEWAL_TICK_MS = 1000
+
 export interface ControllerOptions {
   config: string
   cluster?: string[]
@@ -62,10 +65,13 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
       await due
     }
   }
+  // A token's period may be shorter than the time between two runs.
+  const ticks = runController.renew && setInterval(runController.renew, RENEWAL_TICK_MS)
   try {
     await Promise.all(clusters.map(repeat))
     return 0
   } finally {
+    clearInterval(ticks)
     server?.hangUp()
     await server?.close()
   }

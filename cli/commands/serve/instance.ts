@@ -6,6 +6,7 @@ import type { Samples } from '#cli/common/metrics/samples.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { logError } from '#functions/adapters/log.ts'
 import type { EnvVars, Platform, ServerBundles } from '#functions/adapters/ports.ts'
+import { withSecrets } from '#functions/adapters/variables.ts'
 import { createApp } from '#functions/app.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { App, Bindings, Reply, RequestLike } from '#functions/middleware/http.ts'
@@ -13,13 +14,14 @@ import type { BundleState, RefreshableApp } from '#functions/policy-bundle/refre
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { type NodeServer, type ServerTls, startConnectionServer } from '#functions/runtimes/node.ts'
 import { warmUp } from '#functions/runtimes/warm-up.ts'
+import { createVaultRenewal, type Renewal } from '#functions/vault-renewal.ts'
 import { REVIEW_HEAP_SHARE } from '#shared/limits/server.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { WorkerMetrics } from './metrics.ts'
 import { ADDRESS_FLAGS, type ServeSettings } from './settings.ts'
 
-/** How often the server checks whether a bundle refresh is due, milliseconds. */
-const BUNDLE_TICK_MS = 1000
+/** How often the server checks whether a policy bundle or the Vault token is due, milliseconds. */
+const TICK_MS = 1000
 
 export interface InstancePlan {
   deployment: Deployment
@@ -86,7 +88,7 @@ async function prepare(
   })
   await app.prepare()
   const run = (server: Omit<NodeServer, 'port'>): Omit<RunningServer, 'port'> => {
-    const ticks = setInterval(() => void app.refresh(), BUNDLE_TICK_MS)
+    const ticks = setInterval(() => void app.refresh(), TICK_MS)
     return {
       useTls: server.useTls,
       samples: async () => (await metrics?.read(server.requests.size, app.bundle)) ?? [],
@@ -118,6 +120,7 @@ class ServerApp implements App {
   readonly #deployment: Deployment
   readonly #platform: Platform
   readonly #app: App & Partial<RefreshableApp>
+  readonly #renewVaultToken: Renewal | undefined
   readonly #lastWork: (() => Promise<unknown>)[] = []
   readonly #background = new Set<Promise<void>>()
   /** The server stays ready after the bundle expires, so that callers get a denial with a reason. */
@@ -125,7 +128,11 @@ class ServerApp implements App {
 
   constructor(deployment: Deployment, platform: Platform) {
     this.#deployment = deployment
-    this.#platform = { ...platform, beforeEnd: (work) => void this.#lastWork.push(work) }
+    this.#platform = withSecrets<Platform>(deployment.config, {
+      ...platform,
+      beforeEnd: (work) => void this.#lastWork.push(work),
+    })
+    this.#renewVaultToken = createVaultRenewal(deployment.config, this.#platform)
     this.#app = createApp(deployment, this.#platform, ALL_PHASES)
   }
 
@@ -136,6 +143,7 @@ class ServerApp implements App {
   }
 
   async refresh(): Promise<void> {
+    void this.#renewVaultToken?.()
     try {
       this.bundle = await this.#app.refresh?.()
       this.#hadPolicies ||= this.bundle?.hasPolicies ?? true

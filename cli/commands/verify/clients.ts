@@ -2,6 +2,7 @@ import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { loadDockerCredentials } from '#cli/common/credential-helpers.ts'
 import type { Io } from '#cli/common/io.ts'
 import { plainHosts } from '#cli/common/plain-http.ts'
+import { findVaultLogin } from '#cli/common/vault-login.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { withMirrors } from '#functions/adapters/live.ts'
@@ -72,16 +73,13 @@ export async function openClients(
     privateCas: config?.registries.tls,
     plainHttpHosts: [...plain, ...(config?.registries.plainHttp ?? [])],
   })
-  // The config's token is for the config's Vault only.
+  // The config's login is for the config's Vault only.
   const vault =
     settings.kms.vault?.address === config?.kms.vault?.address ? config?.kms.vault : undefined
   const kms = createKmsKeys({
     port: createKms({ env }),
     cloudPort: openCloudKeys(config?.kms ?? {}, platform),
-    vaultPort:
-      vault && (env[vault.tokenEnv] || platform.secrets?.has(vault.tokenEnv))
-        ? createLazyVault(platform, vault.tokenEnv)
-        : createLazyVault({ env }, 'VAULT_TOKEN'),
+    vaultPort: createLazyVault(platform, findVaultLogin(vault, platform)),
     now: Date.now,
     ...settings.kms,
   })

@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises'
 import { openCloudKeys, withUserLogins } from '#cli/common/cloud-keys.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { findUnusableVariables } from '#cli/common/stored-variables.ts'
+import { findVaultLogin } from '#cli/common/vault-login.ts'
 import { createLazyAwsSigner } from '#functions/adapters/aws/lazy-signer.ts'
 import { createContextPorts } from '#functions/adapters/cluster-access.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -106,7 +107,10 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
         ...kms,
         port: offline ? NO_KMS : createKms(platform),
         cloudPort: openCloudKeys(config?.kms ?? {}, platform),
-        vaultPort: createLazyVault({ env, fetch }, 'VAULT_TOKEN'),
+        vaultPort: createLazyVault(
+          platform,
+          findVaultLogin(offline ? undefined : config?.kms.vault, platform),
+        ),
         now,
       }),
       revocation: {

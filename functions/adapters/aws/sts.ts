@@ -1,15 +1,14 @@
-import { SignatureV4 } from '@smithy/signature-v4'
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'
 import { withoutLimits } from '#shared/http/context.ts'
 import { createGuardedFetch } from '#shared/http/fetch.ts'
 import { MAX_TOKEN_BYTES, REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
-import { KMS } from '../kms/aws.ts'
 import type { LoginCodes } from '../login/codes.ts'
 import { getFetch } from '../ports.ts'
 import { getAwsPartition } from '../registry-credentials/hosts.ts'
-import { type AwsPlatform, endpointConfig, getAwsClient } from './client.ts'
-import { loadCredentials, THROTTLING } from './errors.ts'
+import { type AwsPlatform, endpointConfig } from './client.ts'
+import { THROTTLING } from './errors.ts'
+import { signStsForm } from './sts-form.ts'
 
 export interface StsCall<Result> {
   action: string
@@ -31,7 +30,7 @@ export async function callSts<Result>(
   const { action, form, region } = call
   const url = getStsUrl(region, platform)
   const body = new URLSearchParams({ Action: action, Version: '2011-06-15', ...form }).toString()
-  const headers = await signForm(url, body, region, platform, codes)
+  const headers = await signStsForm({ url, body, region }, platform, codes)
   const fetch = createGuardedFetch({
     fetch: getFetch(platform),
     now: Date.now,
@@ -67,26 +66,6 @@ function getStsUrl(region: string, { env }: AwsPlatform): URL {
     'CONFIG_INVALID',
     'STS has no URL: check AWS_REGION and AWS_ENDPOINT_URL',
   )
-}
-
-async function signForm(
-  url: URL,
-  body: string,
-  region: string,
-  platform: AwsPlatform,
-  codes: LoginCodes,
-) {
-  // This client only lends its credentials and its SHA-256, which differ by runtime.
-  const client = getAwsClient(platform, KMS, { region })
-  await loadCredentials(client, codes.unreachable)
-  const { credentials, sha256 } = client.config
-  const { protocol, hostname, host, pathname: path } = url
-  const own = { host, 'content-type': 'application/x-www-form-urlencoded' }
-  const signer = new SignatureV4({ service: 'sts', region, credentials, sha256 })
-  const signed = await signer.sign({ method: 'POST', protocol, hostname, path, headers: own, body })
-  // The fetch sets the host itself.
-  const { host: _, ...headers } = signed.headers
-  return headers
 }
 
 function readAnswer<Result>(

@@ -1,10 +1,10 @@
 import type { AzureLogin } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_TOKEN_BYTES } from '#shared/limits/registry.ts'
 import type { AwsPlatform } from '../aws/client.ts'
 import type { ExpiringCredential } from '../login/cache.ts'
 import { type CloudCall, getLifetime, readToken } from '../login/call.ts'
 import type { LoginCodes } from '../login/codes.ts'
+import { readTokenFile } from '../login/token-file.ts'
 import type { Read } from '../registry-credentials/keychain.ts'
 import { getAzureCloud } from './clouds.ts'
 
@@ -81,24 +81,9 @@ async function getProofFields(
   const { proof } = client
   if (proof.kind === 'secret') return { client_secret: proof.secret }
   const type = { client_assertion_type: 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer' }
-  if (proof.kind === 'file') return { ...type, client_assertion: await readTokenFile(proof) }
+  if (proof.kind === 'file')
+    return { ...type, client_assertion: await readTokenFile(proof.path, proof.variable) }
   const { getWebIdentityToken } = await import('../aws/web-identity.ts')
   const { audience } = getAzureCloud(client)
   return { ...type, client_assertion: await getWebIdentityToken(audience, platform, signal, codes) }
-}
-
-/** The kubelet replaces the file before its token expires, so each login reads it anew. */
-async function readTokenFile(file: { path: string; variable: string }): Promise<string> {
-  // Messages name the variable and not the path: someone may have put the token itself there.
-  const fail = (reason: string) =>
-    new AdmissionError('CONFIG_INVALID', `the token file that ${file.variable} names ${reason}`)
-  const files = globalThis.process?.getBuiltinModule?.('node:fs/promises')
-  if (files === undefined) throw fail('cannot be read on this runtime')
-  const text = await files.readFile(file.path, 'utf8').catch((thrown: unknown) => {
-    throw fail(`cannot be read (${Object(thrown).code})`)
-  })
-  const token = text.trim()
-  // Whatever else a wrong path leads to must not be sent away.
-  if (token.length <= MAX_TOKEN_BYTES && /^[\w-]+\.[\w-]+\.[\w-]+$/.test(token)) return token
-  throw fail('holds no JSON Web Token')
 }

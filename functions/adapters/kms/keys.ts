@@ -11,7 +11,7 @@ import { createPinnedCloudKeys } from './pinned-cloud.ts'
  */
 export function kmsKeysFrom({ kms }: Config, platform: Platform, port: KmsPort): KmsKeys {
   const { now = Date.now } = platform
-  const vaultPort = kms.vault && createLazyVault(platform, kms.vault.tokenEnv)
+  const vaultPort = kms.vault && createLazyVault(platform, platform.vaultLogin ?? kms.vault)
   const live = createCloudKeys(kms, platform)
   // A policy bundle may bring pinned keys, which must not answer in place of a remote verification.
   const pinned = kms.verifyRemotely ? undefined : kms.pinned?.cloud

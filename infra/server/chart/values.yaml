@@ -85,6 +85,13 @@ serviceAccount:
   # Such as eks.amazonaws.com/role-arn.
   annotations: {}
 
+# A token of the Pods' service accounts for Vault's Kubernetes login. The kubelet replaces it.
+vault:
+  # kms.vault.kubernetes.tokenFile of the config, which `countersign chart-values` prints. Empty for none.
+  tokenFile: ""
+  # The audience of the role in Vault. With any other than the API server's, the token is no login to the cluster.
+  audience: vault
+
 podDisruptionBudget:
   enabled: true
   maxUnavailable: 1

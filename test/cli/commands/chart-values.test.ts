@@ -33,6 +33,14 @@ test('prints the config, every policy file and the files that the config names',
   })
 })
 
+test("prints where the Pods need a token for Vault's Kubernetes login", async () => {
+  const config = `${CONFIG}kms: { vault: { address: "https://vault.test", kubernetes: { role: a } } }\n`
+  const { run } = await saved({ ...PROJECT, 'countersign.yaml': config })
+  expect(parse((await run(VALUES)).out).vault).toEqual({
+    tokenFile: '/var/run/secrets/vault/token',
+  })
+})
+
 test.each([
   ['an invalid policy', { 'policies/a.yaml': 'kind: [' }, /policies\/a\.yaml/],
   [

@@ -59,7 +59,16 @@ describe('kms of the config', () => {
   })
 
   test.each([
-    { name: 'Vault without a token', kms: { vault: { address: vault.address } }, at: 'tokenEnv' },
+    {
+      name: 'a token file with a relative path',
+      kms: { vault: { address: vault.address, kubernetes: { role: 'a', tokenFile: 'token' } } },
+      at: 'kubernetes.tokenFile',
+    },
+    {
+      name: 'an auth method that climbs',
+      kms: { vault: { address: vault.address, aws: { role: 'a', mount: '../sys' } } },
+      at: 'aws.mount',
+    },
     { name: 'Vault without an address', kms: { vault: { tokenEnv: 'A' } }, at: 'address' },
     {
       name: 'a token where the name of its variable belongs',
@@ -115,6 +124,15 @@ describe('kms of the config', () => {
 
   test('names a preferred region that is invalid', () => {
     expect(errorsOf(configWith({ preferRegion: 'Frankfurt' }))).toEqual(['kms.preferRegion'])
+  })
+
+  test.each([
+    ['no login', { address: vault.address }],
+    ['two logins', { ...vault, aws: { role: 'a' } }],
+  ])('refuses Vault with %s', (_, given) => {
+    expect(() => parseConfig(configWith({ vault: given }))).toThrow(
+      'give either tokenEnv, or kubernetes, or aws',
+    )
   })
 
   test('takes no sealing key in Vault', () => {

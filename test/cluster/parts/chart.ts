@@ -33,6 +33,7 @@ export const ALL_OPTIONS = {
     loadBalancerSourceRanges: ['192.0.2.0/24'],
   },
   serviceAccount: { annotations: { 'eks.amazonaws.com/role-arn': 'webhooks' } },
+  vault: { tokenFile: '/var/run/secrets/vault/token' },
   podDisruptionBudget: { maxUnavailable: '50%' },
   networkPolicy: {
     enabled: true,

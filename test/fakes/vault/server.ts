@@ -46,6 +46,8 @@ export interface VaultEmulator {
   close(): Promise<void>
 }
 
+const PERIODIC_TOKEN = { ttl: 2_764_800, period: 2_764_800, renewable: true, orphan: true }
+
 interface State {
   options: Required<Pick<VaultEmulatorOptions, 'mount' | 'token'>> & VaultEmulatorOptions
   keys: Map<string, TransitKey>
@@ -98,6 +100,11 @@ async function handle(
     state.requests.push({ method, path, body })
     if (await misbehave(response, state)) return
     authorize(request, state)
+    if (path === '/v1/auth/token/renew-self') {
+      return answer(response, 200, { auth: { lease_duration: PERIODIC_TOKEN.period } })
+    }
+    if (path === '/v1/auth/token/lookup-self')
+      return answer(response, 200, envelope(PERIODIC_TOKEN))
     answer(response, 200, envelope(await route(method, path, body, state)))
   } catch (thrown) {
     const error = thrown instanceof VaultError ? thrown : new VaultError(500, String(thrown))

@@ -1,12 +1,14 @@
 import { packageVersion } from '#cli/common/package.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import { toImageReviewCluster } from '#functions/deployment/image-review-policies.ts'
+import { listLogins } from '#functions/deployment/logins.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import { sortDistinct } from './arns.ts'
 import { allowAzureLogins } from './azure.ts'
+import { findBundleLogins } from './keys.ts'
 import {
   allowClusterLogins,
   allowEvents,
@@ -75,7 +77,20 @@ function describeFunction(deployment: Deployment, name: FunctionName): FunctionR
       ...(name === 'controller' ? [] : allowEvents(config, name)),
       ...allowSecrets(config, listAllVariables(config, name)),
     ],
+    ...(usesAwsIdentity(config, name, clusters.length > 0) && { usesAwsIdentity: true }),
   }
+}
+
+function usesAwsIdentity(config: Config, name: FunctionName, verifies: boolean): boolean {
+  const { kms, registries, clusters } = config
+  const google = verifies
+    ? [kms.google, ...registries.credentials]
+    : [findBundleLogins(config).google]
+  return (
+    (verifies && kms.vault?.aws !== undefined) ||
+    google.some((login) => login !== undefined && 'workloadIdentityProvider' in login) ||
+    clusters.some((cluster) => listLogins(cluster, name).some(({ login }) => login.eks))
+  )
 }
 
 /** The clusters whose images a function verifies, each with the policies that it applies there. */

@@ -31,6 +31,8 @@ export interface FunctionRequirements {
   /** The environment variables that the template has to set. Secrets read at run time are not listed. */
   variables: readonly string[]
   permissions: readonly Permission[]
+  /** Present if it logs in elsewhere with its AWS identity, which takes credentials but no permission. */
+  usesAwsIdentity?: true
 }
 
 /** What a permission is for. A template's parameters replace or remove permissions by purpose. */

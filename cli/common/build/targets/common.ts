@@ -16,6 +16,7 @@ export function findCommonErrors(selection: Selection): Diagnostic[] {
     ...findOtherPartitions(selection),
     ...findAzureTokenFiles(selection),
     ...findClusterTokenFiles(selection),
+    ...findVaultTokenFile(selection),
     ...findGoogleErrors(selection),
   ]
 }
@@ -38,6 +39,11 @@ function findClusterTokenFiles(selection: Selection): Diagnostic[] {
         message: 'only a server has a token file: use eks or tokenEnv',
       })),
   )
+}
+
+function findVaultTokenFile({ whole }: Selection): Diagnostic[] {
+  const message = 'only a server has a token file: use kms.vault.aws or kms.vault.tokenEnv'
+  return whole.kms.vault?.kubernetes ? [{ path: 'kms.vault.kubernetes', message }] : []
 }
 
 function findPaths(selection: Selection): Diagnostic[] {
@@ -77,6 +83,11 @@ function listAwsCalls(selection: Selection): { path: string; what: string; regio
     ...call('outcomes.key', 'the key', 'key' in outcomes.key ? outcomes.key.key.region : undefined),
     ...policies.flatMap((each) =>
       keys('policies', listKeyReferences(each), ` of policy ${policyKey(each)}`),
+    ),
+    ...call(
+      'kms.vault.aws.region',
+      "Vault's STS",
+      kms.vault?.aws && (kms.vault.aws.region ?? 'us-east-1'),
     ),
     ...keys('kms.additionalKeys', kms.additionalKeys ?? []),
     ...keys('policyBundle.key', key && 'kms' in key ? [key.kms] : []),

@@ -146,3 +146,20 @@ securityContext:
       {{- end }}
     {{- end }}
 {{- end -}}
+
+{{/* These two take the value vault. */}}
+{{- define "countersign.vaultMount" -}}
+- name: vault-token
+  mountPath: {{ dir .tokenFile | quote }}
+  readOnly: true
+{{- end -}}
+
+{{- define "countersign.vaultVolume" -}}
+- name: vault-token
+  projected:
+    sources:
+      - serviceAccountToken:
+          path: {{ base .tokenFile | quote }}
+          audience: {{ quote .audience }}
+          expirationSeconds: 3600
+{{- end -}}

@@ -41,10 +41,20 @@ spec:
             httpGet: { port: metrics, path: /metrics }
             periodSeconds: 10
             timeoutSeconds: 5
-          {{- if not .Values.configInImage }}
+          {{- if or (not .Values.configInImage) (.Values.vault).tokenFile }}
           volumeMounts:
+            {{- if not .Values.configInImage }}
             {{- include "countersign.configMounts" . | nindent 12 }}
+            {{- end }}
+            {{- if (.Values.vault).tokenFile }}
+            {{- include "countersign.vaultMount" .Values.vault | nindent 12 }}
+            {{- end }}
       volumes:
+        {{- if not .Values.configInImage }}
         {{- include "countersign.configVolumes" . | nindent 8 }}
+        {{- end }}
+        {{- if (.Values.vault).tokenFile }}
+        {{- include "countersign.vaultVolume" .Values.vault | nindent 8 }}
+        {{- end }}
           {{- end }}
 {{- end }}

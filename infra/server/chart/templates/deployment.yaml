@@ -87,6 +87,9 @@ spec:
               mountPath: /etc/countersign/client-ca
               readOnly: true
             {{- end }}
+            {{- if (.Values.vault).tokenFile }}
+            {{- include "countersign.vaultMount" .Values.vault | nindent 12 }}
+            {{- end }}
       volumes:
         {{- if not .Values.configInImage }}
         {{- include "countersign.configVolumes" . | nindent 8 }}
@@ -104,4 +107,7 @@ spec:
             items:
               - key: ca.crt
                 path: ca.crt
+        {{- end }}
+        {{- if (.Values.vault).tokenFile }}
+        {{- include "countersign.vaultVolume" .Values.vault | nindent 8 }}
         {{- end }}

@@ -421,3 +421,22 @@ test('each function may assume the roles of the logins that it uses, and no othe
     controller: ['api', 'controller'],
   })
 })
+
+test.each([
+  [{ vault: { address: 'https://vault.test', tokenEnv: 'VAULT' } }, true, undefined],
+  [{ vault: { address: 'https://vault.test', aws: { role: 'a' } } }, false, true],
+  [
+    {
+      google: {
+        workloadIdentityProvider:
+          'projects/1/locations/global/workloadIdentityPools/pool/providers/lambda',
+      },
+    },
+    false,
+    true,
+  ],
+])('the login %j needs a token: %s, or AWS credentials: %s', async (kms, needsToken, usesAws) => {
+  const { functions } = await describeProject({ config: { kms: { region: 'eu-west-1', ...kms } } })
+  const { variables, usesAwsIdentity } = functions.validate!
+  expect([variables.includes('VAULT'), usesAwsIdentity]).toEqual([needsToken, usesAws])
+})

@@ -65,6 +65,32 @@ test.each<Project & { name: string; lambda?: string[]; workers?: string[]; both?
     both: ['kms.azure.tokenFileEnv: only a server'],
   },
   {
+    name: "Vault's Kubernetes login",
+    config: {
+      kms: {
+        region: 'eu-west-1',
+        vault: { address: 'https://vault.test', kubernetes: { role: 'a' } },
+      },
+    },
+    both: ['kms.vault.kubernetes: only a server'],
+  },
+  {
+    name: "Vault's AWS login",
+    config: {
+      kms: { region: 'eu-west-1', vault: { address: 'https://vault.test', aws: { role: 'a' } } },
+    },
+  },
+  {
+    name: "Vault's AWS login at the global STS from GovCloud",
+    config: {
+      kms: {
+        region: 'us-gov-west-1',
+        vault: { address: 'https://vault.test', aws: { role: 'a' } },
+      },
+    },
+    both: ["kms.vault.aws.region: Vault's STS is in us-east-1"],
+  },
+  {
     name: 'logins to Google that only a server has',
     config: {
       kms: { region: 'eu-west-1', google: { metadataServer: true } },

@@ -226,7 +226,7 @@ test.each<[string, object, (config: Config, platform: Platform) => () => Promise
     'Vault',
     { kms: { vault: { address: server, tokenEnv: 'TOKEN' } } },
     (_, platform) => {
-      const vault = createLazyVault(platform, 'TOKEN')
+      const vault = createLazyVault(platform, { tokenEnv: 'TOKEN' })
       return () => vault.getPublicKey({ name: 'k', address: server, mount: 'transit' }, never())
     },
   ],

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { type SignatureLayout, signImage } from '#cli/emulators/publish/sign.ts'
-import { createVault } from '#functions/adapters/kms/vault.ts'
+import { createVault } from '#functions/adapters/kms/vault/keys.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import type { VaultPort, VaultPublicKey, VaultVerification } from '#shared/ports.ts'
 import { createCosignKeyAttestor } from '#shared/signature/attestor.ts'

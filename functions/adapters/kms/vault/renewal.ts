@@ -1,0 +1,55 @@
+import { toAdmissionError } from '#shared/errors.ts'
+import type { LogPort } from '#shared/ports.ts'
+import { isRefusedLogin } from '../../login/codes.ts'
+import {
+  describeEarlyEnd,
+  lookUpToken,
+  PERIODIC_TOKEN_ADVICE,
+  renewToken,
+  type StoredTokenVault,
+} from './lifetime.ts'
+import type { ConnectedPlatform } from './open.ts'
+import { getVaultStatus } from './request.ts'
+
+/** The longest time between two renewals, milliseconds. A rotated token is first renewed within it. */
+const MAX_INTERVAL_MS = 3_600_000
+
+/** The wait after a failure starts at the first and doubles up to the second, milliseconds. */
+const RETRY_MS = { first: 1000, last: 60_000 }
+
+/** The wait after Vault has refused the token, milliseconds: only a person can mend that. */
+const REFUSED_RETRY_MS = 300_000
+
+/** A token is renewed when it has used this share of its time, so that two outages fit into the rest. */
+const RENEW_AFTER = 1 / 3
+
+/** Renews the token once, logs what is wrong, and gives the milliseconds until the next time. Never rejects. */
+export function createRenewalStep(
+  vault: StoredTokenVault,
+  platform: ConnectedPlatform & { log: LogPort },
+): (signal: AbortSignal) => Promise<number> {
+  const { now = Date.now, log } = platform
+  let retryMs = 0
+  return async (signal) => {
+    try {
+      // This comes first, because Lambda may freeze the instance before a second call.
+      await renewToken(vault, platform, signal).catch((thrown: unknown) => {
+        if (getVaultStatus(thrown) !== 400) throw thrown
+      })
+      const token = await lookUpToken(vault, platform, signal)
+      const end = describeEarlyEnd(token, now())
+      if (end !== undefined) {
+        const reason = `the token in ${vault.tokenEnv} ${end}; ${PERIODIC_TOKEN_ADVICE}`
+        log({ level: 'warn', event: 'vault-token-ends', reason })
+      }
+      retryMs = 0
+      const dueMs = token.isRenewable ? token.leftMs * RENEW_AFTER : MAX_INTERVAL_MS
+      return Math.min(Math.max(dueMs, RETRY_MS.first), MAX_INTERVAL_MS)
+    } catch (thrown) {
+      const { message } = toAdmissionError(thrown, 'renewing the Vault token')
+      log({ level: 'warn', event: 'vault-token-not-renewed', reason: message })
+      retryMs = Math.min(Math.max(retryMs * 2, RETRY_MS.first), RETRY_MS.last)
+      return isRefusedLogin(thrown) ? REFUSED_RETRY_MS : retryMs
+    }
+  }
+}
