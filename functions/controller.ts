@@ -120,8 +120,10 @@ async function sync(job: Job): Promise<'outdated' | undefined> {
 async function audit(job: Job): Promise<void> {
   const { deployment, cluster, controller, client, platform, signal, run } = job
   // Only sync's rights include the webhooks, and a refusal in every run would fill the audit log.
-  if (controller.sync) await checkWebhooks(client, cluster, deployment.config, 'controller.server')
-  const target = { cluster, connect: async () => client }
+  const { addedTerms } = controller.sync
+    ? await checkWebhooks(client, cluster, deployment.config, 'controller.server')
+    : {}
+  const target = { cluster, connect: async () => client, getWebhooks: () => ({ addedTerms }) }
   const report = await auditClusters(deployment, [target], { platform, signal })
   const [result] = report.clusters
   if (result === undefined || result.error !== undefined) {
@@ -140,7 +142,11 @@ async function audit(job: Job): Promise<void> {
   if (!controller.reports) return
   const api = controller.reports === true ? 'auto' : controller.reports
   try {
-    const { warnings, errors, ...counts } = await writeReports(client, result, { ...report, api })
+    const { warnings, errors, ...counts } = await writeReports(client, result, {
+      ...report,
+      api,
+      platform: cluster.platform,
+    })
     run.reports = counts
     run.warnings.push(...warnings)
     run.errors.push(...errors.map((error) => `reports: ${error}`))

@@ -1,3 +1,4 @@
+import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { getClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { JsonObject } from '#shared/json.ts'
@@ -49,10 +50,17 @@ export function maskToken(mask: TokenMask, known: string | undefined): string {
 }
 
 /** What a sync would change. Throws `CLUSTER_REFUSED` if somebody else's object has a wanted name. */
-export function compareObjects({ all, own }: Applied, wanted: readonly JsonObject[]): Change[] {
+export function compareObjects(
+  { all, own }: Applied,
+  wanted: readonly JsonObject[],
+  { platform }: ClusterConfig,
+): Change[] {
   const taken = wanted.find((each) => findObject(all, each) && !findObject(own, each))
   if (taken !== undefined) throw nameTaken(taken)
-  return listChanges(own.map(getContent), wanted)
+  return listChanges(
+    own.map((each) => getContent(each, { platform, wanted })),
+    wanted,
+  )
 }
 
 /** What the functions have to run for the cluster. */

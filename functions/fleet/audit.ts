@@ -29,6 +29,9 @@ import {
   ignoreBackground,
   UNFORESEEN,
 } from '#shared/tools/fleet/audit/what-if.ts'
+import { termText } from '#shared/tools/webhook/gaps.ts'
+import type { Term } from '#shared/tools/webhook/platforms.ts'
+import type { AppliedWebhooks } from './other-cluster.ts'
 
 /** Clusters that are audited at once. Each holds a page of Pods in memory. */
 const CONCURRENT_CLUSTERS = 3
@@ -38,7 +41,7 @@ export type AuditTarget = { cluster: ClusterConfig } & (
   | {
       connect: () => Promise<KubeClient>
       /** What connecting has found out about the webhooks. */
-      getWebhooks?: () => ClusterAudit['webhooks']
+      getWebhooks?: () => AppliedWebhooks | undefined
     }
   | { objects: readonly JsonObject[] }
 )
@@ -80,7 +83,9 @@ export async function auditClusters(
     onProgress,
   }
   const limit = pLimit(CONCURRENT_CLUSTERS)
-  const clusters = await Promise.all(targets.map((target) => limit(auditTarget, target, options)))
+  const clusters = await Promise.all(
+    targets.map((target) => limit(auditTarget, target, own, options)),
+  )
   const policies = judged.filter(
     (policy) =>
       policy.autogen === undefined &&
@@ -127,18 +132,35 @@ export async function openSource(target: AuditTarget): Promise<ObjectSource> {
     : createApiSource(await target.connect())
 }
 
-async function auditTarget(target: AuditTarget, options: ClusterOptions): Promise<ClusterAudit> {
+async function auditTarget(
+  target: AuditTarget,
+  policies: readonly CompiledPolicy[],
+  options: ClusterOptions,
+): Promise<ClusterAudit> {
   const { cluster } = target
   try {
     const source = await openSource(target)
     const reviewed = cluster.imageReview && toImageReviewCluster(cluster)
-    const webhooks = 'objects' in target ? undefined : target.getWebhooks?.()
+    const applied = 'objects' in target ? undefined : target.getWebhooks?.()
+    const webhooks = applied?.state
+    const addedTerms = applied?.addedTerms?.map((terms) => withoutOwnTerms(terms, policies))
     const mode = isEnforcing(cluster, webhooks) ? 'enforce' : 'audit'
-    return { ...(await auditCluster({ ...cluster, mode, reviewed }, source, options)), webhooks }
+    return {
+      ...(await auditCluster({ ...cluster, mode, reviewed, addedTerms }, source, options)),
+      webhooks,
+    }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, `auditing cluster ${cluster.name}`)
     return { name: cluster.name, error: message, pods: 0, workloads: [] }
   }
+}
+
+/** A policy's own term may look like a platform's, and a what-if must be able to drop it. */
+function withoutOwnTerms(terms: readonly Term[], policies: readonly CompiledPolicy[]): Term[] {
+  const own = policies.flatMap(
+    ({ matchConstraints }) => matchConstraints.namespaceSelector?.matchExpressions ?? [],
+  )
+  return terms.filter((term) => !own.some((each) => termText(each) === termText(term)))
 }
 
 /** Without webhooks a cluster denies nothing, whatever the files say. */

@@ -3,12 +3,20 @@ import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts
 import { AdmissionError } from '#shared/errors.ts'
 import { objectsAt } from '#shared/json/fields.ts'
 import type { ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
+import { listAddedTerms } from '#shared/tools/fleet/sync/platform.ts'
+import type { Term } from '#shared/tools/webhook/platforms.ts'
 import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
 
 const WEBHOOKS = {
   apiVersion: 'admissionregistration.k8s.io/v1',
   resource: 'validatingwebhookconfigurations',
   namespace: '',
+}
+
+export interface AppliedWebhooks {
+  state?: ClusterAudit['webhooks']
+  /** For each validating webhook, the terms that a platform has added to its namespace selector. */
+  addedTerms?: readonly (readonly Term[])[] | undefined
 }
 
 /**
@@ -22,12 +30,14 @@ export async function checkWebhooks(
   cluster: ClusterConfig,
   { clusters }: Config,
   key: 'context' | 'controller.server',
-): Promise<NonNullable<ClusterAudit['webhooks']>> {
-  const called = await listCalledClusters(client)
-  if (called === undefined) return 'unknown'
-  if (called.includes(cluster.name)) return 'present'
+): Promise<AppliedWebhooks> {
+  const applied = await listWebhooks(client, cluster)
+  if (applied === undefined) return { state: 'unknown' }
+  const own = applied.filter((each) => each.cluster === cluster.name)
+  if (own.length > 0) return { state: 'present', addedTerms: own.map(({ added }) => added) }
+  const called = applied.map((each) => each.cluster)
   const other = clusters.find(({ name }) => called.includes(name))
-  if (other === undefined) return 'missing'
+  if (other === undefined) return { state: 'missing' }
   const where =
     key === 'context'
       ? `in kubeconfig context ${cluster.context ?? cluster.name}`
@@ -40,12 +50,16 @@ export async function checkWebhooks(
   )
 }
 
-async function listCalledClusters(client: KubeClient): Promise<string[] | undefined> {
+async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
   try {
-    const names = await client.list(WEBHOOKS, (configuration) =>
-      objectsAt(configuration, 'webhooks').flatMap((each) => parseWebhookUrl(each)?.cluster ?? []),
-    )
-    return names.flat()
+    const webhooks = await client.list(WEBHOOKS, (configuration) => {
+      const terms = listAddedTerms(configuration, { platform })
+      return objectsAt(configuration, 'webhooks').map((each, index) => ({
+        cluster: parseWebhookUrl(each)?.cluster,
+        added: terms[index] ?? [],
+      }))
+    })
+    return webhooks.flat()
   } catch (thrown) {
     // Webhook URLs hold tokens, so an auditor need not have the right to read them.
     if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined

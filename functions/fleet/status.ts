@@ -17,6 +17,7 @@ import {
   listBreakGlass,
   notePlatformExclusions,
 } from '#shared/tools/fleet/status/namespaces.ts'
+import { notePlatform } from '#shared/tools/fleet/status/platform.ts'
 import {
   type ClusterStatus,
   fail,
@@ -143,11 +144,14 @@ async function getCaBundle(
 
 async function examine(run: Run): Promise<void> {
   const { cluster, client, mask, result, commands } = run
-  const [applied, namespaces] = await Promise.all([
+  const { platform } = cluster
+  const [applied, namespaces, notes] = await Promise.all([
     readApplied(run, client, mask),
     listNamespaces(client),
+    notePlatform(client, cluster),
   ])
   const chosen = chooseAppliedToken(run, applied.own)
+  result.problems.push(...notes)
   const caBundle = await getCaBundle(run, applied.own)
   const { wanted } = await generateObjects(run, maskToken(mask, chosen?.token), caBundle)
   result.breakGlass = listBreakGlass(namespaces, wanted)
@@ -160,7 +164,7 @@ async function examine(run: Run): Promise<void> {
     {
       stored: applied.own,
       wanted,
-      changes: compareObjects(applied, wanted),
+      changes: compareObjects(applied, wanted, cluster),
       unstated: findUnstatedChoices(applied.own, wanted, cluster.webhooks ?? {}),
       token: chosen === undefined ? 'revoked' : chosen.isSuperseded ? 'superseded' : 'current',
     },
@@ -170,9 +174,13 @@ async function examine(run: Run): Promise<void> {
   result.problems.push(
     ...problems,
     ...breakGlass,
-    ...notePlatformExclusions(namespaces, applied.own),
+    ...notePlatformExclusions(namespaces, applied.own, { platform, wanted }),
   )
-  const outcomes = await probeGroups(groupWebhooks(applied.own, run.hash), { client, namespaces })
+  const outcomes = await probeGroups(groupWebhooks(applied.own, run.hash), {
+    client,
+    namespaces,
+    platform,
+  })
   const isTooOld =
     chosen && outcomes.some(isUnmarked) && (await areTooOld(run, chosen.token, caBundle))
   recordOutcomes(run, outcomes, isTooOld ? [describeTooOld()] : undefined)
@@ -190,7 +198,7 @@ async function probeStatic(
   const { cluster, client, hash, result, commands } = run
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: applied.all, baseName }, hash)
-  const outcomes = await probeGroups(groups, { client, namespaces })
+  const outcomes = await probeGroups(groups, { client, namespaces, platform: cluster.platform })
   const has = (...results: ProbeOutcome['result'][]) =>
     outcomes.some((each) => results.includes(each.result))
   if (has('answered', 'call-failed', 'not-evaluated')) {

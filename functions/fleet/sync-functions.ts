@@ -59,10 +59,14 @@ export async function askThroughCluster(
   stored: readonly JsonObject[],
   listed?: readonly Namespace[],
 ): Promise<Deployed[]> {
-  const { client, hash, result } = context
+  const { client, cluster, hash, result } = context
   if (stored.length === 0) return []
   const namespaces = listed ?? (await listNamespaces(client).catch(assumeDefaultNamespace))
-  const outcomes = await probeGroups(groupWebhooks(stored, hash), { client, namespaces })
+  const outcomes = await probeGroups(groupWebhooks(stored, hash), {
+    client,
+    namespaces,
+    platform: cluster.platform,
+  })
   const problems = judgeOutcomes(outcomes, describeFiles(context))
   result.functions = getFunctionsState(problems)
   // A rollout reports what its own Pod meets.
@@ -95,7 +99,8 @@ export async function areSettingsDeployed(
   if (reports.length === 0) {
     const namespaces = await listNamespaces(client).catch(assumeDefaultNamespace)
     const groups = groupWebhooks(ask.stored, hash)
-    reports = listReports(await probeGroups(groups, { client, namespaces }))
+    const { platform } = cluster
+    reports = listReports(await probeGroups(groups, { client, namespaces, platform }))
   }
   const told = reports.flatMap(({ config }) => config ?? [])
   const wanted = hashSettings(deployment.config, cluster, hash)

@@ -16,6 +16,7 @@ import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
 import { findLosingPolicies } from '#shared/tools/fleet/sync/removed.ts'
 import { rollOut } from '#shared/tools/fleet/sync/roll-out.ts'
 import { compareObjects, maskToken, readApplied } from './applied.ts'
+import { warnOfPlatform, warnOfUncovered } from './sync-coverage.ts'
 import { askDirectly, askThroughCluster } from './sync-functions.ts'
 import { type Deployed, explainMayBeNewer, refuseOlderBundle } from './sync-order.ts'
 import { chooseSyncToken } from './sync-token.ts'
@@ -77,10 +78,13 @@ async function run(context: SyncRun): Promise<SyncResult['status']> {
   if (result.paused)
     result.warnings.push(`${PAUSED_ANNOTATION} is set, so the controller leaves this cluster alone`)
 
+  // The controller has nobody to tell, and would ask again in every run.
+  if (!context.remove && !context.obeyPause) await warnOfPlatform(context)
   const { wanted, isTokenCurrent, deployed } = context.remove
     ? { wanted: [], isTokenCurrent: true, deployed: [] }
     : await prepare(context, stored)
-  const isChanged = result.changes.push(...compareObjects(applied, wanted)) > 0
+  const isChanged = result.changes.push(...compareObjects(applied, wanted, context.cluster)) > 0
+  if (!context.remove) await warnOfUncovered(context, stored, wanted)
   if (mode !== 'apply') {
     if (result.functions === undefined && !context.remove) await askThroughCluster(context, stored)
     if (deployed.length > 0) warnOfLoss(context, stored, wanted, deployed)
@@ -100,6 +104,7 @@ async function run(context: SyncRun): Promise<SyncResult['status']> {
     client,
     hash,
     namespaces,
+    platform: context.cluster.platform,
     settle: () => wait(settleMs, signal),
     read: async () => (await readApplied(context, client, mask)).own,
   })
@@ -122,7 +127,8 @@ function warnOfLoss(
 ): boolean {
   const { policySet } = getClusterPolicies(deployment, cluster, hash)
   const why = explainMayBeNewer({ policySet, sequence }, deployed)
-  const losing = why === undefined ? [] : findLosingPolicies(stored.map(getContent), wanted)
+  const applied = stored.map((each) => getContent(each, { platform: cluster.platform, wanted }))
+  const losing = why === undefined ? [] : findLosingPolicies(applied, wanted)
   if (losing.length === 0) return false
   const loss = `the new webhooks enforce less for ${losing.join(', ')}, and ${why}`
   result.warnings.push(

@@ -39,13 +39,14 @@ export function toWebhookOptions(
     ...(forceIgnore !== undefined && { forceIgnore }),
     ...(excludeBootstrap !== undefined && { excludeBootstrap }),
     timeouts,
+    platform: cluster.platform,
     policySet: getUrlPolicySet(deployment, cluster, hash),
     onMissing: deployment.config.outcomes.onMissing,
     labels:
       baseName === KYVERNO_BASE_NAME
         ? { [KYVERNO_LABEL]: 'kyverno' }
         : { 'app.kubernetes.io/managed-by': 'countersign', [CLUSTER_LABEL]: name },
-    // Keeps the admissions enforcer of AKS from rewriting the selectors.
+    // AKS's admissions enforcer would also leave out every namespace that is labelled control-plane.
     annotations: { 'admissions.enforcer/disabled': 'true' },
   }
 }

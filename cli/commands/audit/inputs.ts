@@ -15,7 +15,7 @@ import { getFetch, type Platform } from '#functions/adapters/ports.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import type { AuditTarget } from '#functions/fleet/audit.ts'
-import { checkWebhooks } from '#functions/fleet/other-cluster.ts'
+import { type AppliedWebhooks, checkWebhooks } from '#functions/fleet/other-cluster.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
@@ -25,7 +25,6 @@ import { eachObject } from '#shared/tools/apiserver/input/stream.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
 import { matchesResource } from '#shared/tools/fleet/audit/objects/list.ts'
-import type { ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
 import { DUMP_COMMAND } from '#shared/tools/fleet/audit/resources.ts'
 import { listNeeds, needsPods } from '#shared/tools/fleet/needs.ts'
 
@@ -54,7 +53,7 @@ export async function loadInputs(io: Io, options: InputOptions) {
       : await loadProposed(io, options.policies, options, clusters)
   const dump = options.filename && (await readDump(io, options.filename, clusters))
   if (dump) refuseIfNothingToJudge(dump, options, proposed ?? deployment.policies, first)
-  const webhooks = new Map<string, ClusterAudit['webhooks']>()
+  const webhooks = new Map<string, AppliedWebhooks>()
   const connect = async (cluster: ClusterConfig) => {
     const client = await connectCluster(cluster, io, options)
     webhooks.set(cluster.name, await checkWebhooks(client, cluster, config, 'context'))

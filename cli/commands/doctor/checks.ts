@@ -6,7 +6,7 @@ import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
 import { describeUnlistedToken } from '#functions/fleet/sync-token.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { Caller, type TimedResponse } from './caller.ts'
-import { checkDns, checkEgress, checkUrl } from './connection.ts'
+import { checkDns, checkEgress, checkPlatform, checkUrl } from './connection.ts'
 import { checkCoverage } from './coverage.ts'
 import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpoints.ts'
 import { checkImageEvaluated, NO_IMAGE } from './image.ts'
@@ -73,6 +73,7 @@ export async function runChecks(
   } finally {
     caller.close()
   }
+  diagnoses.push(...checkPlatform(target))
   const hosts = states.flatMap(({ endpoint, failedCheck }) =>
     failedCheck === 'url' ? [] : endpoint,
   )

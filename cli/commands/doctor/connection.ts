@@ -8,6 +8,7 @@ import {
   toDestination,
 } from '#functions/adapters/http/proxy-settings.ts'
 import { MAX_WEBHOOK_URL_CHARS } from '#shared/limits/webhook.ts'
+import { findPlatformRisks, listPlatformNotes, PLATFORMS } from '#shared/tools/webhook/platforms.ts'
 import { findUrlErrors } from '#shared/tools/webhook/validate.ts'
 import { buildRouteUrl, type Endpoint } from './endpoints.ts'
 import type { ProbeTarget } from './types.ts'
@@ -74,22 +75,26 @@ function isPrivate(address: string): boolean {
   )
 }
 
-/** How managed control planes restrict outbound webhook calls. */
-const MANAGED = [
-  'GKE: control plane egress NONE drops every call to a URL and refuses webhook configurations that name one; VIA_CONTROL_PLANE (the default) allows them',
-  'EKS: AWS_MANAGED (the default) calls from AWS addresses that cidrs cannot list; CUSTOMER_ROUTED uses the routes, firewalls and NAT gateways of your VPC, whose addresses cidrs can list; CUSTOMER_ISOLATED blocks outbound calls',
-  'AKS calls URLs, and its admissions enforcer rewrites selectors of webhooks without the annotation that `countersign webhooks` writes',
-]
+/** A cluster that names no platform is told of these. */
+const MANAGED = [PLATFORMS.gke, PLATFORMS.eks, PLATFORMS.aks]
 
 /** Advice on control plane egress. Always `skip`: it cannot be tested from outside the cluster. */
 export function checkEgress({ cluster }: ProbeTarget, endpoints: readonly Endpoint[]): Diagnosis {
   const hosts = [...new Set(endpoints.map(({ url }) => new URL(url).host))].join(' and ')
   const from = cluster.cidrs === undefined ? '' : ' from an address in cidrs'
   const found = `cannot test from here whether the control plane can reach ${hosts}${from}`
+  const [egress] = listPlatformNotes(cluster)
+  if (egress !== undefined) return skip('egress', found, egress)
   const credentials = cluster.mtls ?? cluster.bearer ?? cluster.imageReview
   const own =
     credentials === undefined
       ? ''
       : '. None of the three lets you set an AdmissionConfiguration, which mtls, bearer and imageReview require'
-  return skip('egress', found, `${MANAGED.join('. ')}${own}`)
+  const all = MANAGED.map((each) => `${each.title}: ${each.egress}`)
+  return skip('egress', found, `${all.join('. ')}${own}`)
+}
+
+/** Warns of the settings that cannot work, or do not protect, on the cluster's platform. */
+export function checkPlatform({ cluster }: ProbeTarget): Diagnosis[] {
+  return findPlatformRisks(cluster).map(({ message, fix }) => warn('platform', message, fix))
 }

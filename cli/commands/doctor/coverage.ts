@@ -1,8 +1,10 @@
 import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope } from '#shared/policy/types.ts'
 import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
+import { isPlatformTerm } from '#shared/tools/webhook/platforms.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
 import { formatNames } from './names.ts'
 import { excerpt } from './probe.ts'
@@ -31,7 +33,10 @@ export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Di
     const others = stale
       .filter(({ scope }) => isImageScope(scope) === isImageScope(need.source.route))
       .flatMap(({ phase, reach }) => (phase === need.phase && reach) || [])
-    const { unsent, weaker } = findGaps(need.webhook, [...new Set([...webhooks, ...others])])
+    const reaches = [...new Set([...webhooks, ...others])].map((each) =>
+      withoutPlatformTerms(each, cluster),
+    )
+    const { unsent, weaker } = findGaps(need.webhook, reaches)
     const about = (texts: string[]) => texts.map((text) => ({ need, text }))
     const beyond = cluster.api === undefined ? findMissingSelectors(need, webhooks) : []
     return { unsent: about(unsent), others: about([...weaker, ...beyond]) }
@@ -54,7 +59,30 @@ export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Di
   ].filter((each) => each !== false)
   return diagnoses.length > 0
     ? diagnoses
-    : [ok(CHECK, 'the webhooks cover all requests that the policies match')]
+    : [
+        ok(
+          CHECK,
+          `the webhooks cover all requests that the policies match${describeAdded(applied, cluster)}`,
+        ),
+      ]
+}
+
+/** A platform would only add its terms again, so they are no fault of the webhooks. */
+function withoutPlatformTerms(reach: WebhookReach, { platform }: ClusterConfig): WebhookReach {
+  const { matchExpressions: terms = [] } = reach.namespaceSelector
+  const matchExpressions = terms.filter((term) => !isPlatformTerm(platform, term))
+  return { ...reach, namespaceSelector: { ...reach.namespaceSelector, matchExpressions } }
+}
+
+function describeAdded({ webhooks, needed }: AppliedWebhooks, { platform }: ClusterConfig): string {
+  const own = needed.flatMap(({ webhook }) => webhook.namespaceSelector.matchExpressions ?? [])
+  const added = webhooks
+    .flatMap(({ reach }) => reach?.namespaceSelector.matchExpressions ?? [])
+    .filter((term) => isPlatformTerm(platform, term))
+    .map(termText)
+    .filter((text) => !own.map(termText).includes(text))
+  if (added.length === 0) return ''
+  return `, in namespaces that meet the platform's terms: ${[...new Set(added)].join('; ')}`
 }
 
 /** The webhooks for which functions built from the local files evaluate every policy. */

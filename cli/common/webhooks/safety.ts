@@ -1,5 +1,7 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
+import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import { listPlatformNotes, PLATFORMS } from '#shared/tools/webhook/platforms.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
 import type { SetupOptions } from './options.ts'
@@ -7,15 +9,25 @@ import type { SetupOptions } from './options.ts'
 /** Warnings for the operator about what bypasses the webhooks and what fails open. */
 export function getSafetyNotes(
   { safeSelectors, forceIgnore, imagePolicy }: SetupOptions,
-  { webhooks, imageReview, mode }: ClusterConfig,
+  cluster: ClusterConfig,
   policies: readonly CompiledPolicy[],
 ): string[] {
+  const { webhooks, imageReview, mode, platform } = cluster
   const system = UNVERIFIED_NAMESPACES.join(' and ')
   const notes = [
     safeSelectors
       ? `images in ${system}, and in namespaces labelled ${BREAK_GLASS_LABEL}, are not verified: restrict who can label namespaces`
       : `${system} are not excluded: while the functions are down, policies that fail closed can prevent the cluster from recovering`,
   ]
+  const { title, exclusion } = platform === undefined ? {} : PLATFORMS[platform]
+  if (safeSelectors && exclusion !== undefined) {
+    const { key, values = [] } = exclusion
+    notes.push(
+      key === NAMESPACE_NAME_LABEL
+        ? `images in ${title}'s own namespaces (${values.join(', ')}) are not verified: restrict who can create namespaces of these names`
+        : `images in namespaces labelled ${key}: ${values.join(' or ')}, as ${title}'s own are, are not verified`,
+    )
+  }
   if (safeSelectors && !policies.every(isImagePolicy)) {
     notes.push('ValidatingPolicies are not enforced in those namespaces either')
   }
@@ -39,7 +51,7 @@ export function getSafetyNotes(
       'imageReview is enabled, but these files do not configure ImagePolicyWebhook: add --image-policy',
     )
   }
-  return notes
+  return [...notes, ...listPlatformNotes(cluster)]
 }
 
 /** Warnings for the operator about ImagePolicyWebhook. */

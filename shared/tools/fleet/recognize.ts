@@ -17,6 +17,16 @@ export async function recognizeCluster(
   client: KubeClient,
   server?: URL,
 ): Promise<{ platform?: PlatformName; kubernetes: string }> {
+  const { platforms, kubernetes } = await listShownPlatforms(client, server)
+  const [platform] = platforms
+  return { ...(platform && { platform }), kubernetes }
+}
+
+/** Every platform of which the cluster shows the signs, in the order of the table. */
+export async function listShownPlatforms(
+  client: KubeClient,
+  server?: URL,
+): Promise<{ platforms: PlatformName[]; kubernetes: string }> {
   const { body } = await client.send({ path: '/version' })
   const version = stringAt(body, 'gitVersion')
   const kubernetes = /^v?(1\.\d+)/.exec(version)?.[1]
@@ -31,8 +41,8 @@ export async function recognizeCluster(
     path: server?.pathname ?? '',
     ...(await readSigns(client)),
   }
-  const [platform] = Object.entries(PLATFORMS).find(([, each]) => each.isShownBy(signs)) ?? []
-  return { ...(platform && { platform: platform as PlatformName }), kubernetes }
+  const names = Object.keys(PLATFORMS) as PlatformName[]
+  return { platforms: names.filter((name) => PLATFORMS[name].isShownBy(signs)), kubernetes }
 }
 
 async function readSigns(client: KubeClient): Promise<Omit<Signs, 'version' | 'host' | 'path'>> {

@@ -11,6 +11,7 @@ import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } fr
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
+import { acceptsMutating, findRejected } from './rejected.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
 import { checksImages, getForms, groupPolicySources, type PolicySource } from './sources.ts'
 import type {
@@ -54,6 +55,7 @@ export async function generateWebhooks(
     errors.push(...longUrls(configuration))
     notes.push(...manyClients(configuration))
   }
+  errors.push(...findRejected(prepared, inMutate(prepared, options), options))
   const others = prepared.filter(({ source }) => !checksImages(source))
   const risks = others.flatMap((policy) => [
     ...findLockoutRisks(policy, options),
@@ -61,7 +63,8 @@ export async function generateWebhooks(
   ])
   // An API server reads only the folders that it was started with, so manifests keep both.
   const hasMutating = others.length === 0 || others.length < prepared.length || options.isStatic
-  const configurations = hasMutating ? [mutating, validating] : [validating]
+  const configurations =
+    hasMutating && acceptsMutating(options) ? [mutating, validating] : [validating]
   return { mutating, validating, configurations, notes, risks, errors }
 }
 

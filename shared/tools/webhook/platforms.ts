@@ -1,5 +1,5 @@
 import type { PlatformName } from '../../cluster/types.ts'
-import { type Labels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
+import { type Labels, matchesLabels, NAMESPACE_NAME_LABEL } from '../../policy/selector.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 import type { Resource } from './rules.ts'
 
@@ -167,6 +167,17 @@ export function isPlatformTerm(platform: PlatformName | undefined, term: Term): 
   return isGardenerTerm(term) || PLATFORM_NAMES.some((name) => isPlatformTerm(name, term))
 }
 
+/** True if a namespace has the label of a platform's own, and a name that none of those is known to have. */
+export function hasStrayLabel(
+  platform: PlatformName | undefined,
+  namespace: string,
+  labels: Labels,
+): boolean {
+  const { exclusion, labelled } = platform === undefined ? {} : PLATFORMS[platform]
+  if (exclusion === undefined || labelled === undefined) return false
+  return !labelled.test(namespace) && !matchesLabels({ matchExpressions: [exclusion] }, labels)
+}
+
 /** Why nothing can be written to a namespace. Undefined if the platform allows it. */
 export function explainForbiddenNamespace(
   platform: PlatformName | undefined,
@@ -176,7 +187,7 @@ export function explainForbiddenNamespace(
   return `${PLATFORMS[platform].title} manages namespace ${namespace} and refuses writes to it`
 }
 
-interface NotedCluster {
+export interface NotedCluster {
   platform?: PlatformName | undefined
   cidrs?: unknown
   bearer?: unknown
@@ -189,23 +200,26 @@ interface NotedCluster {
 export function listPlatformNotes(cluster: NotedCluster): string[] {
   if (cluster.platform === undefined) return []
   const { title, egress } = PLATFORMS[cluster.platform]
-  return [`${title}: ${egress}`, ...listPlatformRisks(cluster)]
+  const risks = findPlatformRisks(cluster).map(({ message, fix }) => `${message}: ${fix}`)
+  return [`${title}: ${egress}`, ...risks]
 }
 
 /** The settings of a cluster that cannot work, or do not protect, on its platform. */
-export function listPlatformRisks(cluster: NotedCluster): string[] {
+export function findPlatformRisks(cluster: NotedCluster): { message: string; fix: string }[] {
   if (cluster.platform === undefined) return []
   const { title, isManaged, sharesAddressWithPods } = PLATFORMS[cluster.platform]
   const keys = (['mtls', 'bearer', 'imageReview'] as const).filter((key) => cluster[key])
-  const risks: string[] = []
+  const risks = []
   if (isManaged && keys.length > 0)
-    risks.push(
-      `${title} does not let you set an AdmissionConfiguration, so its API server cannot use ${keys.join(' or ')}: remove that from the cluster's config`,
-    )
+    risks.push({
+      message: `${title} does not let you set an AdmissionConfiguration, so its API server cannot use ${keys.join(' or ')}`,
+      fix: "remove that from the cluster's config, and deploy",
+    })
   if (sharesAddressWithPods && cluster.pullSecrets)
-    risks.push(
-      `on ${title}, cidrs is no second factor for pullSecrets, because every Pod calls from the same address as the API server: give the functions their own logins in registries.credentials, and remove pullSecrets`,
-    )
+    risks.push({
+      message: `on ${title}, cidrs is no second factor for pullSecrets, because every Pod calls from the same address as the API server`,
+      fix: 'give the functions their own logins in registries.credentials, and remove pullSecrets',
+    })
   return risks
 }
 

@@ -3,6 +3,7 @@ import type { JsonObject } from '../../json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '../../limits/review.ts'
 import type { LabelSelector, ResourceRule } from '../../policy/types.ts'
 import { readCriteria } from '../apiserver/match.ts'
+import type { Term } from './platforms.ts'
 import type { Webhook, WebhookCondition } from './types.ts'
 
 /** The settings that decide which requests reach a webhook, and what happens if the call fails. */
@@ -45,11 +46,15 @@ function getSelector(webhook: JsonObject, field: string): LabelSelector {
   const labels = Object.entries(objectAt(selector, 'matchLabels'))
   return {
     matchLabels: Object.fromEntries(labels.map(([key, value]) => [key, String(value)])),
-    matchExpressions: objectsAt(selector, 'matchExpressions').map((term) => ({
-      key: stringAt(term, 'key'),
-      operator: OPERATORS.find((each) => each === term.operator) ?? 'In',
-      values: stringsAt(term, 'values'),
-    })),
+    matchExpressions: objectsAt(selector, 'matchExpressions').map(readTerm),
+  }
+}
+
+export function readTerm(term: JsonObject): Term {
+  return {
+    key: stringAt(term, 'key'),
+    operator: OPERATORS.find((each) => each === term.operator) ?? 'In',
+    values: stringsAt(term, 'values'),
   }
 }
 

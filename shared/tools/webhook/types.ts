@@ -1,3 +1,4 @@
+import type { PlatformName } from '../../cluster/types.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 
 export type WebhookPhase = 'mutate' | 'validate'
@@ -89,6 +90,8 @@ export interface WebhookOptions {
    * supported version are offloaded.
    */
   minor?: number
+  /** What this platform would refuse to store is an error. */
+  platform?: PlatformName | undefined
   /** Labels and annotations of both objects. */
   labels?: Readonly<Record<string, string>>
   annotations?: Readonly<Record<string, string>>

@@ -229,6 +229,30 @@ describe('doctor, while policies change', () => {
     expect(coverageIn(await doctorWith(NOWHERE, applied))).toBe(expected)
   })
 
+  test.each([
+    ['eks', less('namespaceSelector requires !control-plane')],
+    ['aks', `${ALL}, in namespaces that meet the platform's terms: !control-plane`],
+  ])('judges a term of AKS in a cluster on %s', async (platform, expected) => {
+    const config = CONFIG.replace('    timeouts', `    platform: ${platform}\n$&`)
+    await writeFile(path.join(folder, 'countersign.yaml'), config)
+    await edit(SAME)
+    const applied = JSON.parse(await webhooks('-o', 'json'))
+    for (const { namespaceSelector } of applied.items.at(-1).webhooks)
+      namespaceSelector.matchExpressions.push({ key: 'control-plane', operator: 'DoesNotExist' })
+    expect(coverageIn(await doctorWith(NOWHERE, JSON.stringify(applied)))).toBe(expected)
+  })
+
+  test("says what is true of the cluster's own platform", async () => {
+    const keys = `    platform: aks\n    bearer: ["${'a'.repeat(64)}"]\n$&`
+    await writeFile(path.join(folder, 'countersign.yaml'), CONFIG.replace('    timeouts', keys))
+    const { of } = await doctor(NOWHERE)
+    expect(of('egress')?.fix).toMatch(/^AKS: .*outbound address/)
+    expect(of('platform')).toMatchObject({
+      status: 'warn',
+      found: expect.stringContaining('cannot use bearer'),
+    })
+  })
+
   test('fails for a widened selector although the functions are deployed, and says what to run', async () => {
     await edit(envs('a'))
     const applied = await webhooks()

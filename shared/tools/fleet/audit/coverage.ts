@@ -4,7 +4,8 @@ import type { ClusterClient, ClusterSession, JsonRecord } from '../../../cluster
 import { AdmissionError } from '../../../errors.ts'
 import { stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
-import { labelsIn, matchesNamespace } from '../../../policy/selector.ts'
+import { type Labels, labelsIn, matchesNamespace } from '../../../policy/selector.ts'
+import { hasStrayLabel, PLATFORMS, type Term } from '../../webhook/platforms.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '../../webhook/selectors.ts'
 import { toCreateRequest } from './pod.ts'
 import type { AuditedCluster } from './policies.ts'
@@ -46,7 +47,8 @@ export class Namespaces {
   }
 
   /** Why the webhooks are not called for a namespace. One that a dump lacks has no break-glass label. */
-  findExclusion(name: string, { webhooks }: AuditedCluster): Exclusion | undefined {
+  findExclusion(name: string, cluster: AuditedCluster): Exclusion | undefined {
+    const { webhooks } = cluster
     const type = 'not-covered'
     const isSafe = webhooks?.safeSelectors !== false
     if (isSafe && UNVERIFIED_NAMESPACES.includes(name))
@@ -63,6 +65,8 @@ export class Namespaces {
       const message = `namespace ${name} has the label ${BREAK_GLASS_LABEL}, so nothing in it is verified`
       return { type, message, isBreakGlass: true }
     }
+    const byPlatform = explainPlatformExclusion(name, labels, cluster)
+    if (byPlatform !== undefined) return { type, message: byPlatform }
     if (isSelected) return undefined
     const message = `webhooks.namespaceSelector needs the labels of namespace ${name}: ${this.#whyMissing()}`
     return { type: 'unknown', message }
@@ -98,6 +102,24 @@ export class Namespaces {
       ? 'the dump lacks it; add `kubectl get namespaces`'
       : 'it was deleted during the audit'
   }
+}
+
+/** Any other added term is drift, which a sync takes back, so the Pods that it hides are judged. */
+function explainPlatformExclusion(
+  name: string,
+  labels: Labels | undefined,
+  { platform, webhooks, addedTerms = [] }: AuditedCluster,
+): string | undefined {
+  const excludes = (term: Term) =>
+    matchesNamespace({ matchExpressions: [term] }, toRequestIn(name), labels) === false
+  const { title, exclusion } = platform === undefined ? {} : PLATFORMS[platform]
+  if (webhooks?.safeSelectors !== false && exclusion !== undefined && excludes(exclusion))
+    return hasStrayLabel(platform, name, labels ?? {})
+      ? `the webhooks leave namespace ${name} out for its label ${exclusion.key}, although it is not known as one of ${title}'s own`
+      : `the webhooks leave namespace ${name} out as one of ${title}'s own`
+  const [first, ...others] = addedTerms.map((terms) => terms.find(excludes))
+  if (first === undefined || others.includes(undefined)) return undefined
+  return `the platform has added a term on ${first.key} to the webhooks, which leaves namespace ${name} out`
 }
 
 function toRequestIn(namespace: string): AdmissionRequest {

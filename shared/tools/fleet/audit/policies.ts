@@ -8,6 +8,7 @@ import { everyExpression } from '../../../policy/prepare.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
+import type { PlatformName, Term } from '../../webhook/platforms.ts'
 import { groupPolicySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import { listNeeds } from '../needs.ts'
@@ -24,6 +25,9 @@ export interface AuditedCluster {
   exceptions?: readonly string[]
   /** What applies to image reviews, if the cluster has them. */
   reviewed?: Pick<AuditedCluster, 'policies' | 'exceptions'> | undefined
+  platform?: PlatformName
+  /** For each applied validating webhook, the terms that a platform has added to it. */
+  addedTerms?: readonly (readonly Term[])[] | undefined
   webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'forceIgnore'> & {
     safeSelectors?: boolean
   }

@@ -16,6 +16,7 @@ import {
   saveReport,
 } from '../../../events/report-store.ts'
 import { getReportName, NO_POLICY, REPORT_LABEL } from '../../../events/stored-report.ts'
+import { explainForbiddenNamespace, type PlatformName } from '../../webhook/platforms.ts'
 import type { ClusterAudit } from '../audit/report.ts'
 import { type AuditContext, toWorkloadReport } from './from-audit.ts'
 import { WRITE_REPORTS_VERBS } from './rights.ts'
@@ -26,6 +27,8 @@ const CONCURRENT_WRITES = 8
 export interface WriteReportsOptions extends AuditContext {
   /** Defaults to `auto`. */
   api?: ReportApiChoice | undefined
+  /** No report is written where this platform forbids writes. */
+  platform?: PlatformName | undefined
 }
 
 export interface WrittenReports {
@@ -51,7 +54,7 @@ export async function writeReports(
 ): Promise<WrittenReports> {
   const served = await listReportApis(client)
   const api = chooseReportApi(served, options.api ?? 'auto')
-  const stored = await listOurs(client, api).catch((thrown) => {
+  const stored = await listOurs(client, api, options).catch((thrown) => {
     if (!isForbidden(thrown)) throw thrown
     throw new AdmissionError('CLUSTER_REFUSED', explainForbidden(api, thrown), { cause: thrown })
   })
@@ -68,6 +71,14 @@ export async function writeReports(
     const report = toWorkloadReport(workload, options, before?.results)
     // Without an owner reference, a report would outlive its workload.
     if (report?.owner === undefined) continue
+    const why = explainForbiddenNamespace(options.platform, report.namespace ?? '')
+    if (why !== undefined) {
+      // That the platform's own Pods are not covered is no news.
+      const warning = `${why}, so it gets no reports`
+      const isJudged = report.results.some(({ result }) => result !== 'skip')
+      if (isJudged && !tally.result.warnings.includes(warning)) tally.result.warnings.push(warning)
+      continue
+    }
     if (report.namespace === undefined && clusterScoped.error !== undefined) {
       if (tally.result.errors.length === 0) tally.result.errors.push(clusterScoped.error)
       continue
@@ -86,7 +97,7 @@ export async function writeReports(
   // After a change of API, Policy Reporter would show every result twice.
   const other = served.find((each) => each !== api)
   if (other !== undefined && tally.result.errors.length === 0) {
-    const left = await listOurs(client, other).catch((thrown) => {
+    const left = await listOurs(client, other, options).catch((thrown) => {
       if (isForbidden(thrown)) return [] as StoredReport[]
       throw thrown
     })
@@ -96,8 +107,15 @@ export async function writeReports(
   return tally.result
 }
 
-function listOurs(client: KubeClient, api: ReportApi): Promise<StoredReport[]> {
-  return client.list(getCollection(api), readStoredReport, { labelSelector: REPORT_LABEL })
+async function listOurs(
+  client: KubeClient,
+  api: ReportApi,
+  { platform }: WriteReportsOptions,
+): Promise<StoredReport[]> {
+  const all = await client.list(getCollection(api), readStoredReport, {
+    labelSelector: REPORT_LABEL,
+  })
+  return all.filter(({ namespace = '' }) => !explainForbiddenNamespace(platform, namespace))
 }
 
 /** The error counts only if a cluster-scoped report has to be written. */

@@ -1,8 +1,10 @@
 import type { JsonObject } from '../../../json.ts'
 import { type Labels, matchesLabels } from '../../../policy/selector.ts'
+import { hasStrayLabel } from '../../webhook/platforms.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { BREAK_GLASS_LABEL } from '../../webhook/selectors.ts'
-import { getContent, listValidatingWebhooks } from '../sync/objects.ts'
+import { getContent, getKind, listValidatingWebhooks, MUTATING } from '../sync/objects.ts'
+import { type Expected, listAddedTerms } from '../sync/platform.ts'
 import type { Namespace } from '../sync/probe-pods.ts'
 import { fail, note, type Problem } from './report.ts'
 import type { Commands } from './webhooks.ts'
@@ -35,22 +37,52 @@ export function describeBreakGlass(namespace: string, { kubectl }: Commands): Pr
   )
 }
 
-/** Names the namespaces that only a platform's terms leave out. Those terms are no drift, and sync keeps them. */
+/** The namespaces that the stored webhooks cover, and the wanted ones do not. */
+export function listUncovered(
+  namespaces: readonly Namespace[],
+  stored: readonly JsonObject[],
+  wanted: readonly JsonObject[],
+): string[] {
+  const [before, after] = [createCounter(stored), createCounter(wanted)]
+  return namespaces
+    .flatMap(({ name, labels }) => (before(labels) > 0 && after(labels) === 0 ? name : []))
+    .sort()
+}
+
+/** Names the namespaces that a platform's terms leave out, unless the config asks for just that. */
 export function notePlatformExclusions(
   namespaces: readonly Namespace[],
   stored: readonly JsonObject[],
+  expected: Expected,
 ): Problem[] {
-  const [count, countWithout] = [createCounter(stored), createCounter(stored.map(getContent))]
-  const names = namespaces.flatMap(({ name, labels }) =>
-    countWithout(labels) > count(labels) ? name : [],
-  )
-  if (names.length === 0) return []
-  const message = `terms that the platform has added to the selectors leave these namespaces unchecked: ${names.join(', ')}`
-  return [
-    note(
-      'platform-excludes',
-      message,
-      "if one is not the platform's own, remove the label by which it is left out",
-    ),
+  const count = createCounter(stored)
+  const countWithout = createCounter(stored.map((each) => getContent(each, expected)))
+  const unpinned = stored
+    .filter((each) => getKind(each) === MUTATING)
+    .flatMap((each) => listAddedTerms(each, expected).flat())
+  const { platform } = expected
+  const relabel = "if one is not the platform's own, remove the label by which it is left out"
+  const rows: [isMeant: (namespace: Namespace) => boolean, message: string, fix: string][] = [
+    [
+      ({ labels }) => countWithout(labels) > count(labels),
+      'terms that the platform has added to the selectors leave these namespaces unchecked',
+      `${relabel}, or delete it if that is its name`,
+    ],
+    [
+      ({ name, labels }) => hasStrayLabel(platform, name, labels) && count(labels) === 0,
+      "these namespaces are unchecked because they have the platform's label, but are not known as its own",
+      relabel,
+    ],
+    [
+      ({ labels }) => count(labels) > 0 && !matchesLabels({ matchExpressions: unpinned }, labels),
+      'the platform keeps only the mutating webhooks out of these namespaces, so their tags are judged without being pinned',
+      "if they are the platform's own, leave them out with the cluster's platform or webhooks.namespaceSelector",
+    ],
   ]
+  return rows.flatMap(([isMeant, message, fix]) => {
+    const names = namespaces.filter(isMeant).map(({ name }) => name)
+    return names.length === 0
+      ? []
+      : note('platform-excludes', `${message}: ${names.join(', ')}`, fix)
+  })
 }

@@ -54,6 +54,7 @@ export type ProblemType =
   | 'other-config'
   | 'bundle-not-loaded'
   | 'bundle-ends'
+  | 'platform'
   | 'platform-excludes'
   | 'ca-file'
   | 'break-glass'

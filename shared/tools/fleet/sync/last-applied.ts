@@ -31,12 +31,19 @@ export function recordLastApplied(webhooks: readonly JsonObject[]): JsonObject {
   return { [LAST_APPLIED]: JSON.stringify({ webhooks: outline.map(({ name }) => ({ name })) }) }
 }
 
-/** The webhooks as kubectl or a sync last applied them. Empty if there is no such record. */
-export function readLastApplied(stored: JsonObject): JsonObject[] {
+/** The same record for a companion policy, of which only the namespace selector is read again. */
+export function recordSelector(policy: JsonObject): JsonObject {
+  const { namespaceSelector } = objectAt(policy, 'spec', 'matchConstraints')
+  if (namespaceSelector === undefined) return {}
+  return { [LAST_APPLIED]: JSON.stringify({ spec: { matchConstraints: { namespaceSelector } } }) }
+}
+
+/** The object as kubectl or a sync last applied it. Empty if there is no such record. */
+export function readLastApplied(stored: JsonObject): JsonObject {
   try {
     const text = stringAt(stored, 'metadata', 'annotations', LAST_APPLIED)
-    return objectsAt(JSON.parse(text), 'webhooks')
+    return objectAt(JSON.parse(text))
   } catch {
-    return []
+    return {}
   }
 }

@@ -3,7 +3,7 @@ import { getName, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
 import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../webhook/names.ts'
-import { withoutPlatformTerms } from './platform.ts'
+import { type Expected, withoutPlatformTerms } from './platform.ts'
 
 const GROUP = 'admissionregistration.k8s.io'
 
@@ -70,7 +70,7 @@ export function isPaused(object: JsonObject | undefined): boolean {
 }
 
 /** The part of a stored object that a sync decides, in the form that it is generated in. */
-export function getContent(stored: JsonObject): JsonObject {
+export function getContent(stored: JsonObject, expected: Expected): JsonObject {
   const pick = (field: string, keys: readonly string[]) =>
     Object.entries(objectAt(stored, 'metadata', field)).filter(([key]) => keys.includes(key))
   const annotations = pick('annotations', OWN_ANNOTATIONS)
@@ -82,9 +82,7 @@ export function getContent(stored: JsonObject): JsonObject {
       labels: Object.fromEntries(pick('labels', OWN_LABELS)),
       ...(annotations.length > 0 && { annotations: Object.fromEntries(annotations) }),
     },
-    ...(isWebhookConfiguration(stored)
-      ? { webhooks: withoutPlatformTerms(stored) }
-      : { spec: objectAt(stored, 'spec') }),
+    ...withoutPlatformTerms(stored, expected),
   }
 }
 

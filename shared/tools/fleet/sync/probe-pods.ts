@@ -86,7 +86,7 @@ export function explainNoPod(
     namespaces.some(({ labels }) => matchesLabels(namespaceSelector, labels))
   return webhooks.some(covers)
     ? 'their match conditions or object selectors exclude the test Pod'
-    : 'they cover none of the namespaces that exist'
+    : 'they cover none of the namespaces that exist and may be written to'
 }
 
 function chooseLabels({ matchLabels, matchExpressions = [] }: LabelSelector): Labels {

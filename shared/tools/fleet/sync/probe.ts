@@ -5,6 +5,7 @@ import { AdmissionError } from '../../../errors.ts'
 import { stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
+import { explainForbiddenNamespace, type PlatformName } from '../../webhook/platforms.ts'
 import { groupWebhooks, type WebhookGroup } from './probe-groups.ts'
 import { PROBE_IMAGE } from './probe-pod.ts'
 import {
@@ -56,6 +57,8 @@ export interface ProbeOptions {
   client: KubeClient
   hash: HashPort
   namespaces: readonly Namespace[]
+  /** No Pod is sent where this platform forbids writes. */
+  platform: PlatformName | undefined
   /** Waits for API servers to see a change. */
   settle: () => Promise<void>
 }
@@ -94,8 +97,9 @@ export function listReports(outcomes: readonly ProbeOutcome[]): ProbeReport[] {
 /** Tests each group once. Groups share a Pod that reaches them all, so a slow call is made once. */
 export async function probeGroups(
   groups: readonly WebhookGroup[],
-  { client, namespaces }: Pick<ProbeOptions, 'client' | 'namespaces'>,
+  { client, namespaces: all, platform }: Pick<ProbeOptions, 'client' | 'namespaces' | 'platform'>,
 ): Promise<ProbeOutcome[]> {
+  const namespaces = all.filter(({ name }) => !explainForbiddenNamespace(platform, name))
   const getUser = readUserOnce(client)
   const sent = new Map<string, Promise<DryRun>>()
   const send = (pod: JsonObject) => {

@@ -19,10 +19,10 @@ export async function rollOut(
   wanted: readonly JsonObject[],
   options: RollOutOptions,
 ): Promise<{ untested: string[] } | { error: string; rollback: Rollback }> {
-  const { client, settle, read } = options
-  const before = stored.map(getContent)
+  const { client, platform, settle, read } = options
+  const before = stored.map((each) => getContent(each, { platform, wanted }))
   const stages = planWrites(before, wanted)
-  const writer = new Writer(client, stored)
+  const writer = new Writer(client, stored, { platform, wanted })
   try {
     await writer.run(stages, settle)
     if (wanted.length === 0) return { untested: [] }
@@ -44,7 +44,7 @@ export async function rollOut(
 async function putBack(
   before: readonly JsonObject[],
   writer: Writer,
-  { client, settle, read }: RollOutOptions,
+  { client, platform, settle, read }: RollOutOptions,
 ): Promise<{ rollback: Rollback; text: string }> {
   try {
     const current = await read()
@@ -53,9 +53,13 @@ async function putBack(
       const text = `the cluster was not put back, because somebody has changed ${describeObject(overwritten)} since`
       return { rollback: 'skipped', text }
     }
-    const stages = planWrites(current.map(getContent), before)
+    const expected = { platform, wanted: before }
+    const stages = planWrites(
+      current.map((each) => getContent(each, expected)),
+      before,
+    )
     if (stages.length === 0) return { rollback: 'none', text: 'nothing was changed' }
-    await new Writer(client, current).run(stages, settle)
+    await new Writer(client, current, expected).run(stages, settle)
     return { rollback: 'done', text: 'the cluster was put back as it was' }
   } catch (thrown) {
     const { message } = toAdmissionError(thrown, 'putting the cluster back')

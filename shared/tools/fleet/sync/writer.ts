@@ -3,7 +3,7 @@ import { objectPath } from '../../../cluster/path.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { recordLastApplied } from './last-applied.ts'
+import { recordLastApplied, recordSelector } from './last-applied.ts'
 import { takeOverFields } from './managed-fields.ts'
 import {
   describeObject,
@@ -17,7 +17,7 @@ import {
   isWebhookConfiguration,
 } from './objects.ts'
 import type { Write } from './plan.ts'
-import { withPlatformTerms } from './platform.ts'
+import { type Expected, withPlatformTerms } from './platform.ts'
 
 /** Tries of a write while only the status or a platform's selectors change under it. */
 const MAX_TRIES = 4
@@ -38,12 +38,14 @@ export class ConcurrentWriteError extends AdmissionError {
 /** Carries out writes, each only if its object is still as it was read or last written. */
 export class Writer {
   readonly #client: KubeClient
+  readonly #expected: Expected
   #stored: readonly JsonObject[]
   /** A write that got no answer may have happened. */
   #unanswered: Write | undefined
 
-  constructor(client: KubeClient, stored: readonly JsonObject[]) {
+  constructor(client: KubeClient, stored: readonly JsonObject[], expected: Expected) {
     this.#client = client
+    this.#expected = expected
     this.#stored = stored
   }
 
@@ -58,8 +60,8 @@ export class Writer {
   /** An object that is no longer as this writer left it, given our objects as they are now. */
   findOverwritten(current: readonly JsonObject[]): JsonObject | undefined {
     return [...current, ...this.#stored].find((object) => {
-      const now = findContent(current, object)
-      if (isSameContent(now, findContent(this.#stored, object))) return false
+      const now = this.#findContent(current, object)
+      if (isSameContent(now, this.#findContent(this.#stored, object))) return false
       const write = this.#unanswered
       if (write === undefined || findObject([write.object], object) === undefined) return true
       return !isSameContent(now, write.action === 'apply' ? write.object : undefined)
@@ -80,8 +82,10 @@ export class Writer {
       const known = findObject(this.#stored, object)
       const now = await this.#client.get(getCollection(getKind(object)), getName(object))
       const isUnchanged =
-        isSameContent(now && getContent(now), known && getContent(known)) &&
-        isPaused(now) === isPaused(known)
+        isSameContent(
+          now && getContent(now, this.#expected),
+          this.#findContent(this.#stored, object),
+        ) && isPaused(now) === isPaused(known)
       if (!isUnchanged || tries === MAX_TRIES) throw new ConcurrentWriteError(object)
       this.#remember(object, now)
     }
@@ -97,15 +101,15 @@ export class Writer {
     const webhooks = getWebhooks(object)
     const annotations = {
       ...objectAt(object, 'metadata', 'annotations'),
-      ...recordLastApplied(webhooks),
+      ...(isWebhookConfiguration(object) ? recordLastApplied(webhooks) : recordSelector(object)),
     }
-    const body = isWebhookConfiguration(object)
-      ? {
-          ...object,
-          metadata: { ...metadata, annotations },
-          webhooks: withPlatformTerms(webhooks, stored ?? {}),
-        }
-      : { ...object, metadata }
+    const body = {
+      ...object,
+      metadata: { ...metadata, annotations },
+      ...(isWebhookConfiguration(object) && {
+        webhooks: withPlatformTerms(webhooks, stored ?? {}, this.#expected),
+      }),
+    }
     const collection = getCollection(getKind(object))
     this.#remember(object, await this.#client.apply(collection, body, { force: true }))
   }
@@ -131,6 +135,11 @@ export class Writer {
     this.#remember(object, undefined)
   }
 
+  #findContent(objects: readonly JsonObject[], like: JsonObject): JsonObject | undefined {
+    const found = findObject(objects, like)
+    return found && getContent(found, this.#expected)
+  }
+
   #remember(object: JsonObject, stored: JsonObject | undefined): void {
     const others = this.#stored.filter((each) => describeObject(each) !== describeObject(object))
     this.#stored = stored === undefined ? others : [...others, stored]
@@ -142,9 +151,4 @@ function getPreconditions(stored: JsonObject | undefined) {
     uid: stringAt(stored, 'metadata', 'uid'),
     resourceVersion: stringAt(stored, 'metadata', 'resourceVersion'),
   }
-}
-
-function findContent(objects: readonly JsonObject[], like: JsonObject): JsonObject | undefined {
-  const found = findObject(objects, like)
-  return found && getContent(found)
 }

@@ -14,7 +14,10 @@ export interface JudgedCluster {
   /** The keys of the policies that apply. All apply if this is absent. */
   policies?: readonly string[]
   exceptions?: readonly string[]
-  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'excludeBootstrap'>
+  platform?: WebhookOptions['platform']
+  webhooks?: Pick<WebhookOptions, 'namespaceSelector' | 'objectSelector' | 'excludeBootstrap'> & {
+    safeSelectors?: boolean
+  }
 }
 
 /** Registries, key services and HTTP services, real or recorded. */

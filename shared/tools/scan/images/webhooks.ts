@@ -15,7 +15,7 @@ import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { bootstrapCondition } from '../../webhook/bootstrap.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
-import { SAFE_NAMESPACES } from '../../webhook/selectors.ts'
+import { getSafeSelector } from '../../webhook/selectors.ts'
 import { groupPolicySources } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
@@ -71,14 +71,15 @@ export function toAdmissionRequest(
 export function getReach(
   request: AdmissionRequest,
   { context }: JudgedRequest,
-  { webhooks = {} }: JudgedCluster = {},
+  { platform, webhooks = {} }: JudgedCluster = {},
 ): ImageOutcome | 'called' {
   if (request.resource.group === ADMISSION_GROUP)
     return { skipped: 'webhooks are never called for admission configurations' }
   if (!matchesObject(webhooks.objectSelector, request))
     return { skipped: 'webhooks.objectSelector of the config leaves the object out' }
   const namespace = givenNamespace(context.cluster, request.namespace ?? '')
-  const [isSafe, isSelected] = [SAFE_NAMESPACES, webhooks.namespaceSelector].map((selector) =>
+  const safe = webhooks.safeSelectors === false ? undefined : getSafeSelector(platform)
+  const [isSafe, isSelected] = [safe, webhooks.namespaceSelector].map((selector) =>
     matchesNamespace(selector, request, namespace && labelsIn(namespace)),
   )
   if (isSafe === false || isSelected === false)

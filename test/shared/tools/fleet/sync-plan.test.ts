@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import type { PlatformName } from '#shared/cluster/types.ts'
 import { getName } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
@@ -130,7 +131,41 @@ describe('a term that was added to a namespace selector', () => {
       ...each,
       metadata: { ...each.metadata, annotations },
     }))
-    expect(planWrites(stored.map(getContent), pair([a]).map(getContent)).length > 0).toBe(isDrift)
+    const read = (each: JsonObject) => getContent(each, {})
+    expect(planWrites(stored.map(read), pair([a]).map(read)).length > 0).toBe(isDrift)
+  })
+
+  const names = (...values: string[]) => ({
+    key: 'kubernetes.io/metadata.name',
+    operator: 'NotIn',
+    values,
+  })
+  const google = names('kube-system', 'gke-gmp-system', 'gke-managed-cim')
+  const companion = (matchExpressions: JsonObject[]) => ({
+    kind: 'ValidatingAdmissionPolicy',
+    metadata: { name: 'c' },
+    spec: { matchConstraints: { namespaceSelector: { matchExpressions } } },
+  })
+
+  test.each<[string, PlatformName | undefined, JsonObject[], JsonObject[], boolean]>([
+    ["Autopilot's term is no drift", 'gke-autopilot', [google], [], false],
+    ['nor is it where no platform is named', undefined, [google], [], false],
+    ['it is drift on another platform', 'eks', [google], [], true],
+    ["a team's name makes it drift", 'gke-autopilot', [names('gke-gmp-system', 'shop')], [], true],
+    ['so does one that starts like GKE', 'gke-autopilot', [names('gke-team')], [], true],
+    ['kube-system alone is drift', 'gke-autopilot', [names('kube-system')], [], true],
+    ['our own term of that form is kept without a record', 'gke', [google], [google], false],
+    ['the platform may add our term again', 'aks', [aks, { ...aks }], [aks], false],
+    ['our own term may not be missing', 'aks', [], [aks], true],
+  ])('in webhooks and companions, %s', (_, platform, stored, own, isDrift) => {
+    const toWebhooks = (matchExpressions: JsonObject[]) =>
+      pair([hook('a', 'a', { namespaceSelector: { matchExpressions } })])
+    for (const create of [toWebhooks, (terms: JsonObject[]) => [companion(terms)]]) {
+      const wanted: JsonObject[] = create([SAFE, ...own])
+      const read = (each: JsonObject) => getContent(each, { platform, wanted })
+      const applied: JsonObject[] = create([SAFE, ...stored])
+      expect(planWrites(applied.map(read), wanted.map(read)).length > 0).toBe(isDrift)
+    }
   })
 })
 

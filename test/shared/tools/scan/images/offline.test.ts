@@ -404,6 +404,23 @@ describe('tags that the cluster leaves as written', () => {
   )
 })
 
+test.each([
+  [{}, 'cattle-system', 'fail'],
+  [{ platform: 'rancher' }, 'cattle-system', 'skip'],
+  [{ platform: 'rancher', webhooks: { safeSelectors: false } }, 'cattle-system', 'fail'],
+  [{ webhooks: { safeSelectors: false } }, 'kube-system', 'fail'],
+] as const)('in the cluster %j, a Pod in %s is a %s', async (cluster, namespace, verdict) => {
+  const images: ScanPorts['images'] = (documents) =>
+    createImageJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
+  const { objects } = await scanned(
+    yamlOf(pod(GOOD)),
+    [checking('false')],
+    { namespace },
+    { images },
+  )
+  expect(objects[0]?.verdict).toBe(verdict)
+})
+
 describe('documents', () => {
   const lineOf = (text: string, part: string) =>
     text.slice(0, text.indexOf(part)).split('\n').length
