@@ -33,7 +33,7 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await import('./commands/controller/command.ts')).controllerCommand,
   ],
   rbac: [
-    'Print minimal RBAC for the controller or the event sink',
+    'Print the account and rights for a login to a cluster',
     async () => (await import('./commands/rbac.ts')).rbacCommand,
   ],
   build: [

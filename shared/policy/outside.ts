@@ -46,7 +46,9 @@ function needsOf(path: string, { needs }: CheckedExpression): OutsideNeed[] {
  * Every expression of a policy with its path. They are found by shape, so a new field needs no
  * entry here.
  */
-function expressionsIn(policy: CompiledPolicy): { path: string; expression: CheckedExpression }[] {
+export function expressionsIn(
+  policy: CompiledPolicy,
+): { path: string; expression: CheckedExpression }[] {
   const { exceptions, ...spec } = policy
   const ofExceptions = exceptions.flatMap(({ name, matchConditions }) =>
     within(matchConditions, `exception ${name}: spec.matchConditions`),

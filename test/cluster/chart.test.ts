@@ -114,7 +114,7 @@ describeCluster('the chart in a cluster', () => {
       workspace.write('all.json', ALL_OPTIONS)
       expect((await shell(`${UPGRADE} --create-namespace`)).stderr).toBe('')
       await kubectl('apply -f -', (await project.countersign('rbac --cluster prod-eu')).stdout)
-      const token = await kubectl('create token -n kube-system countersign-controller')
+      const token = await kubectl('create token -n countersign-system countersign-controller')
       for (const [name, stringData] of Object.entries({
         countersign: { SEAL: Buffer.alloc(32, 9).toString('base64') },
         'countersign-controller': { CONTROLLER_TOKEN: token.stdout.trim() },

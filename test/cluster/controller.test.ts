@@ -39,7 +39,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
         MANUAL.find((text) => text.includes('countersign rbac')) ?? 'false',
       ),
     )
-    const token = await kubectl('-n kube-system create token countersign-controller')
+    const token = await kubectl('-n countersign-system create token countersign-controller')
     variables = [`KUBE_TOKEN=${token.trim()}`, `WEBHOOK_TOKEN=${read('cluster.token')}`]
   }
 
@@ -54,7 +54,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
   const can = async (what: string) =>
     (
       await stage.plane.kubectl(
-        `auth can-i ${what} --as=system:serviceaccount:kube-system:countersign-controller`,
+        `auth can-i ${what} --as=system:serviceaccount:countersign-system:countersign-controller`,
       )
     ).code === 0
 

@@ -147,7 +147,7 @@ describe.skipIf(LACKS_TERRAFORM)('what the Terraform module deployed to moto', (
         await plane.kubectl('apply -f -', await countersign(`rbac ${CONFIG} --cluster=prod-eu`)),
       )
       const token = succeeded(
-        await plane.kubectl('-n kube-system create token countersign-controller'),
+        await plane.kubectl('-n countersign-system create token countersign-controller'),
       )
       await account.call('ssm', 'PutParameter', {
         Name: '/countersign/controller',

@@ -53,7 +53,7 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
     project.write(setup)
     const { stdout } = await project.countersign('rbac --cluster prod-eu --for pull-secrets')
     succeeded(await plane.kubectl('apply -f -', stdout))
-    const token = succeeded(await plane.kubectl(`create token ${ACCOUNT} -n kube-system`))
+    const token = succeeded(await plane.kubectl(`create token ${ACCOUNT} -n countersign-system`))
     functions.env.PULL_TOKEN = token.stdout.trim()
     await stage.install(setup)
   })
@@ -93,7 +93,7 @@ describeCluster('pull secrets, under the rights that rbac prints', () => {
     ['list secrets -n shop', 'no'],
     ['get secret/regcred -n unlisted', 'no'],
   ])('the login may %s: %s', async (action, answer) => {
-    const user = `system:serviceaccount:kube-system:${ACCOUNT}`
+    const user = `system:serviceaccount:countersign-system:${ACCOUNT}`
     const { stdout } = await stage.plane.kubectl(`auth can-i ${action} --as=${user}`)
     expect(stdout.trim()).toBe(answer)
   })

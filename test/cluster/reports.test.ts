@@ -66,7 +66,10 @@ async function events(): Promise<{ regarding: { kind: string }; action: string }
 async function printRules(tasks: string): Promise<RbacRule[]> {
   const config = readFileSync(path.join(stage.workspace.folder, 'countersign.yaml'), 'utf8')
   const line = `countersign rbac --cluster ${parse(config).clusters[0].name} --for ${tasks}`
-  return parseAllDocuments((await stage.project.shell(line)).stdout)[1]?.toJS().rules
+  const objects = parseAllDocuments((await stage.project.shell(line)).stdout).map((each) =>
+    each.toJS(),
+  )
+  return objects.find(({ kind }) => kind === 'ClusterRole').rules
 }
 
 describeCluster('reports and Events', () => {

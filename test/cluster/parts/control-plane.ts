@@ -37,6 +37,7 @@ const CONTROLLERS = [
   'replicaset',
   'replicationcontroller',
   'serviceaccount',
+  'serviceaccount-token',
   'statefulset',
 ]
 
@@ -64,6 +65,7 @@ export async function startControlPlane(
       '--kubeconfig=.kube/config',
       `--controllers=${CONTROLLERS.map((name) => `${name}-controller`).join(',')}`,
       '--use-service-account-credentials',
+      '--service-account-private-key-file=tls.key',
       '--kube-api-qps=200',
       '--leader-elect=false',
       '--secure-port=0',

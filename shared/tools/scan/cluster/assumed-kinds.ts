@@ -4,13 +4,13 @@ import type { Catalog } from '../../apiserver/catalog.ts'
 import type { ClusterState } from '../../apiserver/context.ts'
 import { loadCatalog } from '../../apiserver/kinds/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
+import { toPlural } from '../../plural.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import {
   createDefinition,
   type GuessedDefinition,
   getGroupVersionKind,
   mayBeCustom,
-  toPlural,
 } from './custom-kinds.ts'
 
 /** How many kinds the notice lists. A large repository has about fifty. */

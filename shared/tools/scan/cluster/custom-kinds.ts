@@ -57,13 +57,6 @@ function resemblesGroup(written: string, builtIn: string): boolean {
   )
 }
 
-/** The plural that Kubebuilder and kubectl derive from a kind. */
-export function toPlural(kind: string): string {
-  const name = kind.toLowerCase()
-  if (/[^aeiou]y$/.test(name)) return `${name.slice(0, -1)}ies`
-  return /(s|x|z|ch|sh)$/.test(name) ? `${name}es` : `${name}s`
-}
-
 /** What a CRD would say about a kind. */
 export interface GuessedDefinition {
   group: string

@@ -340,7 +340,9 @@ test.each([
       '--for',
       task,
     ])
-    const [, { rules }, , own] = parseAllDocuments(out).map((each) => each.toJS())
+    const [{ rules }, own] = parseAllDocuments(out)
+      .map((each) => each.toJS())
+      .filter((each) => each.rules)
     const rule = (group: string, resource: string) => ({
       apiGroups: [group],
       resources: [resource],

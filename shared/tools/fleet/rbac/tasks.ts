@@ -1,9 +1,9 @@
-import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
-import { grouped } from '../grouped.ts'
-import { configurationName, DEFAULT_BASE_NAME } from '../webhook/names.ts'
-import { whySkipped } from './audit/policies.ts'
-import { AUDIT_RESOURCES } from './audit/resources.ts'
-import { isTooWide, listNeeds, listParentNeeds, type ResourceNeed } from './needs.ts'
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
+import { configurationName, DEFAULT_BASE_NAME } from '../../webhook/names.ts'
+import { whySkipped } from '../audit/policies.ts'
+import { AUDIT_RESOURCES } from '../audit/resources.ts'
+import { isTooWide, listNeeds, listParentNeeds, type ResourceNeed } from '../needs.ts'
 import {
   type RbacRule,
   SINK_CLUSTER_REPORTS_RULES,
@@ -11,20 +11,18 @@ import {
   SINK_REPORTS_RULES,
   WRITE_CLUSTER_REPORTS_RULES,
   WRITE_REPORTS_RULES,
-} from './reports/rights.ts'
-import { MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from './sync/objects.ts'
+} from '../reports/rights.ts'
+import { MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from '../sync/objects.ts'
+import type { Grant, Rights, Rule } from './account.ts'
 
-/** What a login can be for: three tasks of the controller, and the `kubernetes` event sink. */
-export const RBAC_TASKS = ['sync', 'audit', 'reports', 'events'] as const
+export const CONTROLLER_TASKS = ['sync', 'audit', 'reports'] as const
 
-export type RbacTask = (typeof RBAC_TASKS)[number]
+export type ControllerTask = (typeof CONTROLLER_TASKS)[number]
+
+/** `events` is that of the `kubernetes` event sink. */
+type RbacTask = ControllerTask | 'events'
 
 export interface RbacOptions {
-  /** Of the roles and their bindings. */
-  name: string
-  subject:
-    | { kind: 'ServiceAccount'; namespace: string; name: string }
-    | { kind: 'Group'; name: string }
   tasks: readonly RbacTask[]
   webhooks: { baseName?: string; companion?: boolean }
   /** Where sync may create its dry-run Pod. RBAC cannot limit a right to dry runs. */
@@ -35,70 +33,28 @@ export interface RbacOptions {
   policies: readonly CompiledPolicy[]
 }
 
-type Rule = RbacRule & { resourceNames?: readonly string[] }
-
-const RBAC = 'rbac.authorization.k8s.io'
-
-/** The manifests that give a subject the least rights for its tasks. */
-export function createRbac(options: RbacOptions): object[] {
-  const { name, subject, tasks, testNamespace } = options
-  const grant = grantTo(subject)
+/** The least rights for these tasks. */
+export function getTaskRights(options: RbacOptions): Rights {
+  const { tasks, testNamespace } = options
   const all = tasks.flatMap((task) => getRules(task, options))
   const common = [...new Map(all.map((rule) => [JSON.stringify(rule), rule])).values()]
   const needs = grouped(listTaskNeeds(options).filter(isGranted), ({ policy }) => policy.namespace)
   const verb = tasks.includes('events') ? 'get' : 'list'
   const rules = [...common, ...toMissingRules(needs.get(undefined) ?? [], verb, common)]
-  const inNamespaces = [...needs].flatMap(([namespace, own]) => {
+  const inNamespaces = [...needs].flatMap(([namespace, own]): Grant[] => {
     const missing = toMissingRules(own, verb, rules)
     if (namespace === undefined || missing.length === 0) return []
-    return grant('Role', { name: `${name}-policies`, namespace }, missing)
+    return [{ namespace, suffix: '-policies', rules: missing }]
   })
-  return [
-    ...createAccount(subject),
-    ...grant('ClusterRole', { name }, rules),
-    ...(tasks.includes('sync')
-      ? grant('Role', { name, namespace: testNamespace }, SYNC_RULES.filter(isForPods))
-      : []),
-    ...inNamespaces,
-  ]
-}
-
-/** The manifests that let a subject get pull secrets. RBAC cannot select Secrets by their type. */
-export function createPullSecretsRbac(
-  { name, subject }: Pick<RbacOptions, 'name' | 'subject'>,
-  { namespaces, names }: { namespaces: readonly string[]; names?: readonly string[] },
-): object[] {
-  const get = { apiGroups: [''], verbs: ['get'] }
-  const rules = [
-    { ...get, resources: ['serviceaccounts'] },
-    { ...get, resources: ['secrets'], ...(names && { resourceNames: names }) },
-  ]
-  return [
-    ...createAccount(subject),
-    ...namespaces.flatMap((namespace) => grantTo(subject)('Role', { name, namespace }, rules)),
-  ]
-}
-
-function createAccount({ kind, ...metadata }: RbacOptions['subject']): object[] {
-  return kind === 'ServiceAccount' ? [{ apiVersion: 'v1', kind, metadata }] : []
-}
-
-/** Returns the function that makes a role and its binding to the subject. */
-function grantTo(subject: RbacOptions['subject']) {
-  return (kind: string, metadata: { name: string; namespace?: string }, rules: readonly Rule[]) => [
-    { apiVersion: `${RBAC}/v1`, kind, metadata, rules },
-    {
-      apiVersion: `${RBAC}/v1`,
-      kind: `${kind}Binding`,
-      metadata,
-      roleRef: { apiGroup: RBAC, kind, name: metadata.name },
-      subjects: [subject.kind === 'Group' ? { apiGroup: RBAC, ...subject } : subject],
-    },
-  ]
+  const forProbe = { namespace: testNamespace, rules: SYNC_RULES.filter(isForPods) }
+  return {
+    grants: [{ rules }, ...(tasks.includes('sync') ? [forProbe] : []), ...inNamespaces],
+    notes: describeNotGranted(options),
+  }
 }
 
 /** A sentence for each policy that matches something to which no right is given. */
-export function describeNotGranted(options: RbacOptions): string[] {
+function describeNotGranted(options: RbacOptions): string[] {
   const lines = listTaskNeeds(options)
     .filter((need) => !isGranted(need))
     .map((need) => {

@@ -1,0 +1,103 @@
+import { CLUSTER_LABEL } from '../../webhook/names.ts'
+import type { RbacRule } from '../reports/rights.ts'
+
+/** The namespace of our service accounts. Managed platforms refuse writes to `kube-system`. */
+export const OWN_NAMESPACE = 'countersign-system'
+
+export const MANAGED_BY = { 'app.kubernetes.io/managed-by': 'countersign' }
+
+/** Says which login an object belongs to, by the name of its roles. */
+export const LOGIN_LABEL = 'countersign.dev/login'
+
+export const RBAC_GROUP = 'rbac.authorization.k8s.io'
+
+export type Rule = RbacRule & { resourceNames?: readonly string[] }
+
+/** The rules of one role. Without a namespace it is a ClusterRole. */
+export interface Grant {
+  rules: readonly Rule[]
+  namespace?: string
+  /** Added to the role's name. */
+  suffix?: string
+}
+
+/** What a login gets, and a sentence for each thing that it does not. */
+export interface Rights {
+  grants: Grant[]
+  notes: string[]
+}
+
+export interface Account {
+  /** Of the roles. */
+  name: string
+  cluster: string
+  subject:
+    | { kind: 'ServiceAccount'; namespace: string; name: string }
+    | { kind: 'Group'; name: string }
+  /** Whether a service account gets a token that does not expire. */
+  hasToken: boolean
+}
+
+export interface Manifest {
+  apiVersion: string
+  kind: string
+  metadata: { name: string; namespace?: string; labels?: Record<string, string> }
+  [field: string]: unknown
+}
+
+/** The manifests of an account with its roles, in an order in which they can be created. */
+export function createAccount(account: Account, grants: readonly Grant[]): Manifest[] {
+  const labels = { ...MANAGED_BY, [CLUSTER_LABEL]: account.cluster, [LOGIN_LABEL]: account.name }
+  return [
+    ...createSubject(account, labels),
+    ...grants.flatMap((grant) => createRole(account, grant, labels)),
+  ]
+}
+
+function createSubject({ subject, hasToken }: Account, labels: Record<string, string>): Manifest[] {
+  if (subject.kind === 'Group') return []
+  const { namespace, name } = subject
+  const isOurs = namespace === OWN_NAMESPACE
+  const metadata = { name: namespace, labels: MANAGED_BY }
+  const secret = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: {
+      name: `${name}-token`,
+      namespace,
+      labels,
+      annotations: { 'kubernetes.io/service-account.name': name },
+    },
+    type: 'kubernetes.io/service-account-token',
+  }
+  return [
+    ...(isOurs ? [{ apiVersion: 'v1', kind: 'Namespace', metadata }] : []),
+    // An account elsewhere may be a chart's, which must neither lose its labels nor be removed with ours.
+    {
+      apiVersion: 'v1',
+      kind: subject.kind,
+      metadata: { namespace, name, ...(isOurs && { labels }) },
+    },
+    ...(hasToken ? [secret] : []),
+  ]
+}
+
+function createRole(account: Account, grant: Grant, labels: Record<string, string>): Manifest[] {
+  const { subject } = account
+  const { rules, namespace, suffix = '' } = grant
+  const kind = namespace === undefined ? 'ClusterRole' : 'Role'
+  const metadata = { name: account.name + suffix, ...(namespace && { namespace }), labels }
+  // Earlier releases bound an account in kube-system under the role's name. Replacing that binding
+  // would lock out the token that a deployment still has.
+  const isOurs = subject.kind === 'ServiceAccount' && subject.namespace === OWN_NAMESPACE
+  return [
+    { apiVersion: `${RBAC_GROUP}/v1`, kind, metadata, rules },
+    {
+      apiVersion: `${RBAC_GROUP}/v1`,
+      kind: `${kind}Binding`,
+      metadata: { ...metadata, name: isOurs ? `${metadata.name}-system` : metadata.name },
+      roleRef: { apiGroup: RBAC_GROUP, kind, name: metadata.name },
+      subjects: [subject.kind === 'Group' ? { apiGroup: RBAC_GROUP, ...subject } : subject],
+    },
+  ]
+}

@@ -1,0 +1,72 @@
+import { type Lookup, listLookups } from '../../../policy/analysis/lookups.ts'
+import { outsideNeeds } from '../../../policy/outside.ts'
+import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
+import { grouped } from '../../grouped.ts'
+import { toPlural } from '../../plural.ts'
+import { OWN_NAMESPACE, type Rights, type Rule } from './account.ts'
+
+const GET_NAMESPACES: Rule = { apiGroups: [''], resources: ['namespaces'], verbs: ['get'] }
+
+/** A wildcard or a subresource would be a right, but is nothing that a policy can read. */
+const RESOURCE = /^[a-z0-9-]+$/
+
+/** The rights to read what these policies name, and no more. */
+export function getApiRights(policies: readonly CompiledPolicy[]): Rights {
+  const notes = new Set<string>()
+  const needs = policies.flatMap((policy) =>
+    listLookups(policy).flatMap((lookup) => {
+      const rule = toRule(lookup)
+      if (typeof rule !== 'string') return [{ namespace: lookup.namespace || undefined, rule }]
+      notes.add(`policy ${policyKey(policy)}: ${lookup.path} ${rule}`)
+      return []
+    }),
+  )
+  const readsNamespaces = policies
+    .flatMap(outsideNeeds)
+    .some(({ of, what }) => of !== 'http' && what !== 'resource.*')
+  if (readsNamespaces) needs.unshift({ namespace: undefined, rule: GET_NAMESPACES })
+  if (needs.length === 0 && notes.size === 0)
+    notes.add('no policy reads from the cluster, so this login gets no rights')
+  const byNamespace = grouped(needs, ({ namespace }) => namespace)
+  const getRules = (namespace: string | undefined) => {
+    const rules = (byNamespace.get(namespace) ?? []).map(({ rule }) => rule)
+    return [...new Map(rules.map((rule) => [JSON.stringify(rule), rule])).values()]
+  }
+  const namespaces = [...byNamespace.keys()].filter((each) => each !== undefined)
+  return {
+    grants: [
+      // Also without rules, so that applying it takes earlier ones away.
+      { rules: getRules(undefined) },
+      ...namespaces.map((namespace) => ({ namespace, rules: getRules(namespace) })),
+    ],
+    notes: [...notes],
+  }
+}
+
+/** The rule that a lookup needs, or why it gets none. */
+function toRule({
+  verb,
+  apiVersion,
+  resource: named,
+  kind,
+  namespace,
+  name,
+}: Lookup): Rule | string {
+  const resource = named ?? (kind === 'Endpoints' ? 'endpoints' : kind && toPlural(kind))
+  const group = apiVersion?.split('/').at(-2) ?? ''
+  if (apiVersion === undefined || !RESOURCE.test(resource ?? '') || group === '*')
+    return 'does not name the resource that it reads, so no right is granted: name it in the expression, or grant it yourself'
+  const mayReadTokens =
+    group === '' &&
+    resource === 'secrets' &&
+    (!namespace || namespace === OWN_NAMESPACE) &&
+    (!name || name.endsWith('-token'))
+  if (mayReadTokens)
+    return `reads Secrets in ${namespace ? OWN_NAMESPACE : 'any namespace'}, so no right is granted: it would reveal the tokens of the other logins. Grant it yourself, with a Role in each namespace`
+  return {
+    apiGroups: [group],
+    resources: [resource ?? ''],
+    verbs: [verb],
+    ...(name && { resourceNames: [name] }),
+  }
+}

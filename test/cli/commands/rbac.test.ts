@@ -1,0 +1,208 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import { having, minimal } from '../config/parse-setup.ts'
+import { countersign } from '../harness.ts'
+
+const server = 'https://127.0.0.1:1'
+const LOGIN = { server, tokenEnv: 'TOKEN' }
+const eks = { cluster: 'prod', region: 'eu-west-1' }
+
+const folder = await mkdtemp(path.join(tmpdir(), 'countersign-rbac-'))
+afterAll(() => rm(folder, { recursive: true }))
+
+async function rbac(cluster: object, flags = '', spec: object = {}, namespace?: string) {
+  const file = path.join(folder, 'countersign.yaml')
+  const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
+  const policy = {
+    apiVersion: 'policies.kyverno.io/v1',
+    kind: namespace ? 'NamespacedValidatingPolicy' : 'ValidatingPolicy',
+    metadata: { name: 'p', namespace },
+    spec: {
+      matchConstraints: { resourceRules: [rule] },
+      validations: [{ expression: 'true' }],
+      ...spec,
+    },
+  }
+  await mkdir(path.join(folder, 'policies'), { recursive: true })
+  await writeFile(path.join(folder, 'policies/p.json'), JSON.stringify(policy))
+  await writeFile(
+    file,
+    JSON.stringify({
+      ...(having('clusters.0', { ...minimal.clusters[0], ...cluster }) as object),
+      validatingPolicies: true,
+    }),
+  )
+  const ran = await countersign([
+    'rbac',
+    '--config',
+    file,
+    '--cluster=prod',
+    ...flags.split(' ').filter(Boolean),
+  ])
+  const objects = parseAllDocuments(ran.out).map((each) => each.toJS())
+  const names = objects.map(
+    ({ kind, metadata: { namespace, name } }) =>
+      `${kind} ${namespace ? `${namespace}/` : ''}${name}`,
+  )
+  return { ...ran, objects, names, roles: objects.filter(({ rules }) => rules) }
+}
+
+describe('rbac', () => {
+  test.each([
+    [
+      'a login with tokenEnv gets a token that lasts, outside kube-system',
+      { controller: { ...LOGIN, audit: true } },
+      '',
+      [
+        'Namespace countersign-system',
+        'ServiceAccount countersign-system/countersign-controller',
+        'Secret countersign-system/countersign-controller-token',
+        'ClusterRole countersign-controller',
+        'ClusterRoleBinding countersign-controller-system',
+      ],
+    ],
+    [
+      'a login to EKS gets no account',
+      { controller: { server, eks, audit: true } },
+      '',
+      ['ClusterRole countersign-controller', 'ClusterRoleBinding countersign-controller'],
+    ],
+    [
+      "a login of another name leaves the controller's alone",
+      { controller: { server, eks, sync: true } },
+      '--for audit --name ci --service-account tools/ci',
+      [
+        'ServiceAccount tools/ci',
+        'Secret tools/ci-token',
+        'ClusterRole ci',
+        'ClusterRoleBinding ci',
+      ],
+    ],
+  ])('%s', async (_, cluster, flags, names) => {
+    expect((await rbac(cluster, flags)).names).toEqual(names)
+  })
+
+  test("labels everything but an account in somebody else's namespace", async () => {
+    const { objects } = await rbac({}, '--for sync --service-account tools/ci')
+    const unlabelled = objects.filter(
+      ({ metadata }) => metadata.labels?.['countersign.dev/cluster'] !== 'prod',
+    )
+    expect(unlabelled.map(({ kind }) => kind)).toEqual(['ServiceAccount'])
+  })
+
+  test('an audit only lists, as a group on EKS', async () => {
+    const [role, binding] = (await rbac({ controller: { server, eks, audit: true } })).objects
+    for (const { verbs } of role.rules) expect(verbs).toEqual(['list'])
+    expect(binding.subjects).toMatchObject([{ kind: 'Group', name: 'countersign-controller' }])
+  })
+
+  test('a sync writes two objects by name, and Pods in one namespace', async () => {
+    const { roles } = await rbac({ controller: { ...LOGIN, sync: true } }, '--test-namespace=empty')
+    const [{ rules }, role] = roles
+    expect(rules.filter(({ verbs }: { verbs: string[] }) => verbs.join() !== 'list')).toMatchObject(
+      [
+        { resourceNames: ['mutate.countersign.dev'] },
+        { resourceNames: ['validate.countersign.dev'] },
+      ],
+    )
+    expect(role).toMatchObject({
+      metadata: { namespace: 'empty' },
+      rules: [{ resources: ['pods'] }],
+    })
+  })
+
+  test('the event sink gets a login of its own', async () => {
+    const { names, out } = await rbac({ controller: { server, eks, sync: true } }, '--for=events')
+    expect(names).toContain('ServiceAccount countersign-system/countersign-events')
+    expect(out).not.toContain('webhookconfigurations')
+  })
+
+  const pullSecrets = { ...LOGIN, namespaces: ['countersign-system'] }
+  test.each([
+    [{}, '', 'name the tasks with --for'],
+    [{}, '--for events sync', 'must stand alone'],
+    [{}, '--for api audit', 'must stand alone'],
+    [{}, '--for pull-secrets events', 'must stand alone'],
+    [{}, '--for pull-secrets', 'has no pullSecrets'],
+    [{}, '--for audit --service-account a', 'expected namespace/name'],
+    [{}, '--for audit --name A', 'expected lower-case letters'],
+    [
+      { cidrs: ['203.0.113.0/24'], pullSecrets },
+      '--for pull-secrets',
+      'tokens of the other logins',
+    ],
+    [
+      { platform: 'gke-autopilot' },
+      '--for audit --service-account kube-system/a',
+      'refuses writes',
+    ],
+    [{ platform: 'aks-automatic' }, '--for sync --test-namespace flux-system', 'refuses writes'],
+  ])('refuses %j with "%s"', async (cluster, flags, message) => {
+    expect(await rbac(cluster, flags)).toMatchObject({
+      code: 2,
+      out: '',
+      err: expect.stringContaining(message),
+    })
+  })
+})
+
+describe('rbac --for api', () => {
+  const variables = [
+    { name: 'ns', expression: "'shop'" },
+    { name: 'policies', expression: "resource.ToGVR('networking.k8s.io/v1', 'NetworkPolicy')" },
+  ]
+
+  /** Each right as `NAMESPACE VERB RESOURCE.GROUP NAME`. */
+  async function listRights(call: string, namespace?: string) {
+    const spec = { variables, validations: [{ expression: `dyn(${call}) != null` }] }
+    const { code, err, roles } = await rbac({}, '--for api', spec, namespace)
+    expect(code, err).toBe(0)
+    const rights = roles.flatMap(({ metadata, rules }) =>
+      rules.map(
+        ({ apiGroups, resources, verbs, resourceNames = '*' }: Record<string, string[] | string>) =>
+          `${metadata.namespace ?? '*'} ${verbs} ${resources}.${apiGroups} ${resourceNames}`,
+      ),
+    )
+    return { rights, err }
+  }
+
+  test.each([
+    ['namespaceObject', '* get namespaces. *'],
+    ["resource.Get('v1', 'configmaps', 'shop', 'allowed')", 'shop get configmaps. allowed'],
+    ["resource.get('v1', 'configmaps', variables.ns, request.name)", 'shop get configmaps. *'],
+    [
+      "resource.List('apps/v1', 'deployments', object.metadata.namespace)",
+      '* list deployments.apps *',
+    ],
+    ["resource.List('v1', 'nodes', '', {'a': 'b'})", '* list nodes. *'],
+    ["resource.List(variables.policies, 'shop')", 'shop list networkpolicies.networking.k8s.io *'],
+    ["resource.Get(resource.ToGVR('v1', 'Service'), 'shop', 'web')", 'shop get services. web'],
+    ["resource.Get('v1', 'secrets', 'shop', request.name)", 'shop get secrets. *'],
+    ["resource.Get('v1', 'secrets', request.namespace, 'key')", '* get secrets. key'],
+  ])('grants %s only %s', async (call, right) => {
+    expect(await listRights(call)).toEqual({ rights: [right], err: '' })
+  })
+
+  test('grants a namespaced policy its own namespace', async () => {
+    const { rights } = await listRights("resource.Get('v1', 'configmaps', 'allowed')", 'lab')
+    expect(rights).toEqual(['lab get configmaps. allowed'])
+  })
+
+  test.each([
+    ['1', 'no policy reads from the cluster'],
+    ["resource.List('v1', request.resource.resource, 'shop')", 'does not name the resource'],
+    ["resource.List('v1', '*', 'shop')", 'does not name the resource'],
+    ["resource.List('*/v1', 'secrets', '')", 'does not name the resource'],
+    ["resource.List('v1', 'secrets', '')", 'would reveal the tokens'],
+    ["resource.Get('v1', 'secrets', request.namespace, request.name)", 'would reveal the tokens'],
+    [
+      "resource.Get('v1', 'secrets', 'countersign-system', 'countersign-controller-token')",
+      'would reveal the tokens',
+    ],
+  ])('grants nothing for %s, and says why', async (call, why) => {
+    expect(await listRights(call)).toEqual({ rights: [], err: expect.stringContaining(why) })
+  })
+})
