@@ -52,6 +52,10 @@ export const COMMANDS: Readonly<Record<string, Entry>> = {
     'Generate the webhook configurations of a cluster',
     async () => (await import('./commands/webhooks/command.ts')).webhooksCommand,
   ],
+  clusters: [
+    'Add clusters from the kubeconfig, and remove them',
+    async () => (await import('./commands/clusters/command.ts')).clustersCommand,
+  ],
   sync: [
     'Bring the webhooks of all clusters up to date',
     async () => (await import('./commands/sync/command.ts')).syncCommand,

@@ -26,7 +26,8 @@ export async function connectCluster(
   return new KubeClient(await createTransport(await readContext(access), access), io.signal)
 }
 
-async function createTransport(context: Context, access: Access): Promise<KubeTransport> {
+/** Logs in, which may run a plugin. */
+export async function createTransport(context: Context, access: Access): Promise<KubeTransport> {
   const { cluster, user, server } = context
   const base = server.origin + server.pathname.replace(/\/$/, '')
   // Like kubectl, this sends no credentials over plain HTTP.

@@ -72,7 +72,7 @@ export interface Context {
 }
 
 export function refuse({ name }: Access, why: string): AdmissionError {
-  return new AdmissionError('CLUSTER_REFUSED', `kubeconfig context ${name}: ${why}`)
+  return new AdmissionError('CLUSTER_REFUSED', `kubeconfig${name && ` context ${name}`}: ${why}`)
 }
 
 /** Asks kubectl for a context, so that files are found and merged exactly as it does. */
@@ -109,10 +109,19 @@ async function findFolder({ kubeconfig, io: { env } }: Access, user: string): Pr
   return '.'
 }
 
+/** The names of all contexts, sorted. Throws `CLUSTER_REFUSED`. */
+export async function listContexts(
+  io: Access['io'],
+  kubeconfig: string | undefined,
+): Promise<string[]> {
+  const names = await runKubectl({ name: '', kubeconfig, io }, 'config get-contexts --output=name')
+  return names.split(/\r?\n/).filter(Boolean)
+}
+
 /** What kubectl prints for these words in the context. */
 export function runKubectl(access: Access, words: string): Promise<string> {
   const { name, kubeconfig, io } = access
-  const args = [...words.split(' '), `--context=${name}`]
+  const args = [...words.split(' '), ...(name === '' ? [] : [`--context=${name}`])]
   if (kubeconfig !== undefined) args.push(`--kubeconfig=${kubeconfig}`)
   return new Promise((resolve, reject) => {
     const child = execFile(

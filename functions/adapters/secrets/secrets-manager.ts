@@ -3,7 +3,7 @@ import { type AwsPlatform, type AwsService, getAwsClient } from '../aws/client.t
 import { loadCredentials } from '../aws/errors.ts'
 import { MAX_SECRET_RESPONSE_BYTES, SECRET_TRIES } from './source.ts'
 
-const SECRETS_MANAGER: AwsService<SecretsManagerClient> = {
+export const SECRETS_MANAGER: AwsService<SecretsManagerClient> = {
   id: 'SECRETS_MANAGER',
   maxResponseBytes: MAX_SECRET_RESPONSE_BYTES,
   create: (config) => new SecretsManagerClient({ ...config, maxAttempts: SECRET_TRIES }),

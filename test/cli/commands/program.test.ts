@@ -16,6 +16,7 @@ const COMMANDS = [
   'deploy',
   'bundle',
   'webhooks',
+  'clusters',
   'sync',
   'status',
   'migrate',

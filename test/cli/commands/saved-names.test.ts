@@ -58,6 +58,7 @@ describe('a file in the policy folder that is not read', () => {
     `status ${CLUSTER} --kubeconfig @/none`,
     `audit ${CLUSTER} --kubeconfig @/none`,
     `rbac ${CLUSTER} --for audit`,
+    'clusters remove prod --config @/countersign.yaml --config-only --dry-run',
   ]
   const FILES = {
     ...PROJECT,

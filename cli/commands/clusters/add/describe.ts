@@ -1,0 +1,111 @@
+import { getTokenFile } from '#cli/common/token-files.ts'
+import { API_SERVER, getRejection } from '#cli/config/schema/values.ts'
+import { matchesLabels, NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
+import { findPluginNamespaces } from '#shared/tools/fleet/recognize.ts'
+import { PLATFORMS } from '#shared/tools/webhook/platforms.ts'
+import type { Plan } from '../carry-out.ts'
+import { type Entry, getCaFileName } from '../entries.ts'
+import { excludeNamespaces } from './entry.ts'
+import { ifForbidden } from './inspect.ts'
+import { getContext, type Selected } from './select.ts'
+import type { AddFlags } from './types.ts'
+
+// Turns what a cluster shows into keys of its entry, and says each in the plan.
+
+/** The keys that say which cluster this is. A value that the user has set stays, with a warning. */
+export function describeCluster(
+  plan: Plan,
+  { name, found, others, needsContext }: Selected,
+  entry: Entry | undefined,
+  flags: AddFlags,
+): Partial<Entry> {
+  const { context, server, ca, platform, kubernetes, eks } = found
+  plan.facts.push(...(platform ? [PLATFORMS[platform].title] : []), `Kubernetes ${kubernetes}`)
+  if (others.length > 0) plan.facts.push(`the same cluster as ${others.join(', ')}`)
+  const hasAddress = entry?.server === undefined && getRejection(API_SERVER, server) === undefined
+  const keys = {
+    ...(needsContext && context !== (entry ? getContext(entry) : name) && { context }),
+    ...(platform && entry?.platform === undefined && { platform }),
+    ...(kubernetes !== entry?.kubernetes && { kubernetes }),
+    ...(hasAddress && { server, ...(ca && { caFile: getCaFileName(name) }) }),
+    ...(eks && entry?.eks === undefined && { eks }),
+  }
+  if (entry === undefined)
+    plan.changes.push(
+      `add it to ${flags.config}, with server ${server}`,
+      `save its token to ${getTokenFile(flags.config, name)}`,
+    )
+  else {
+    for (const [key, value] of Object.entries(keys))
+      plan.changes.push(
+        `set ${key} to ${typeof value === 'string' ? value : JSON.stringify(value)}`,
+      )
+    if (
+      keys.platform &&
+      PLATFORMS[keys.platform].exclusion &&
+      entry.webhooks?.safeSelectors !== false
+    )
+      plan.changes.push(
+        `stop covering the namespaces of ${PLATFORMS[keys.platform].title} itself, from the next sync on`,
+      )
+    if (platform && entry.platform && entry.platform !== platform)
+      plan.warnings.push(
+        `the config has platform ${entry.platform}, but the cluster looks like ${platform}`,
+      )
+    if (entry.server !== undefined && entry.server !== server)
+      plan.warnings.push(
+        `the config has server ${entry.server}, and the context ${server}: to take the context's, delete server and caFile`,
+      )
+    if (!needsContext && context !== getContext(entry))
+      plan.warnings.push(
+        `the config names context ${getContext(entry)}, which the other commands will use: rename yours, or give it with --context`,
+      )
+  }
+  if (!found.mayWriteWebhooks)
+    plan.warnings.push(
+      `context ${context} may not create webhook configurations, so sync cannot use it`,
+    )
+  return keys
+}
+
+/** Leaves the plugins' namespaces out of a new cluster's webhooks. An existing cluster keeps its coverage. */
+export async function describePlugins(
+  plan: Plan,
+  { found }: Selected,
+  settings: Partial<Entry>,
+  excludes: boolean,
+): Promise<Partial<Entry>> {
+  const { webhooks, platform = found.platform } = settings
+  const all = await findPluginNamespaces(found.client, platform).catch(ifForbidden)
+  if (all === undefined)
+    plan.warnings.push(
+      'the login may not list workloads, so no network, DNS or storage plugin was looked for',
+    )
+  const byName = {
+    matchExpressions:
+      webhooks?.namespaceSelector?.matchExpressions.filter(
+        ({ key }) => key === NAMESPACE_NAME_LABEL,
+      ) ?? [],
+  }
+  const covered = (all ?? []).filter(({ namespace }) =>
+    matchesLabels(byName, { [NAMESPACE_NAME_LABEL]: namespace }),
+  )
+  const excluded = covered.filter(({ isWellKnown }) => excludes && isWellKnown)
+  for (const each of covered) {
+    const what = `namespace ${each.namespace} (${each.plugin})`
+    if (excluded.includes(each))
+      plan.changes.push(`exclude ${what}, which the cluster needs in order to start`)
+    else
+      plan.warnings.push(
+        `the webhooks cover ${what}: if the cluster needs it in order to start, exclude it in webhooks.namespaceSelector`,
+      )
+  }
+  return excluded.length === 0
+    ? {}
+    : {
+        webhooks: excludeNamespaces(
+          webhooks,
+          excluded.map(({ namespace }) => namespace),
+        ),
+      }
+}

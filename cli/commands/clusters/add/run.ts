@@ -1,0 +1,138 @@
+import path from 'node:path'
+import { onStderr } from '#cli/common/deployment.ts'
+import { badInput } from '#cli/common/errors.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { hashToken, newToken } from '#cli/common/token.ts'
+import { removeTokens, saveToken } from '#cli/common/token-files.ts'
+import { saveConfig } from '#cli/config/edit.ts'
+import { checkConfig, readPolicySettings } from '#cli/config/files.ts'
+import { loadPolicyFolder } from '#cli/config/policy-files.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
+import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { listPlatformRisks } from '#shared/tools/webhook/platforms.ts'
+import { carryOut, noteFailure, type Plan } from '../carry-out.ts'
+import { chooseStore } from '../credentials.ts'
+import { type Entry, preview, readDocument } from '../entries.ts'
+import { planLogin } from './accounts.ts'
+import { describeCluster, describePlugins } from './describe.ts'
+import { inheritSettings, listChanges, type Wanted } from './entry.ts'
+import { describeLogins } from './logins.ts'
+import { type Selected, selectClusters } from './select.ts'
+import type { AddFlags } from './types.ts'
+
+interface Run {
+  io: Io
+  flags: AddFlags
+  policies: readonly CompiledPolicy[]
+  /** The clusters of the config before this run. */
+  entries: readonly Entry[]
+  placeholder: Entry | undefined
+  /** The config with the plans so far. */
+  planned: YamlFile
+}
+
+export async function addClusters(
+  io: Io,
+  names: readonly string[],
+  flags: AddFlags,
+): Promise<ExitCode> {
+  checkFlags(flags)
+  const yaml = await readYaml(flags.config)
+  checkConfig(yaml)
+  const entries = readDocument(yaml).clusters
+  const policies = flags.with === undefined ? [] : await readPolicies(io, flags)
+  const { clusters, failures, placeholder } = await selectClusters(io, entries, names, flags)
+  const run: Run = { io, flags, policies, entries, placeholder, planned: yaml }
+  const empty = () => ({ facts: [], changes: [], warnings: [] })
+  const plans: Plan[] = []
+  for (const selected of clusters) {
+    io.status?.(`${selected.name} (${plans.length + 1} of ${clusters.length})`)
+    const plan: Plan = { cluster: selected.name, context: selected.found.context, ...empty() }
+    await noteFailure(plan, () => planCluster(run, plan, selected))
+    plans.push(plan)
+  }
+  io.status?.('')
+  plans.push(
+    ...failures.map(({ name, context, error }) => ({ cluster: name, context, ...empty(), error })),
+  )
+  return carryOut(io, plans, flags, {
+    done: 'saved',
+    ask: (count) =>
+      `After the next sync, webhooks that fail closed decide on the Pods of these clusters.\nMake these changes for ${count}?`,
+    next: 'Next: deploy, then run `countersign sync`.',
+  })
+}
+
+function checkFlags(flags: AddFlags): void {
+  const needs = [
+    [
+      '--pull-secret-namespaces',
+      flags.pullSecretNamespaces,
+      flags.with?.includes('pull-secrets'),
+      ' pull-secrets',
+    ],
+    ['--test-namespace', flags.testNamespace, flags.with?.includes('controller'), ' controller'],
+    ['--store', flags.store, flags.with, ''],
+  ] as const
+  for (const [flag, value, isMet, what] of needs)
+    if (value !== undefined && !isMet) throw badInput(`${flag} needs --with${what}`)
+}
+
+async function readPolicies(io: Io, { config }: AddFlags): Promise<readonly CompiledPolicy[]> {
+  const settings = await readPolicySettings(config)
+  if (settings === undefined) throw badInput('the policies cannot be read: see `countersign lint`')
+  return (await loadPolicyFolder(settings.policies, settings.options, onStderr(io, 'clusters add')))
+    .policies
+}
+
+/** Fills in the plan of one cluster. It changes nothing. */
+async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<void> {
+  const { io, flags, placeholder } = run
+  const { name, found } = selected
+  const entry = run.entries.find((each) => each.name === name)
+  const token = entry === undefined ? newToken() : undefined
+  const replaces = entry === undefined ? placeholder?.name : undefined
+  const inherited =
+    token === undefined
+      ? {}
+      : { tokens: [await hashToken(token)], ...inheritSettings(run.entries, placeholder) }
+  const keys = { ...describeCluster(plan, selected, entry, flags), ...inherited }
+  if (readDocument(run.planned).clusters.some((each) => each.name === replaces))
+    plan.changes.unshift(`replace the placeholder ${replaces}`)
+  Object.assign(
+    keys,
+    await describePlugins(plan, selected, entry ?? keys, entry === undefined && flags.exclusions),
+  )
+  const logins = await describeLogins(plan, found, { ...entry, ...keys }, flags)
+  const store = flags.store ?? chooseStore(checkConfig(run.planned), flags.config)
+  const wanted: Wanted = { name, keys, logins, store, replaces }
+  const { yaml, config } = preview(run.planned, listChanges(run.planned, wanted))
+  const cluster = config.clusters.find((each) => each.name === name)
+  if (cluster === undefined) throw new TypeError(`cluster ${name} is not in the changed config`)
+  const risks = listPlatformRisks(cluster)
+  const [risk] = listPlatformRisks({
+    platform: cluster.platform,
+    pullSecrets: logins['pull-secrets'],
+  })
+  if (risk !== undefined) throw badInput(risk)
+  plan.warnings.push(...risks)
+  const job = { io, flags, found, policies: run.policies, config, cluster }
+  const steps: Awaited<ReturnType<typeof planLogin>>[] = []
+  for (const word of flags.with ?? []) steps.push(await planLogin(plan, job, word))
+  run.planned = yaml
+
+  // The config comes last, so that it never names a token or a file that is not there.
+  plan.apply = async () => {
+    const current = await readYaml(flags.config)
+    const changes = listChanges(current, wanted)
+    for (const step of steps) await step(preview(current, changes).config)
+    if (keys.caFile && found.ca)
+      await writeWhole([
+        { file: path.join(path.dirname(flags.config), keys.caFile), content: found.ca },
+      ])
+    if (token !== undefined) await saveToken(flags.config, name, token)
+    await saveConfig(current, changes)
+    if (replaces !== undefined) await removeTokens(flags.config, replaces, placeholder?.tokens)
+  }
+}

@@ -1,0 +1,100 @@
+import { existsSync } from 'node:fs'
+import path from 'node:path'
+import ignore from 'ignore'
+import { badInput } from '#cli/common/errors.ts'
+import type { Io } from '#cli/common/io.ts'
+import type { LoginWord } from '#cli/common/login-rbac.ts'
+import { readTextIfThere } from '#cli/files/read.ts'
+import { writeWhole } from '#cli/files/write.ts'
+import type { Config, StoredVariable } from '#functions/deployment/config.ts'
+
+export const STORES = ['env-file', 'secrets-manager'] as const
+
+export type Store = (typeof STORES)[number]
+
+const SECRETS_FILE = 'secrets.env'
+const CONTROLLER_FILE = 'controller.env'
+
+/** Tokens in one secret. A token has up to 1.5 KB, and a secret at most 64. */
+const TOKENS_PER_SECRET = 40
+
+/** Where the deployment reads one variable. Both methods throw `AdmissionError`. */
+export interface Place {
+  title: string
+  read(): Promise<string | undefined>
+  /** Undefined deletes the value. */
+  write(value: string | undefined): Promise<void>
+}
+
+/** A project on AWS has no file of secrets, and its sealing key is in KMS. */
+export function chooseStore({ outcomes }: Config, configFile: string): Store {
+  const hasFile = existsSync(path.join(path.dirname(configFile), SECRETS_FILE))
+  return outcomes.key.kind === 'kms' && !hasFile ? 'secrets-manager' : 'env-file'
+}
+
+/**
+ * The secret for one more token of this kind of login. Clusters share it, because a role has room
+ * for few secrets. Its name has the stage, because stages may share an account.
+ */
+export function chooseSecret({ outcomes: { key }, secrets }: Config, login: LoginWord): string {
+  const stage =
+    key.kind === 'kms' ? /countersign-seal-([\w-]+)$/.exec(key.key.keyId)?.[1] : undefined
+  for (let number = 1; ; number++) {
+    const id = `countersign/${stage ?? 'default'}/logins/${login}${number === 1 ? '' : `-${number}`}`
+    if ((secrets?.variables ?? []).filter((each) => each.id === id).length < TOKENS_PER_SECRET)
+      return id
+  }
+}
+
+/** True for a variable in a secret that `chooseSecret` has named. */
+export function isInOwnSecret({ service, id }: StoredVariable): boolean {
+  return service === 'secretsmanager' && /^countersign\/[\w-]+\/logins\//.test(id)
+}
+
+export async function findPlace(
+  io: Io,
+  { config, file }: { config: Config; file: string },
+  login: LoginWord,
+  variable: string,
+): Promise<Place> {
+  const stored = config.secrets?.variables.find(({ name }) => name === variable)
+  if (stored === undefined)
+    return inFile(
+      path.join(path.dirname(file), login === 'controller' ? CONTROLLER_FILE : SECRETS_FILE),
+      variable,
+    )
+  if (stored.service === 'ssm')
+    throw badInput(
+      `${variable} is stored in SSM parameter ${stored.id}, which this command does not write: remove it from secrets.variables, or apply \`countersign rbac\` and save the token yourself`,
+    )
+  return (await import('./secrets-manager.ts')).inSecret(io, stored)
+}
+
+function inFile(file: string, variable: string): Place {
+  const readLines = async () =>
+    ((await readTextIfThere(file)) ?? '').split(/(?<=\n)/).filter(Boolean)
+  const start = new RegExp(`^\\s*(export\\s+)?${variable}=`)
+  return {
+    title: `${variable} in ${file}`,
+    read: async () =>
+      (await readLines())
+        .findLast((line) => start.test(line))
+        ?.replace(start, '')
+        .trim(),
+    async write(value) {
+      const lines = (await readLines()).filter((line) => !start.test(line))
+      if (value !== undefined) lines.push(`${variable}=${value}`)
+      const content = lines.map((line) => (line.endsWith('\n') ? line : `${line}\n`)).join('')
+      await keepFromGit(file)
+      await writeWhole([{ file, content, ...(!existsSync(file) && { mode: 0o600 }) }])
+    },
+  }
+}
+
+/** A project that `init` did not write may not ignore the file yet. */
+async function keepFromGit(secret: string): Promise<void> {
+  const file = path.join(path.dirname(secret), '.gitignore')
+  const [text = '', name] = [await readTextIfThere(file), path.basename(secret)]
+  if (ignore().add(text).ignores(name)) return
+  await writeWhole([{ file, content: `${text}${/(^|\n)$/.test(text) ? '' : '\n'}/${name}\n` }])
+}

@@ -1,0 +1,43 @@
+import { type ConfigChange, editConfig } from '#cli/config/edit.ts'
+import { checkConfig } from '#cli/config/files.ts'
+import type { ConfigDocument } from '#cli/config/schema/root.ts'
+import { parseYaml, type YamlFile } from '#cli/files/yaml.ts'
+import type { Config } from '#functions/deployment/config.ts'
+
+/** The cluster that `init` writes when it is given none, because a config needs one. */
+export const PLACEHOLDER = 'my-cluster'
+
+/** The keys that a user may set before the first cluster, and that then hold for all that are added with it. */
+export const GENERAL_KEYS = [
+  'mode',
+  'pin',
+  'policies',
+  'exceptions',
+  'limits',
+  'timeouts',
+  'webhooks',
+] as const
+
+/** A cluster as it is written in the config, so perhaps without the keys that have defaults. */
+export type Entry = ConfigDocument['clusters'][number]
+
+/** What is written in a config that has been checked. */
+export function readDocument({
+  document,
+}: YamlFile): Partial<ConfigDocument> & { clusters: Entry[] } {
+  return document.toJS()
+}
+
+/** The config as it would be after these changes. Throws `CONFIG_INVALID`. */
+export function preview(
+  yaml: YamlFile,
+  changes: readonly ConfigChange[],
+): { yaml: YamlFile; config: Config } {
+  const changed = parseYaml({ file: yaml.file, text: editConfig(yaml, changes) })
+  return { yaml: changed, config: checkConfig(changed) }
+}
+
+/** The file of a cluster's CA, relative to the config. */
+export function getCaFileName(cluster: string): string {
+  return `clusters/${cluster}-ca.pem`
+}

@@ -1,0 +1,136 @@
+import { findClusters, loadDeployment, onStderr } from '#cli/common/deployment.ts'
+import { badInput } from '#cli/common/errors.ts'
+import type { ExitCode, Io } from '#cli/common/io.ts'
+import { connectCluster } from '#cli/common/kubeconfig.ts'
+import { readFleetStatus } from '#cli/common/status/fleet.ts'
+import { readYaml } from '#cli/files/yaml.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { nodeFetch } from '#functions/adapters/network-node.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
+import { readApplied } from '#functions/fleet/applied.ts'
+import { syncCluster } from '#functions/fleet/sync.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { findGitOpsOwner, findLeftovers, removeLeftovers } from '#shared/tools/fleet/leftovers.ts'
+import { describeManifest } from '#shared/tools/fleet/rbac/apply.ts'
+import { listUrls } from '#shared/tools/fleet/sync/installation.ts'
+import { describeObject } from '#shared/tools/fleet/sync/objects.ts'
+import { type CommonFlags, carryOut, noteFailure, type Plan } from '../carry-out.ts'
+import { PLACEHOLDER, preview } from '../entries.ts'
+import { listRemovals, removeEntry } from './entry.ts'
+
+export interface RemoveFlags extends CommonFlags {
+  configOnly?: true
+}
+
+interface Job {
+  io: Io
+  flags: RemoveFlags
+  deployment: Deployment
+  cluster: ClusterConfig
+}
+
+export async function removeClusters(
+  io: Io,
+  names: readonly string[],
+  flags: RemoveFlags,
+): Promise<ExitCode> {
+  const { deployment } = await loadDeployment(flags.config, onStderr(io, 'clusters remove'))
+  const clusters = findClusters(deployment.config, names, flags.config)
+  const yaml = await readYaml(flags.config)
+  const plans: Plan[] = []
+  for (const cluster of clusters) {
+    const { name, context = name } = cluster
+    io.status?.(`${name} (${plans.length + 1} of ${clusters.length})`)
+    const plan: Plan = { cluster: name, context, facts: [], changes: [], warnings: [] }
+    await noteFailure(plan, async () => {
+      // An entry that cannot be edited is found before anything is deleted.
+      preview(yaml, listRemovals(yaml, name, '0'.repeat(64)))
+      const clean = flags.configOnly
+        ? undefined
+        : await planCleaning(plan, { io, flags, deployment, cluster })
+      if (clean === undefined)
+        plan.warnings.push(
+          'if the cluster still has its webhooks, they block its Pods after the next deployment',
+        )
+      plan.changes.push(`remove it from ${flags.config}, and delete its saved tokens`)
+      plan.apply = async () => {
+        await clean?.()
+        await removeEntry(io, plan, flags.config, cluster)
+      }
+    })
+    plans.push(plan)
+  }
+  io.status?.('')
+  if (plans.filter(({ error }) => error === undefined).length === deployment.config.clusters.length)
+    plans
+      .at(-1)
+      ?.changes.push(`add the placeholder ${PLACEHOLDER}, because a config needs a cluster`)
+  return carryOut(io, plans, flags, {
+    done: 'removed',
+    ask: (count) => `Stop verifying images in ${count}, and delete all this?`,
+    next: 'Next: deploy, so that the functions forget the removed clusters.',
+  })
+}
+
+/** Adds to the plan what is ours in the cluster, and returns the step that deletes it. */
+async function planCleaning(plan: Plan, job: Job): Promise<() => Promise<void>> {
+  const { io, deployment, cluster } = job
+  if (cluster.imageReview !== undefined)
+    throw badInput(
+      "its API server asks for image reviews, and would block Pods once the functions forget it: remove ImagePolicyWebhook from its AdmissionConfiguration, then imageReview from the cluster's entry",
+    )
+  const { client, applied } = await readCluster(job)
+  const [managed] = applied.own.flatMap((each) => {
+    const owner = findGitOpsOwner(each)
+    return owner === undefined ? [] : [`${owner} manages ${describeObject(each)}`]
+  })
+  if (managed !== undefined)
+    throw badInput(
+      `${managed}, and would put it back: remove the webhooks from Git, wait until they are gone, and run this again`,
+    )
+  if (applied.own.length === 0) await refuseStatic(job)
+  const others = listUrls(applied.all.filter((each) => !applied.own.includes(each))).map(
+    (url) => url.cluster,
+  )
+  const leftovers = await findLeftovers(client, cluster.name, others)
+  plan.changes.push(
+    ...applied.own.map((each) => `delete ${describeObject(each)}`),
+    ...leftovers.objects.map((each) => `delete ${describeManifest(each)}`),
+    ...(leftovers.reports === 0
+      ? []
+      : [`delete ${leftovers.reports} report${leftovers.reports === 1 ? '' : 's'}`]),
+  )
+  plan.warnings.push(...leftovers.kept)
+
+  const removeWebhooks = async () => {
+    const options = { remove: true, fetch: nodeFetch, hash: nodeHash, signal: io.signal }
+    const { error } = await syncCluster(deployment, cluster, client, options)
+    if (error !== undefined) throw badInput(error)
+  }
+  return async () => {
+    await removeWebhooks()
+    await removeLeftovers(client, leftovers)
+    // Until it lost its rights, a controller could restore them.
+    if (cluster.controller?.sync) await removeWebhooks()
+  }
+}
+
+async function readCluster({ io, flags, deployment, cluster }: Job) {
+  try {
+    const client = await connectCluster(cluster, io, flags)
+    return { client, applied: await readApplied({ deployment, cluster, hash: nodeHash }, client) }
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    throw badInput(`${thrown.message}; if the cluster no longer exists, add --config-only`)
+  }
+}
+
+/** Static webhooks are in no object, so only a dry-run Pod shows them. */
+async function refuseStatic({ io, flags, deployment, cluster }: Job): Promise<void> {
+  const { clusters } = await readFleetStatus(io, deployment, [cluster], flags)
+  if (clusters[0]?.webhooks === 'static')
+    throw badInput(
+      'its API server has static webhooks, which would block Pods once the functions forget it: delete their files, the validating webhooks first, and run this again',
+    )
+}

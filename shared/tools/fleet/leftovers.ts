@@ -1,0 +1,155 @@
+import pLimit from 'p-limit'
+import type { KubeClient } from '../../cluster/kube-client.ts'
+import type { Collection } from '../../cluster/types.ts'
+import {
+  getCollectionOf,
+  getCollection as getReportCollection,
+  isServed,
+  listReportApis,
+} from '../../events/report-store.ts'
+import { REPORT_LABEL } from '../../events/stored-report.ts'
+import { getName, objectAt, objectsAt, stringAt } from '../../json/fields.ts'
+import type { JsonObject } from '../../json.ts'
+import { MANAGED_BY, type Manifest, OWN_NAMESPACE } from './rbac/account.ts'
+import {
+  ACCOUNT_KINDS,
+  applyAccount,
+  describeManifest,
+  listMetadata,
+  listOwnObjects,
+} from './rbac/apply.ts'
+
+// Finds and deletes what Countersign has in a cluster besides its webhooks.
+
+/** Reports that are deleted at once. */
+const CONCURRENT_DELETIONS = 8
+
+/** What `rbac` printed before its objects had labels. */
+const UNLABELLED = /^countersign-(controller|events|pull-secrets)(-policies)?$/
+
+/** The accounts that Kubernetes and OpenShift put into every namespace, and their Secrets. */
+const BUILT_IN =
+  /^(default|builder|deployer)$|^(default|builder|deployer|countersign-.+)-(dockercfg|token)-[a-z0-9]{5}$/
+
+export interface Leftovers {
+  /** In the order in which they are deleted. */
+  objects: Manifest[]
+  reports: number
+  /** Set if another deployment calls from this cluster, whose reports cannot be told from ours. */
+  isShared: boolean
+  /** A sentence for each thing that stays. */
+  kept: string[]
+}
+
+/** `others` has the cluster's names in the webhooks of other deployments. */
+export async function findLeftovers(
+  client: KubeClient,
+  cluster: string,
+  others: readonly string[],
+): Promise<Leftovers> {
+  const own = others.includes(cluster) ? [] : await listOwnObjects(client, { cluster })
+  if (others.length > 0) {
+    const what =
+      own.length === 0 ? 'accounts, roles and reports' : `reports and namespace ${OWN_NAMESPACE}`
+    const kept = [
+      `another deployment of Countersign has webhooks in this cluster, so the ${what} stay`,
+    ]
+    return { objects: own, reports: 0, isShared: true, kept }
+  }
+  const all = [...own, ...(await listUnlabelled(client))]
+  const objects = all.toSorted(
+    (a, b) => ACCOUNT_KINDS.indexOf(a.kind) - ACCOUNT_KINDS.indexOf(b.kind),
+  )
+  const labelSelector = Object.entries(MANAGED_BY)
+    .map((pair) => pair.join('='))
+    .join()
+  const namespaces = await listMetadata(client, 'Namespace', {
+    labelSelector,
+    fieldSelector: `metadata.name=${OWN_NAMESPACE},status.phase=Active`,
+  })
+  const [stranger] = namespaces.length === 0 ? [] : await listStrangers(client, objects)
+  return {
+    objects: [...objects, ...(stranger ? [] : namespaces)],
+    reports: (await listReports(client)).length,
+    isShared: false,
+    kept: stranger
+      ? [`namespace ${OWN_NAMESPACE} stays, because it has ${describeManifest(stranger)}`]
+      : [],
+  }
+}
+
+async function listUnlabelled(client: KubeClient): Promise<Manifest[]> {
+  const kinds = ACCOUNT_KINDS.filter((kind) => kind !== 'Secret')
+  const lists = kinds.map((kind) =>
+    // The chart has an account and roles of its own, with Helm's label.
+    listMetadata(client, kind, {
+      labelSelector: `!${Object.keys(MANAGED_BY)[0]}`,
+      ...(kind === 'ServiceAccount' && { namespace: 'kube-system' }),
+    }),
+  )
+  return (await Promise.all(lists)).flat().filter(({ metadata }) => UNLABELLED.test(metadata.name))
+}
+
+/** What would be lost with our namespace, and is not ours. */
+async function listStrangers(client: KubeClient, own: readonly Manifest[]): Promise<Manifest[]> {
+  const names = own.map(describeManifest)
+  const kinds = ['Pod', 'PersistentVolumeClaim', 'Secret', 'ServiceAccount']
+  const lists = await Promise.all(
+    kinds.map((kind) => listMetadata(client, kind, { namespace: OWN_NAMESPACE })),
+  )
+  return lists
+    .flat()
+    .filter((each) => !names.includes(describeManifest(each)) && !BUILT_IN.test(each.metadata.name))
+}
+
+async function listReports(
+  client: KubeClient,
+): Promise<{ collection: Collection; name: string }[]> {
+  const reports = []
+  for (const api of await listReportApis(client)) {
+    const clusterScoped = getCollectionOf(api, '')
+    for (const collection of [
+      getReportCollection(api),
+      ...((await isServed(client, clusterScoped)) ? [clusterScoped] : []),
+    ]) {
+      const locate = (item: JsonObject) => ({
+        collection: { ...collection, namespace: stringAt(item, 'metadata', 'namespace') },
+        name: getName(item),
+      })
+      reports.push(
+        await client.list(collection, locate, { labelSelector: REPORT_LABEL, metadataOnly: true }),
+      )
+    }
+  }
+  return reports.flat()
+}
+
+/** The reports are listed again once nobody may write them any more. */
+export async function removeLeftovers(
+  client: KubeClient,
+  { objects, isShared }: Leftovers,
+): Promise<void> {
+  await applyAccount(
+    client,
+    objects.map((object) => ({ action: 'delete', object })),
+  )
+  const reports = isShared ? [] : await listReports(client)
+  await pLimit(CONCURRENT_DELETIONS).map(reports, ({ collection, name }) =>
+    client.delete(collection, name),
+  )
+}
+
+/** The GitOps tool that keeps an object as Git has it, if any. */
+export function findGitOpsOwner(object: JsonObject): 'Flux' | 'Argo CD' | undefined {
+  const keys = ['labels', 'annotations'].flatMap((field) =>
+    Object.keys(objectAt(object, 'metadata', field)),
+  )
+  const managers = objectsAt(object, 'metadata', 'managedFields').map((each) =>
+    stringAt(each, 'manager'),
+  )
+  if (keys.some((key) => /^(kustomize|helm)\.toolkit\.fluxcd\.io\/name$/.test(key))) return 'Flux'
+  const isArgo =
+    keys.includes('argocd.argoproj.io/tracking-id') ||
+    managers.some((name) => name.startsWith('argocd-'))
+  return isArgo ? 'Argo CD' : undefined
+}
