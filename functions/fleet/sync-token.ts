@@ -70,7 +70,9 @@ async function chooseSaved(
   const saved = chooseToken(run, tokens.filter(isUrlToken))
   const hasWebhooks = listUrls(stored).length > 0
   const file = savedTokens.find(({ token }) => token === saved?.token)?.file
-  const isNewer = saved && (!applied || (applied.isSuperseded && !saved.isSuperseded))
+  // The order in which tokens were saved tells their age better than that of their hashes.
+  const mayBeOlder = applied?.isSuperseded && applied.token !== tokens[0]
+  const isNewer = saved && (!applied || (mayBeOlder && !saved.isSuperseded))
   if (saved !== undefined) mask.add(saved.token)
 
   if (isNewer && hasWebhooks) {

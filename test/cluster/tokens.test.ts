@@ -57,14 +57,19 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
   test.each([
     ['a newer one that is listed first', OLD, [NEW, OLD], NEW],
     ['the older one', NEW, [OLD, NEW], OLD],
-  ])('sync writes the token that it is given: %s', async (_, before, tokens, given) => {
-    await apply(before)
-    list(tokens)
-    workspace.write('given', given)
-    const said = expect.stringMatching(/synced.*the given token counts as the older one/s)
-    expect(await run('sync --token-file @given')).toMatchObject({ code: 0, said })
-    expect([await applied(), await fleet.one.verdicts()]).toEqual([[given], RIGHT])
-  })
+  ])(
+    'sync writes the token that it is given, and the next sync keeps it: %s',
+    async (_, before, tokens, given) => {
+      await apply(before)
+      list(tokens)
+      save(before)
+      workspace.write('given', given)
+      const said = expect.stringMatching(/synced.*the given token counts as the older one/s)
+      expect(await run('sync --token-file @given')).toMatchObject({ code: 0, said })
+      await run('sync')
+      expect([await applied(), await fleet.one.verdicts()]).toEqual([[given], RIGHT])
+    },
+  )
 
   test.each([
     ['is newer', OLD, [OLD, NEW], NEW, NEW, 0, /synced/],

@@ -16,7 +16,7 @@ import { createResult, syncCluster } from '#functions/fleet/sync.ts'
 import type { SyncResult } from '#functions/fleet/sync-types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { formatResult, formatSkipped, toData } from './report.ts'
-import { readTokens, type Tokens } from './tokens.ts'
+import { readTokens, saveChosenToken, type Tokens } from './tokens.ts'
 
 interface Flags {
   config: string
@@ -101,16 +101,27 @@ async function syncOne(io: Io, flags: Flags, job: Job): Promise<SyncResult> {
   try {
     const caFile = flags.remove ? undefined : getCaFile(flags, cluster)
     const ca = caFile === undefined ? undefined : await readCaBundle(caFile, Date.now())
-    return await syncCluster(deployment, cluster, await connectCluster(cluster, io, flags), {
-      mode: (flags.check && 'check') ?? (flags.dryRun && 'dry-run') ?? 'apply',
-      remove: flags.remove === true,
-      ...tokens,
-      caBundle: ca?.base64,
-      fetch: nodeFetch,
-      trustingFetch,
-      hash: nodeHash,
-      signal: io.signal,
-    })
+    const result = await syncCluster(
+      deployment,
+      cluster,
+      await connectCluster(cluster, io, flags),
+      {
+        mode: (flags.check && 'check') ?? (flags.dryRun && 'dry-run') ?? 'apply',
+        remove: flags.remove === true,
+        ...tokens,
+        caBundle: ca?.base64,
+        fetch: nodeFetch,
+        trustingFetch,
+        hash: nodeHash,
+        signal: io.signal,
+      },
+    )
+    if (result.status === 'synced' && !flags.remove && tokens?.token !== undefined) {
+      await saveChosenToken(flags.config, cluster, tokens.token).catch(({ message }: Error) =>
+        result.warnings.push(`the next sync may write the saved token again: ${message}`),
+      )
+    }
+    return result
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     const details = thrown.errors.map(({ path, message }) => `${path} ${message}`)

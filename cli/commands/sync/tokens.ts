@@ -3,7 +3,8 @@ import path from 'node:path'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { warnOnStderr } from '#cli/common/output.ts'
-import { readSavedTokens } from '#cli/common/token-files.ts'
+import { hashToken } from '#cli/common/token.ts'
+import { readSavedTokens, saveToken } from '#cli/common/token-files.ts'
 import { readToken } from '#cli/common/webhooks/token.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
@@ -44,6 +45,20 @@ export async function readTokens(
     tokens.set(cluster, { token })
   }
   return tokens
+}
+
+/**
+ * Saves a given token that has replaced the one that the config lists last, if that one is saved.
+ * The next sync would otherwise move the cluster back to it.
+ */
+export async function saveChosenToken(
+  config: string,
+  { name, tokens }: ClusterConfig,
+  token: string,
+): Promise<void> {
+  if ((await hashToken(token)) === tokens.at(-1)) return
+  const saved = await readSavedTokens(config, name, () => undefined)
+  if (saved.some(({ hash }) => hash === tokens.at(-1))) await saveToken(config, name, token)
 }
 
 async function listFolder(folder: string): Promise<string[]> {
