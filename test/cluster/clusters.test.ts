@@ -79,12 +79,7 @@ async function finishNamespace(): Promise<void> {
 }
 
 async function applyWebhooks(): Promise<void> {
-  await kubectl(
-    'apply -f -',
-    await succeeds(
-      'webhooks --cluster shop-eu --token-file ' + path.join(project, 'tokens/shop-eu.token'),
-    ),
-  )
+  await kubectl('apply -f -', await succeeds('webhooks --cluster shop-eu'))
 }
 
 describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add and remove', () => {
@@ -141,7 +136,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     for (const [namespace, name] of [
       ['kube-flannel', 'kube-flannel-ds'],
       ['cilium', 'cilium'],
-    ])
+    ] as const)
       succeeded(
         await us.kubectl(`create -n ${namespace} -f -`, workload('DaemonSet', 'plugin', { name })),
       )

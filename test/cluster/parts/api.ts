@@ -3,7 +3,11 @@ import { Agent, request } from 'node:https'
 import { readRequestBody } from '#cli/http/loopback.ts'
 
 /** Sends one request to an API server and gives the body of its answer. Throws what the server refuses. */
-export type Api = (method: 'GET' | 'POST' | 'PATCH', path: string, body?: object) => Promise<string>
+export type Api = (
+  method: 'GET' | 'POST' | 'PUT' | 'PATCH',
+  path: string,
+  body?: object,
+) => Promise<string>
 
 /** Sends one request, and gives the answer whatever its status. */
 export type Send = (

@@ -10,7 +10,7 @@ import { loadPolicyFolder } from '#cli/config/policy-files.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import { readYaml, type YamlFile } from '#cli/files/yaml.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
-import { listPlatformRisks } from '#shared/tools/webhook/platforms.ts'
+import { findPlatformRisks } from '#shared/tools/webhook/platforms.ts'
 import { carryOut, noteFailure, type Plan } from '../carry-out.ts'
 import { chooseStore } from '../credentials.ts'
 import { type Entry, preview, readDocument } from '../entries.ts'
@@ -110,13 +110,13 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
   const { yaml, config } = preview(run.planned, listChanges(run.planned, wanted))
   const cluster = config.clusters.find((each) => each.name === name)
   if (cluster === undefined) throw new TypeError(`cluster ${name} is not in the changed config`)
-  const risks = listPlatformRisks(cluster)
-  const [risk] = listPlatformRisks({
+  // Such a login would give pull secrets to whoever has the URL token.
+  const [risk] = findPlatformRisks({
     platform: cluster.platform,
     pullSecrets: logins['pull-secrets'],
   })
-  if (risk !== undefined) throw badInput(risk)
-  plan.warnings.push(...risks)
+  if (risk !== undefined) throw badInput(`${risk.message}: leave pull-secrets out of --with`)
+  plan.warnings.push(...findPlatformRisks(cluster).map(({ message, fix }) => `${message}: ${fix}`))
   const job = { io, flags, found, policies: run.policies, config, cluster }
   const steps: Awaited<ReturnType<typeof planLogin>>[] = []
   for (const word of flags.with ?? []) steps.push(await planLogin(plan, job, word))
@@ -133,6 +133,6 @@ async function planCluster(run: Run, plan: Plan, selected: Selected): Promise<vo
       ])
     if (token !== undefined) await saveToken(flags.config, name, token)
     await saveConfig(current, changes)
-    if (replaces !== undefined) await removeTokens(flags.config, replaces, placeholder?.tokens)
+    if (replaces !== undefined) await removeTokens(flags.config, replaces)
   }
 }
