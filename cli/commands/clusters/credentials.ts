@@ -4,6 +4,7 @@ import ignore from 'ignore'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { LoginWord } from '#cli/common/login-rbac.ts'
+import { CONTROLLER_FILE, readVariableFile, SECRETS_FILE } from '#cli/common/variable-files.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import type { Config, StoredVariable } from '#functions/deployment/config.ts'
@@ -11,9 +12,6 @@ import type { Config, StoredVariable } from '#functions/deployment/config.ts'
 export const STORES = ['env-file', 'secrets-manager'] as const
 
 export type Store = (typeof STORES)[number]
-
-const SECRETS_FILE = 'secrets.env'
-const CONTROLLER_FILE = 'controller.env'
 
 /** Tokens in one secret. A token has up to 1.5 KB, and a secret at most 64. */
 const TOKENS_PER_SECRET = 40
@@ -76,11 +74,7 @@ function inFile(file: string, variable: string): Place {
   const start = new RegExp(`^\\s*(export\\s+)?${variable}=`)
   return {
     title: `${variable} in ${file}`,
-    read: async () =>
-      (await readLines())
-        .findLast((line) => start.test(line))
-        ?.replace(start, '')
-        .trim(),
+    read: async () => (await readVariableFile(path.dirname(file), path.basename(file)))?.[variable],
     async write(value) {
       const lines = (await readLines()).filter((line) => !start.test(line))
       if (value !== undefined) lines.push(`${variable}=${value}`)

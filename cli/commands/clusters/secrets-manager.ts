@@ -13,7 +13,6 @@ import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { SECRETS_MANAGER } from '#functions/adapters/secrets/secrets-manager.ts'
 import type { StoredVariable } from '#functions/deployment/config.ts'
 import { isRecord } from '#shared/json.ts'
-import type { Place } from './credentials.ts'
 
 /** One call, milliseconds. The SDK has no limit of its own. */
 const CALL_TIMEOUT_MS = 30_000
@@ -21,10 +20,7 @@ const CALL_TIMEOUT_MS = 30_000
 const platforms = new WeakMap<Io, { env: Io['env']; fetch: typeof nodeFetch }>()
 
 /** A variable in Secrets Manager, read and written with the user's own AWS credentials. */
-export function inSecret(
-  io: Io,
-  { name, id, key, region = getRegion(io.env) }: StoredVariable,
-): Place {
+export function inSecret(io: Io, { name, id, key, region = getRegion(io.env) }: StoredVariable) {
   const title = `Secrets Manager secret ${id}`
   if (region === undefined)
     throw badInput(`${title} has no region: set secrets.region in the config`)
@@ -68,7 +64,7 @@ export function inSecret(
         secret && (key === undefined ? secret.SecretString : readFields(secret.SecretString)[key])
       return typeof value === 'string' ? value : undefined
     },
-    async write(value) {
+    async write(value: string | undefined) {
       const secret = await get()
       const SecretString =
         key === undefined

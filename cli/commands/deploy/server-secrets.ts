@@ -1,6 +1,6 @@
 import { CommandError } from '#cli/common/errors.ts'
+import type { Variables } from '#cli/common/variable-files.ts'
 import { isDryRun, type Job } from './job.ts'
-import type { Variables } from './variables.ts'
 
 /** Where the chart is installed. */
 export interface Place {

@@ -1,13 +1,11 @@
-import path from 'node:path'
-import { parseEnv } from 'node:util'
 import { listVariables } from '#cli/common/build/requirements/variables.ts'
-import { readTextIfThere } from '#cli/files/read.ts'
+import {
+  CONTROLLER_FILE,
+  readVariableFile,
+  SECRETS_FILE,
+  type Variables,
+} from '#cli/common/variable-files.ts'
 import type { Job } from './job.ts'
-
-export const SECRETS_FILE = 'secrets.env'
-export const CONTROLLER_FILE = 'controller.env'
-
-export type Variables = Readonly<Record<string, string>>
 
 /** The variables of one Worker or one Deployment. */
 export interface VariableFile {
@@ -28,8 +26,8 @@ export async function readVariableFiles({
   config,
 }: Job): Promise<Record<'webhooks' | 'controller', VariableFile>> {
   const read = async (name: string, needed: readonly string[]): Promise<VariableFile> => {
-    const text = await readTextIfThere(path.join(folder, name))
-    return { name, isThere: text !== undefined, values: parseEnv(text ?? '') as Variables, needed }
+    const values = await readVariableFile(folder, name)
+    return { name, isThere: values !== undefined, values: values ?? {}, needed }
   }
   const webhooks = await read(SECRETS_FILE, listVariables(config, 'validate'))
   const own = await read(CONTROLLER_FILE, listVariables(config, 'controller'))

@@ -1,8 +1,8 @@
 import { stringify } from 'yaml'
+import { SECRETS_FILE } from '#cli/common/variable-files.ts'
 import { CONFIG_FILE, type NextStep, type RegistrySetup } from './files.ts'
 import { findProvider, findRegistry, isPrivateHost, listRegistries } from './images.ts'
 import { type InitOptions, isOnAws, resolveRegion } from './options.ts'
-import { SECRETS_FILE } from './templates.ts'
 
 /** For each provider but Amazon: the keys of its login with their variables, and what those hold. */
 const LOGINS = {

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { SECRETS_FILE } from '#cli/common/variable-files.ts'
 import { SEAL_VARIABLE } from './files.ts'
 import { type NewFile, SECRET_MODE } from './write.ts'
 
@@ -7,7 +8,6 @@ export function createJsonFile(name: string, value: object): NewFile {
 }
 
 /** This file holds environment variables for the functions, as `NAME=value` lines. */
-export const SECRETS_FILE = 'secrets.env'
 
 /** Creates the secrets file with a new sealing key. */
 export function createSecretsFile(): NewFile {

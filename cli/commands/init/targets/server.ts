@@ -1,7 +1,8 @@
 import { isIP } from 'node:net'
+import { SECRETS_FILE } from '#cli/common/variable-files.ts'
 import { CONFIG_FILE, type Project } from '../files.ts'
 import { COUNTERSIGN, DEPLOY } from '../package-json.ts'
-import { createSecretsFile, SECRETS_FILE } from '../templates.ts'
+import { createSecretsFile } from '../templates.ts'
 import type { TargetSetup } from './types.ts'
 
 export const CERTIFICATE = 'tls.crt'
