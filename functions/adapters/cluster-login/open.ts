@@ -2,9 +2,12 @@ import type { ClusterApi } from '#functions/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { discard } from '#shared/http/body.ts'
 import type { FetchPort } from '#shared/ports.ts'
+import { readTokenFile } from '../login/token-file.ts'
 import { getFetch, type Platform } from '../ports.ts'
 import { readVariable } from '../variables.ts'
-import { createFileTokens } from './token-file.ts'
+
+/** A proxy such as Rancher has tokens that are no JSON Web Tokens. */
+const BEARER = { name: 'token', pattern: /^[\x21-\x7e]+$/ }
 
 /** Gives the present token of a login. `wasRefused` says that the API server has just refused it. */
 export type TokenSource = (signal: AbortSignal, wasRefused: boolean) => Promise<string>
@@ -24,7 +27,7 @@ export function openLogin(login: ClusterApi, platform: Platform): OpenLogin {
   const read: TokenSource = async (...call) => {
     const token = await source(...call)
     // A runtime would quote an invalid header in its error.
-    if (/^[\x21-\x7e]+$/.test(token)) return token
+    if (BEARER.pattern.test(token)) return token
     const message = 'the token of the cluster contains invalid characters'
     throw new AdmissionError('CONFIG_INVALID', message)
   }
@@ -51,6 +54,19 @@ function createTokenSource(login: ClusterApi, platform: Platform): TokenSource {
     const { createEksTokens } = await import('../aws/eks.ts')
     source ??= createEksTokens(eks, platform)
     return source(...call)
+  }
+}
+
+/** While the file is being replaced, and so is missing or empty, the last token serves. */
+function createFileTokens(file: string): TokenSource {
+  let last: string | undefined
+  return async () => {
+    try {
+      last = await readTokenFile(file, "the login's tokenFile", BEARER)
+    } catch (thrown) {
+      if (last === undefined) throw thrown
+    }
+    return last
   }
 }
 

@@ -78,7 +78,7 @@ describe('a token file', () => {
 
   test.each([
     ['is missing', undefined, /cannot be read \(ENOENT\)$/],
-    ['holds a key', '-----BEGIN PRIVATE KEY-----\ns3cr3t', /token holds no token$/],
+    ['holds a key', '-----BEGIN PRIVATE KEY-----\ns3cr3t', /tokenFile names holds no token$/],
   ])('that %s sends nothing', async (_, text, error) => {
     const { world, ask, write } = await startWithFile()
     if (text !== undefined) await write(text)
