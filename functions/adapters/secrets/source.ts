@@ -5,7 +5,7 @@ import { KIB } from '#shared/limits/units.ts'
 /** One response, bytes. A secret has at most 64 KiB, and JSON's escapes can triple that. */
 export const MAX_SECRET_RESPONSE_BYTES = 256 * KIB
 
-/** Attempts of one read. More would not fit into a review's deadline. */
+/** The SDK's attempts for one call. Its pauses double, so more would not fit into a review's deadline. */
 export const SECRET_TRIES = 2
 
 /** A secret or parameter. Several variables may be stored in one. */

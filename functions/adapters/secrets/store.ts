@@ -165,7 +165,8 @@ class CachedSource {
     this.#askedAt = readAt
     this.#readingUntil = readAt + timeoutMs
     try {
-      this.#keep(await readSource(this.#source, this.#platform, { signal, timeoutMs }), readAt)
+      const options = { signal, timeoutMs, canWait }
+      this.#keep(await readSource(this.#source, this.#platform, options), readAt)
     } catch (thrown) {
       const error = toAdmissionError(thrown, `reading ${describeSource(this.#source)}`)
       this.#update(({ name: each }) => ({ last: this.#snapshot.get(each)?.last, error }))

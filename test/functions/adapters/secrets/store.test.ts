@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
+import { SECRET_TRIES } from '#functions/adapters/secrets/source.ts'
 import { MIN_READ_INTERVAL_MS } from '#functions/adapters/secrets/store.ts'
 import { readVariable, withSecrets } from '#functions/adapters/variables.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
@@ -268,5 +269,30 @@ describe('a variable cannot be read', () => {
   test('without a region', async () => {
     const said = await start({ AWS_REGION: '' }).read('A')
     expect(said).toBe(`${FROM}: no region: set secrets.region or AWS_REGION`)
+  })
+})
+
+describe('while AWS throttles', () => {
+  const failure = { status: 400, type: 'ThrottlingException' }
+
+  test('a new instance reads until its turn comes', async () => {
+    Object.defineProperty(aws, 'failure', {
+      get: () => (aws.reads.length <= SECRET_TRIES ? failure : undefined),
+    })
+    expect(await start().read('C')).toBe('s3cr3t-c')
+  })
+
+  test("a new instance whose turn never comes names Parameter Store's switch", async () => {
+    aws.failure = failure
+    expect(await start().read('C')).toMatch(/^SECRET_UNAVAILABLE: .*Throttling.*higher throughput/)
+  })
+
+  test('an instance that has a value leaves the quota to the others', async () => {
+    const { read, clock } = start()
+    await read('C')
+    aws.failure = failure
+    clock.now = REFRESH_MS
+    expect(await read('C')).toBe('s3cr3t-c')
+    expect(aws.reads.length).toBeLessThanOrEqual(1 + SECRET_TRIES)
   })
 })
