@@ -57,7 +57,7 @@ export function createCloudCall(options: LoginNetwork): CloudCall {
     const call = { host: url.host, status }
     if (TRANSIENT.has(reason)) throw new AdmissionError(codes.throttled, said, call)
     if (status === 200) throw new AdmissionError(codes.unreachable, `${said} without JSON`, call)
-    throw new AdmissionError(codes.refused, said, call)
+    throw new AdmissionError(codes.refused, said + getGoogleHint(answer), call)
   }
 }
 
@@ -109,4 +109,12 @@ function getError(answer: JsonObject): string {
 function getEntraCode(answer: JsonObject = {}): string {
   const codes = getOwn(answer, 'error_codes')
   return Array.isArray(codes) && typeof codes[0] === 'number' ? ` (AADSTS${codes[0]})` : ''
+}
+
+/** Google has no code for a subject that is too long, which the ARN of a Lambda's session often is. */
+function getGoogleHint(answer: JsonObject = {}): string {
+  const description = getOwn(answer, 'error_description')
+  return typeof description === 'string' && description.includes('google.subject exceeds')
+    ? ": the caller's name is longer than Google allows, so map google.subject to a shorter one in the pool's provider (docs/guides/keys.md#google-cloud)"
+    : ''
 }

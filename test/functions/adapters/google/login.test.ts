@@ -296,3 +296,26 @@ describe('a login to Google', () => {
     expect(new Set(google.origins).size).toBe(1)
   })
 })
+
+test.each([
+  [
+    'a subject that is too long',
+    'google.subject exceeds the 127 bytes limit',
+    /map google.subject to a shorter/,
+  ],
+  ['another reason', 'the audience is wrong', /400 invalid_request$/],
+])(
+  "a refusal for %s gets only the advice that fits, without Google's text",
+  async (_, why, says) => {
+    const body = { error: 'invalid_request', error_description: `s3cr3t: ${why}` }
+    const { logIn } = await start({
+      ...ROLE,
+      fetch: async () => Response.json(body, { status: 400 }),
+    })
+    for (const use of ['kms', 'registry'] as const) {
+      const said = await logIn(use)
+      expect(said).toMatch(says)
+      expect(said).not.toContain('s3cr3t')
+    }
+  },
+)
