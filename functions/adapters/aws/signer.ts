@@ -4,8 +4,9 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
 import { KIB } from '#shared/limits/units.ts'
 import type { AwsSignerPort, AwsSignerQuery } from '#shared/ports.ts'
+import { partitionOf } from '#shared/signature/keys/kms-reference.ts'
 import { withOwnListeners, withTimeout } from '#shared/timeout.ts'
-import { type AwsPlatform, type AwsService, getAwsClient } from './client.ts'
+import { type AwsPlatform, type AwsService, getAwsClient, getRegion } from './client.ts'
 import { describeAwsError, getStatus, loadCredentials } from './errors.ts'
 
 /** A response, bytes: at most two ARNs, and 192 characters for each certificate. */
@@ -40,7 +41,7 @@ export function createAwsSigner(platform: AwsPlatform, now: () => number): AwsSi
     const name = { what, code: 'REVOCATION_UNKNOWN' } as const
     const revoked = await withTimeout(withOwnListeners(signal), CALL_TIMEOUT_MS, name, (attempt) =>
       getRevoked(platform, query, attempt).catch((cause: unknown) => {
-        const hint = getStatus(cause) === 403 ? ': allow signer:GetRevocationStatus' : ''
+        const hint = getStatus(cause) === 403 ? `: ${explainRefusal(platform, query)}` : ''
         const message = `${what}: ${describeAwsError(cause).reason}${hint}`
         throw new AdmissionError('REVOCATION_UNKNOWN', message, { cause })
       }),
@@ -48,6 +49,14 @@ export function createAwsSigner(platform: AwsPlatform, now: () => number): AwsSi
     known.set(id, revoked, now() + (revoked.length === 0 ? NOT_REVOKED_TTL_MS : REVOKED_TTL_MS))
     return revoked
   }
+}
+
+/** Credentials are valid in one partition, so no permission helps with a profile in another. */
+function explainRefusal({ env = {} }: AwsPlatform, { region }: AwsSignerQuery): string {
+  const home = getRegion(env) ?? region
+  return partitionOf(home) === partitionOf(region)
+    ? 'allow signer:GetRevocationStatus'
+    : `credentials for ${home} are not valid in that AWS partition: sign with a profile in your own, or give up the check with the policy's annotation countersign.dev/notary-revocation: skip`
 }
 
 async function getRevoked(

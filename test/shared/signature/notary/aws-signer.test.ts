@@ -237,3 +237,17 @@ test('verify names the profile, and tells a revocation from an outage', async ()
     out: expect.stringContaining('signer:GetRevocationStatus'),
   })
 })
+
+test.each([
+  ['us-east-1', 'allow signer:GetRevocationStatus'],
+  ['', 'allow signer:GetRevocationStatus'],
+  ['us-gov-west-1', 'credentials for us-gov-west-1 are not valid in that AWS partition'],
+  ['cn-north-1', 'credentials for cn-north-1 are not valid in that AWS partition'],
+])('a refused caller in the region %j is told: %s', async (AWS_REGION, says) => {
+  arrange(signer, { failure: OUTAGE })
+  const ask = createAwsSigner({ env: { ...signer.env, AWS_REGION } }, Date.now)
+  const job = { profileVersionArn: VERSION, jobArn: JOB, signedAt: 0, certificateHashes: ['a'] }
+  await expect(ask({ region: 'eu-west-1', ...job }, new AbortController().signal)).rejects.toThrow(
+    says,
+  )
+})
