@@ -56,6 +56,9 @@ params:
     mtlsDomain: ""
     # The second domain's ACM certificate. Defaults to the first domain's.
     mtlsCertificateArn: ${param:certificateArn}
+    # If that certificate is imported or from a private CA: a public one that ACM has issued for the
+    # same domain, which proves to API Gateway that the domain is yours.
+    mtlsOwnershipCertificateArn: ""
     # The PEM CAs for client certificates: an object in the stack's bucket, and its version.
     truststoreUri: "{{resolve:ssm:/countersign/${sls:stage}/truststore-uri}}"
     truststoreVersion: ""
@@ -73,7 +76,7 @@ params:
     # MB. 1769 gives a full vCPU.
     memory: 1024
     # Reserved concurrency, so that a runaway cluster cannot starve the account. AWS keeps 100
-    # unreserved, so a new account needs a quota increase before it can reserve any.
+    # unreserved, so a new account needs a quota increase before it can reserve any. -1 reserves none.
     mutateConcurrency: 50
     validateConcurrency: 50
     imageReviewConcurrency: 50

@@ -65,11 +65,15 @@ function describeFrontDoor(context) {
     return { Outputs: Object.fromEntries(outputs) }
   }
   const { host, mtlsHost } = findHosts(context)
-  const domains = [describeDomain('Token', host, values.certificateArn)]
+  const domains = [describeDomain('Token', host, { CertificateArn: values.certificateArn })]
   if (mtlsHost) {
-    const certificate = given.mtlsCertificateArn ?? values.certificateArn
+    const ownership = values.mtlsOwnershipCertificateArn
+    const certificates = {
+      CertificateArn: given.mtlsCertificateArn ?? values.certificateArn,
+      ...(ownership && { OwnershipVerificationCertificateArn: ownership }),
+    }
     domains.push(
-      describeDomain('Mtls', mtlsHost, certificate, {
+      describeDomain('Mtls', mtlsHost, certificates, {
         TruststoreUri: values.truststoreUri,
         ...(values.truststoreVersion && { TruststoreVersion: values.truststoreVersion }),
       }),
@@ -87,7 +91,7 @@ function describeFrontDoor(context) {
   }
 }
 
-function describeDomain(id, DomainName, CertificateArn, truststore) {
+function describeDomain(id, DomainName, certificates, truststore) {
   return {
     Resources: {
       [`${id}Domain`]: {
@@ -95,7 +99,7 @@ function describeDomain(id, DomainName, CertificateArn, truststore) {
         Properties: {
           DomainName,
           DomainNameConfigurations: [
-            { CertificateArn, EndpointType: 'REGIONAL', SecurityPolicy: 'TLS_1_2' },
+            { ...certificates, EndpointType: 'REGIONAL', SecurityPolicy: 'TLS_1_2' },
           ],
           ...(truststore && { MutualTlsAuthentication: truststore }),
         },

@@ -14,6 +14,16 @@ const number = (initial, least = 1, most = Number.POSITIVE_INFINITY) => ({
 })
 /** Lambda's longest timeout is 900 seconds. */
 const seconds = (initial) => number(initial, 1, 900)
+/** Reserves no executions, as in the Terraform module. A new AWS account has none to spare. */
+const UNRESERVED = -1
+/** If a function can never run, fail-open webhooks admit everything. So 0 is refused. */
+const concurrency = (initial) => ({
+  initial,
+  check: (value) =>
+    value !== String(UNRESERVED) &&
+    number(initial).check(value) &&
+    `expected a number of at least 1, or ${UNRESERVED} to reserve none`,
+})
 /** CloudWatch Logs accepts only these. */
 const RETENTION_DAYS =
   '1 3 5 7 14 30 60 90 120 150 180 365 400 545 731 1096 1827 2192 2557 2922 3288 3653'.split(' ')
@@ -50,6 +60,7 @@ function listParameters(stage) {
     policyKeyArn: arns('kms', ofStack('policy-key-arn')),
     certificateArn: { initial: ofStack('certificate-arn') },
     mtlsDomain: { initial: '' },
+    mtlsOwnershipCertificateArn: arns('acm', ''),
     truststoreUri: { initial: ofStack('truststore-uri') },
     truststoreVersion: { initial: '' },
     throttleRate: number(200),
@@ -59,10 +70,9 @@ function listParameters(stage) {
     imageReviewTimeout: seconds(15),
     controllerTimeout: seconds(600),
     memory: number(1024, 128, 10_240),
-    // If a function can never run, fail-open webhooks admit everything.
-    mutateConcurrency: number(50),
-    validateConcurrency: number(50),
-    imageReviewConcurrency: number(50),
+    mutateConcurrency: concurrency(50),
+    validateConcurrency: concurrency(50),
+    imageReviewConcurrency: concurrency(50),
     provisioned: number(0, 0),
     logRetention: { ...oneOf(...RETENTION_DAYS), initial: 30 },
     tracing: oneOf('PassThrough', 'Active'),
@@ -112,4 +122,4 @@ function findUnknown(given, stage) {
   return Object.keys(given).filter((name) => !known.includes(name))
 }
 
-module.exports = { findUnknown, readGiven, resolveParameters }
+module.exports = { findUnknown, readGiven, resolveParameters, UNRESERVED }

@@ -3,7 +3,7 @@ const { describeAlarms } = require('./alarms.cjs')
 const { describeSchedules } = require('./controller.cjs')
 const { checkEnvironment, selectEnvironment } = require('./environment.cjs')
 const { checkFrontDoor, describeFrontDoor, describeTriggers } = require('./front-door.cjs')
-const { findUnknown, resolveParameters } = require('./parameters.cjs')
+const { findUnknown, resolveParameters, UNRESERVED } = require('./parameters.cjs')
 const { checkPermissions, describeRoles } = require('./roles.cjs')
 
 /** `key` names a function in osls and in parameters, and `id` starts its logical ids. */
@@ -90,6 +90,7 @@ function describeFunction(each, context, roles) {
   const { build, given, values, own } = context
   const isGiven = given[`${key}Timeout`] !== undefined
   const least = isGiven ? 0 : (callerTimeoutSeconds ?? 0) + TIMEOUT_MARGIN_SECONDS
+  const reservedConcurrency = values[`${key}Concurrency`]
   return {
     handler: `${build.inZip}/lambda/${name}/index.handler`,
     package: { patterns: [`${build.onDisk}/lambda/${name}/**`] },
@@ -107,7 +108,7 @@ function describeFunction(each, context, roles) {
       ? // The next run is the retry.
         { maximumRetryAttempts: 0 }
       : {
-          reservedConcurrency: values[`${key}Concurrency`],
+          ...(reservedConcurrency !== UNRESERVED && { reservedConcurrency }),
           ...describeTriggers(name, values),
         }),
     ...omitEmpty(own.functions?.[key]),
@@ -131,7 +132,7 @@ function checkFunctions({ build, given, values, called }) {
       : []),
     ...called
       .map(({ key }) => `${key}Concurrency`)
-      .filter((name) => values.provisioned > values[name])
+      .filter((name) => values[name] !== UNRESERVED && values.provisioned > values[name])
       .map((name) => `provisioned: expected no more than ${name}, which it counts against`),
   ]
 }

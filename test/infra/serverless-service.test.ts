@@ -88,6 +88,7 @@ describe('the service of a build', () => {
     ['memory', '10240', []],
     ['memory', '10241', ['memory: expected a number of at most 10240']],
     ['controllerTimeout', '901', ['controllerTimeout: expected a number of at most 900']],
+    ['mtlsOwnershipCertificateArn', 'owner', [expect.stringContaining('expected ARNs of acm')]],
     ['logRetention', '14', []],
     ['logRetention', '10', [expect.stringContaining('logRetention: expected 1 or 3 or 5')]],
   ])('refuses only what AWS would: %s=%s', async (name, value, expected) => {
@@ -126,6 +127,14 @@ describe('the service of a build', () => {
       expect(coldAliases).toEqual([`${cold}ProvConcLambdaAlias`])
     },
   )
+
+  test('reserves no executions for a function with -1, also beside provisioned ones', async () => {
+    const given = { mutateConcurrency: '-1', provisioned: '2' }
+    const { errors, functions } = await describeProject({ given })
+    expect(errors).toEqual([])
+    expect(functions.mutate).not.toHaveProperty('reservedConcurrency')
+    expect(functions.validate.reservedConcurrency).toBe(50)
+  })
 
   test('gives a secret only to the functions that read it', async () => {
     const { functions } = await describeProject({

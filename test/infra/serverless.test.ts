@@ -22,6 +22,7 @@ const WAYS = {
     mtlsDomain: 'mtls.example.com',
     truststoreVersion: 'v1',
     mtlsCertificateArn: 'arn:aws:acm:eu-central-1:111122223333:certificate/mtls',
+    mtlsOwnershipCertificateArn: 'arn:aws:acm:eu-central-1:111122223333:certificate/owner',
     signingKeyArns:
       'arn:aws:kms:eu-central-1:111122223333:key/a,arn:aws:kms:eu-central-1:444455556666:key/b',
     verifyRemotely: 'true',
@@ -104,7 +105,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
         'sealingKey: expected kms or none',
         'signingKeyArns: expected ARNs of kms, separated by commas',
         'verifyRemotely: expected false or true',
-        'mutateConcurrency: expected a number of at least 1',
+        'mutateConcurrency: expected a number of at least 1, or -1 to reserve none',
         'provisioned: expected no more than mutateConcurrency, which it counts against',
         'provisioned: expected no more than validateConcurrency, which it counts against',
         'ecrRepositoryArns: expected the repositories that registries: amazon reads',
@@ -276,6 +277,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
         DomainNameConfigurations: [
           {
             CertificateArn: WAYS.everything.mtlsCertificateArn,
+            OwnershipVerificationCertificateArn: WAYS.everything.mtlsOwnershipCertificateArn,
             EndpointType: 'REGIONAL',
             SecurityPolicy: 'TLS_1_2',
           },
