@@ -22,7 +22,6 @@ import {
   containing,
   expectEmptyPlan,
   listDeployed,
-  listErrors,
   MTLS,
   read,
   setInputs,
@@ -115,7 +114,7 @@ describe.skipIf(LACKS_TERRAFORM)('the Terraform module with an HTTP API and ever
     })
   })
 
-  test("gives each function the build's permissions and its log, and no secret", () => {
+  test("gives each function the build's permissions and its log, its new keys at once, and no secret", () => {
     const { functions }: Requirements = JSON.parse(
       read(project, 'dist/requirements.json')
         .replaceAll(`\${AWS::Partition}`, 'aws')
@@ -132,8 +131,18 @@ describe.skipIf(LACKS_TERRAFORM)('the Terraform module with an HTTP API and ever
       expect(log.Resource).toEqual([
         `arn:aws:logs:eu-west-1:${ACCOUNT}:log-group:/aws/lambda/${lambda.id}:*`,
       ])
+      const byArn = permissions.flatMap((each) =>
+        deployed('aws_kms_alias')
+          .filter((alias) => each.aliases?.includes(alias.name))
+          .map(({ target_key_arn }) => ({
+            ...each,
+            resources: [target_key_arn],
+            aliases: undefined,
+          })),
+      )
+      expect(byArn).not.toEqual([])
       expect(rest).toEqual(
-        permissions.map(({ actions, resources, conditions, aliases }) => {
+        [...permissions, ...byArn].map(({ actions, resources, conditions, aliases }) => {
           const entries = conditions.map((each) => [each.test, { [each.variable]: each.values }])
           if (aliases)
             entries.push(['ForAnyValue:StringEquals', { 'kms:ResourceAliases': aliases }])
@@ -203,14 +212,22 @@ describe.skipIf(LACKS_TERRAFORM)('the Terraform module with an HTTP API and ever
     await expect(formatParity([...new Set(lines)])).toMatchFileSnapshot(PARITY_FILE)
   })
 
-  test('refuses to destroy a domain or a key', async () => {
+  // One plan shows both, because each takes seconds.
+  test('refuses to destroy a domain or a key, and adds a proof of ownership in place', async () => {
     editConfig(project.folder, { endpoint: 'https://other.test' })
     await project.build()
-    setInputs(project, { ...INPUTS, create_keys: ['sealing', 'signing'] })
-    expect(await listErrors(project)).toEqual(
-      expect.arrayContaining(
-        containing('domain_name.this["admission.test"] has', '.this["policy"] has'),
-      ),
-    )
+    setInputs(project, {
+      ...INPUTS,
+      create_keys: ['sealing', 'signing'],
+      mtls_ownership_certificate_arn: CERTIFICATE,
+    })
+    const { code, stdout, stderr } = await project.tofu('plan', '-refresh=false')
+    expect(code).toBe(1)
+    expect(stderr).toMatch(/domain_name\.this\["admission\.test"\]\s+has/)
+    expect(stderr).toMatch(/\.this\["policy"\]\s+has/)
+    const proving = stdout
+      .split(/^ {2}# /m)
+      .filter((change) => /ownership_verification_certificate_arn += "arn/.test(change))
+    expect(proving).toEqual(containing('this["mtls.test"] will be updated in-place'))
   })
 })

@@ -92,6 +92,8 @@ resource "aws_apigatewayv2_domain_name" "this" { # Clusters call this domain. Se
     certificate_arn = each.value ? try(coalesce(var.mtls.certificate_arn), var.certificate_arn) : var.certificate_arn
     endpoint_type   = "REGIONAL"
     security_policy = "TLS_1_2"
+
+    ownership_verification_certificate_arn = each.value ? var.mtls_ownership_certificate_arn : null
   }
 
   dynamic "mutual_tls_authentication" {

@@ -2,9 +2,24 @@ locals {
   permissions     = flatten([for needs in local.build.functions : needs.permissions])
   unused_purposes = setsubtract(keys(var.permission_resources), local.permissions[*].purpose)
 
+  # KMS can take five minutes to honour a new alias, so the module's own keys are also granted by ARN.
+  own_key_permissions = {
+    for name, needs in local.build.functions : name => flatten([
+      for permission in needs.permissions : [
+        for kind, alias in aws_kms_alias.this : {
+          purpose    = permission.purpose
+          actions    = permission.actions
+          conditions = permission.conditions
+          resources  = [aws_kms_key.this[kind].arn]
+        } if contains(try(permission.aliases, []), alias.name)
+      ]
+      if length(setintersection(permission.resources, local.own_keys)) > 0 && !contains(keys(var.permission_resources), permission.purpose)
+    ])
+  }
+
   build_statements = {
     for name, needs in local.build.functions : name => [
-      for permission in needs.permissions : {
+      for permission in concat(needs.permissions, local.own_key_permissions[name]) : {
         Effect   = "Allow"
         Action   = permission.actions
         Resource = try(var.permission_resources[permission.purpose], permission.resources)

@@ -50,6 +50,12 @@ variable "mtls" {
   default = null
 }
 
+variable "mtls_ownership_certificate_arn" {
+  description = "If the certificate of the `mtls` domain is imported or from a private CA: a public one that ACM has issued for that domain, which proves that the domain is yours."
+  type        = string
+  default     = null
+}
+
 variable "throttle_rate" {
   description = "The HTTP API's limit in calls per second, for all clusters together."
   type        = number
