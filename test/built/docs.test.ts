@@ -22,8 +22,15 @@ const LOCAL =
 /** These pages have tests of their own: below, and in test/cluster/getting-started.test.ts. */
 const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
 
-/** Their commands need a cluster. test/cluster/status.test.ts compares the first, and test/cli/commands/audit the others. */
-const RUN_ELSEWHERE = ['Ask all clusters', 'Audit', 'From Audit to Deny', 'Who signed what runs']
+/** Their commands need a cluster. Tests in test/cluster and test/cli/commands/audit compare their output. */
+const RUN_ELSEWHERE = [
+  'Ask all clusters',
+  'Audit',
+  'Create two logins in each cluster',
+  'Create two logins in each cluster',
+  'From Audit to Deny',
+  'Who signed what runs',
+]
 
 const pages = PAGES.filter((page) => !WALK_THROUGHS.includes(page)).map((page) => ({
   page,

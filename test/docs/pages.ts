@@ -38,7 +38,7 @@ export function blocksOf(markdown: string): Block[] {
   return blocks
 }
 
-function patternOf(shown: string): RegExp {
+export function patternOf(shown: string): RegExp {
   const literal = shown.trim().replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
   return new RegExp(`^\\s*${literal.replaceAll('…', '.*')}\\s*$`, 's')
 }

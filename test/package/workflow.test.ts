@@ -1,11 +1,13 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { ROOT } from '#test/architecture/imports.ts'
+import { blocksOf } from '#test/docs/pages.ts'
 
 const WORKFLOW = '.github/workflows/ci.yaml'
 const RELEASE = '.github/workflows/release.yaml'
+const PIPELINE = 'docs/guides/pipeline.md'
 const read = (file: string) => readFileSync(`${ROOT}/${file}`, 'utf8')
 
 test.each([
@@ -21,7 +23,7 @@ test('the workflow runs every job of .ci/run', () => {
   expect(parse(read(WORKFLOW)).jobs.ci.strategy.matrix.job).toEqual(jobs)
 })
 
-test.each([WORKFLOW, RELEASE, 'docs/guides/scan-in-ci.md', 'examples/github/README.md'])(
+test.each([WORKFLOW, RELEASE, PIPELINE, 'docs/guides/scan-in-ci.md', 'examples/github/README.md'])(
   '%s pins every action by commit',
   (file) => {
     const actions = read(file).match(/(?<=uses: )(?!OWNER\/).*/g)!
@@ -33,4 +35,36 @@ test('a release uses the versions of the tools that CI tests it with', () => {
   const pins = read(RELEASE).match(/[\w-]+=\d[\d.]+/g)
   expect(pins).toHaveLength(3)
   expect(read('.ci/programs').split(/[\s()]/)).toEqual(expect.arrayContaining(pins!))
+})
+
+test.each([
+  ['setup-micromamba', 3],
+  ['upload-artifact', 6],
+  ['download-artifact', 7],
+])('%s has at least version %i, the first for Node 24', (action, least) => {
+  const majors = (read(WORKFLOW) + read(RELEASE)).match(
+    new RegExp(`(?<=/${action}@\\w+ # v)\\d+`, 'g'),
+  )
+  expect(Math.min(...majors!.map(Number))).toBeGreaterThanOrEqual(least)
+})
+
+describe("the workflows of the pipeline's guide", () => {
+  const blocks = blocksOf(read(PIPELINE)).filter(({ language }) => language === 'yaml')
+
+  test.each(blocks)('pass actionlint: $heading', ({ text: input }) => {
+    expect(execFileSync('actionlint', ['-'], { input, encoding: 'utf8' })).toBe('')
+  })
+
+  test("have credentials only where they are main's, and never for a fork", () => {
+    const [lint, whatIf, deploy] = blocks.map(({ text }) => parse(text))
+    expect(JSON.stringify(lint)).not.toMatch(/secrets|environment|write/)
+    expect(whatIf.on).toEqual({ pull_request_target: { branches: ['main'] } })
+    expect(Object.values(whatIf.jobs)).toMatchObject([
+      {
+        if: 'github.event.pull_request.head.repo.full_name == github.repository',
+        environment: 'what-if',
+      },
+    ])
+    expect(deploy.on).toEqual({ push: { branches: ['main'] } })
+  })
 })

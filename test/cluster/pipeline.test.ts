@@ -1,0 +1,178 @@
+import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import path from 'node:path'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
+import { renderIgnored } from '#cli/commands/init/files.ts'
+import { closeServer, listenLocally } from '#cli/http/loopback.ts'
+import { blocksOf, blockUnder, patternOf, readPage } from '#test/docs/pages.ts'
+import { readBlocks } from './parts/guide.ts'
+import { pod } from './parts/objects.ts'
+import { matching } from './parts/policies.ts'
+import { SEARCH_PATH } from './parts/programs.ts'
+import { CLI } from './parts/project.ts'
+import { type Job, runJob } from './parts/runner.ts'
+import { describeCluster, images, stage } from './parts/suite.ts'
+import { succeeded } from './parts/workspace.ts'
+
+const GUIDE = readPage('docs/guides/pipeline.md')
+const TO_DENY = 'sed -i s/Audit/Deny/ policies/all.yaml'
+
+/** Stands in for GitHub's command. It keeps each environment's secret, and counts main's deployments. */
+const GH = `#!/bin/sh
+case $1 in
+  secret) cat > "$HOME/$5.secret" ;;
+  run) echo "$DEPLOYED" ;;
+esac`
+
+const inside = (name: string) => path.join(stage.workspace.folder, name)
+const read = (name: string) => readFileSync(inside(name), 'utf8')
+const shownUnder = (heading: string) =>
+  patternOf(`…${readBlocks('pipeline.md', heading, 'text')[0].trim()}…`)
+
+/** Runs lines in the administrator's checkout. */
+async function shell(script: string): Promise<string> {
+  return succeeded(await stage.project.shell(`PATH=~/bin:$PATH\ncd repository\n${script}`)).stdout
+}
+
+/** Commits what the script changes to the pull request's branch. */
+function propose(script: string, from = 'main'): Promise<string> {
+  return shell(
+    `git switch -C proposed ${from}\n${script}\ngit add -A\ngit commit -m change\ngit switch main`,
+  )
+}
+
+async function run(name: 'lint' | 'what-if' | 'deploy', { isDeployed = true } = {}) {
+  const block = blocksOf(GUIDE).find(({ text }) => text.includes(`\nname: ${name}\n`))
+  const { on, jobs } = parse(block!.text)
+  const job: Job = jobs[name]
+  const ended = await runJob(stage.workspace, job, {
+    repository: inside('repository'),
+    ref: on === 'pull_request' ? 'proposed' : 'main',
+    context: {
+      'github.token': 'unused',
+      'github.event.pull_request.head.sha': (await shell('git rev-parse proposed')).trim(),
+      ...(job.environment && { 'secrets.CLUSTER_LOGINS': read(`${job.environment}.secret`) }),
+    },
+    env: { PATH: `${inside('bin')}:${SEARCH_PATH}`, DEPLOYED: isDeployed ? '1' : '0' },
+  })
+  expect(ended.log).not.toContain(read('cluster.token'))
+  return ended
+}
+
+describeCluster("the workflows of the pipeline's guide", () => {
+  beforeAll(async () => {
+    const { project, policy, workspace } = stage
+    project.write({
+      policies: [policy('signed', { validationActions: ['Audit'] })],
+      staleWebhooks: 'evaluate',
+    })
+    await project.deploy()
+    await (await stage.namespace('shop')).create(pod(images.unsigned.pinned))
+    workspace.write('bin/gh', GH)
+    workspace.write('.gitconfig', '[user]\nname = Test\nemail = test@shop.test\n')
+    workspace.write('repository/.gitignore', renderIgnored(['node_modules/']))
+    workspace.write('repository/.npmrc', 'offline=true\naudit=false\nupdate-notifier=false\n')
+    workspace.write('repository/tokens/prod-eu.token', read('cluster.token'))
+    workspace.write('repository/pinned/run', `#!/bin/sh\nexec '${process.execPath}' '${CLI}' "$@"`)
+    workspace.write('repository/pinned/package.json', { name: 'countersign', bin: 'run' })
+    // The functions run already. Other tests deploy them with Terraform.
+    workspace.write('repository/package.json', {
+      scripts: { deploy: 'echo deployed with' },
+      devDependencies: { countersign: 'file:pinned' },
+    })
+    await shell(`chmod +x ~/bin/gh pinned/run
+      kubectl config rename-context test prod-eu
+      cp -R ../countersign.yaml ../ca.pem ../policies .
+      npm install
+      git init -b main && git add -A && git commit -m first && git branch proposed`)
+  })
+
+  test("the what-if's login can only list, and neither Secrets nor webhooks", async () => {
+    const blocks = [0, 1].map((at) => blockUnder(GUIDE, 'Create two logins in each cluster', at))
+    const printed = await shell(blocks.map(({ text }) => text).join('echo ===\n'))
+    expect(printed.split('===')).toEqual(blocks.map(({ output }) => expect.stringMatching(output!)))
+    expect(await shell('git status --short')).toBe('')
+    const rights = await shell(
+      'kubectl --kubeconfig out/audit.kubeconfig --context prod-eu auth can-i --list',
+    )
+    expect(rights).toMatch(/^pods .*\[list\]/m)
+    expect(rights.replace(/^selfsubject.*/gm, '')).not.toMatch(
+      /secrets|webhook|create|patch|update|delete/,
+    )
+    await shell(blockUnder(GUIDE, 'Keep the credentials on main').text)
+  })
+
+  test('main is synced without tokens, once the first sync was made by hand', async () => {
+    const first = await run('deploy')
+    await shell(blockUnder(GUIDE, 'Add a cluster later').text)
+    await shell(
+      `kubectl patch validatingwebhookconfiguration validate.countersign.dev --type json -p '[{"op":"replace","path":"/webhooks/0/timeoutSeconds","value":29}]'`,
+    )
+    expect([first, await run('deploy')]).toEqual([
+      { code: 2, log: expect.stringMatching(shownUnder('Add a cluster later')) },
+      { code: 0, log: expect.stringMatching(shownUnder('Deploy each merge')) },
+    ])
+  })
+
+  test('lint fails for a mistake in a policy', async () => {
+    await propose('sed -i s/Audit/Enforce/ policies/all.yaml')
+    const log = expect.stringMatching(shownUnder('Lint each pull request'))
+    expect(await run('lint')).toEqual({ code: 1, log })
+  })
+
+  test("the what-if judges the pull request's policies with main's config and packages", async () => {
+    await propose(
+      `${TO_DENY}\nfor file in countersign.yaml package.json pinned/run; do echo broken > $file; done`,
+    )
+    const { code, log } = await run('what-if')
+    expect(log).toMatch(shownUnder('Show what a pull request would deny'))
+    expect(log).toContain('::warning::The changes to countersign.yaml')
+    expect(code).toBe(1)
+  })
+
+  test.each([
+    ['a file', 'ln -s ../../kubeconfig policies/login.yaml'],
+    ['the folder', 'rm -r policies && ln -s .. policies'],
+  ])('the what-if refuses a link in the place of %s', async (_, script) => {
+    await propose(script)
+    expect(await run('what-if')).toEqual({
+      code: 1,
+      log: expect.stringContaining('::error::A link'),
+    })
+  })
+
+  test('a proposed policy gets no lookup, and no host that only its own config allows', async () => {
+    let calls = 0
+    const server = createServer((_, response) => response.end(`${++calls}`))
+    const host = `127.0.0.1:${await listenLocally(server)}`
+    onTestFinished(() => closeServer(server))
+    const expressions = {
+      lookup: 'resource.List("v1", "secrets", "countersign-system").size() > 0',
+      call: `http.Get("http://${host}/") != null`,
+    }
+    for (const [name, expression] of Object.entries(expressions)) {
+      stage.workspace.write(`repository/policies/${name}.json`, {
+        apiVersion: 'policies.kyverno.io/v1',
+        kind: 'ValidatingPolicy',
+        metadata: { name },
+        spec: { matchConstraints: matching(['pods']), validations: [{ expression }] },
+      })
+    }
+    await propose(`echo 'http: { allow: ["${host}"], plainHttp: ["${host}"] }' >> countersign.yaml`)
+    const { code, log } = await run('what-if')
+    expect([code, calls]).toEqual([2, 0])
+    expect(log).toMatch(/call.*http\.allow/s)
+    expect(log).toMatch(/lookup.*api/s)
+  })
+
+  test("main's own denials count only while main is not deployed, also for an older branch", async () => {
+    await shell(`${TO_DENY}\ngit commit -am deny`)
+    await propose('touch notes', 'main~')
+    expect((await run('what-if')).code).toBe(0)
+    expect(await run('what-if', { isDeployed: false })).toEqual({
+      code: 1,
+      log: expect.stringContaining('1 newly failing'),
+    })
+  })
+})
