@@ -16,7 +16,9 @@ export interface RealVault {
 
 /** Vault in development mode, with a transit engine. */
 export async function serveVault(workspace: Workspace): Promise<RealVault> {
-  const host = `127.0.0.1:${await freePort()}`
+  // Vault also listens on the next port, for its cluster, so nobody else may be given that one.
+  const [port] = await Promise.all([freePort(), freePort()])
+  const host = `127.0.0.1:${port}`
   const [address, rootToken] = [`http://${host}`, 'root-of-a-test']
   const call: RealVault['call'] = async (path, body) => {
     const response = await fetch(`${address}/v1/${path}`, {
