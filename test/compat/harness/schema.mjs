@@ -67,7 +67,7 @@ function findNarrowerKeywords(before, after) {
     ...Object.entries(BOUNDS)
       .filter(isTighter)
       .map(([name]) => `${name} is narrower`),
-    ...(getForms(before).length === 0 && getForms(after).length > 0
+    ...(getForms(before).length === 0 && getForms(after).length > 0 && !fitsOneForm(before, after)
       ? ['fits none of its forms']
       : []),
     // Two patterns cannot be compared by their text. The stored configs try them with values.
@@ -77,6 +77,19 @@ function findNarrowerKeywords(before, after) {
       ? [`the default was ${JSON.stringify(before.default)}, is ${JSON.stringify(after.default)}`]
       : []),
   ]
+}
+
+/** A required key may have become one of several: every old object has it, and can have none of the others. */
+function fitsOneForm({ required = [], properties = {}, additionalProperties }, after) {
+  const [form, ...more] = getForms(after).filter(
+    (each) =>
+      additionalProperties !== false || (each.required ?? []).every((key) => key in properties),
+  )
+  return (
+    more.length === 0 &&
+    Object.keys(form ?? {}).join() === 'required' &&
+    form.required.every((key) => required.includes(key))
+  )
 }
 
 function getForms(schema) {
