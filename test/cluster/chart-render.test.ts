@@ -117,6 +117,36 @@ describe.skipIf(isMissing('helm'))('the chart', () => {
     ])
   })
 
+  test.each([
+    ['its own image', OWN_IMAGE],
+    ['files', FILES],
+  ])('mounts the token file of each Deployment in that one alone, with %s', async (_, values) => {
+    const mount = (name: string) => ({
+      extraVolumes: [{ name, secret: { secretName: name } }],
+      extraVolumeMounts: [{ name, mountPath: '/run/login' }],
+    })
+    const controller = { enabled: true, ...mount('login-controller') }
+    const mounted = (await objectsOf({ ...values, ...mount('login-api'), controller }))
+      .filter(({ kind }) => kind === 'Deployment')
+      .map(
+        ({
+          metadata,
+          spec: {
+            template: { spec },
+          },
+        }) => [
+          metadata.name.endsWith('controller'),
+          ...[...spec.volumes, ...spec.containers[0].volumeMounts]
+            .map(({ name }) => name)
+            .filter((name) => name.startsWith('login')),
+        ],
+      )
+    expect(mounted.sort()).toEqual([
+      [false, 'login-api', 'login-api'],
+      [true, 'login-controller', 'login-controller'],
+    ])
+  })
+
   test('closes the metrics and the controller under a network policy without peers', async () => {
     const enabled = { enabled: true }
     const objects = await objectsOf({ ...OWN_IMAGE, networkPolicy: enabled, controller: enabled })

@@ -92,6 +92,10 @@ vault:
   # The audience of the role in Vault. With any other than the API server's, the token is no login to the cluster.
   audience: vault
 
+# Further volumes of the webhooks' Pods, such as the tokenFile of a login to a cluster.
+extraVolumes: []
+extraVolumeMounts: []
+
 podDisruptionBudget:
   enabled: true
   maxUnavailable: 1
@@ -122,6 +126,8 @@ controller:
   # Its variables. The webhooks' Pods never get them. Empty for none.
   existingSecret: countersign-controller
   env: []
+  extraVolumes: []
+  extraVolumeMounts: []
   serviceAccount:
     annotations: {}
   resources:

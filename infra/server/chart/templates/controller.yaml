@@ -41,7 +41,7 @@ spec:
             httpGet: { port: metrics, path: /metrics }
             periodSeconds: 10
             timeoutSeconds: 5
-          {{- if or (not .Values.configInImage) (.Values.vault).tokenFile }}
+          {{- if or (not .Values.configInImage) (.Values.vault).tokenFile .Values.controller.extraVolumes }}
           volumeMounts:
             {{- if not .Values.configInImage }}
             {{- include "countersign.configMounts" . | nindent 12 }}
@@ -49,12 +49,18 @@ spec:
             {{- if (.Values.vault).tokenFile }}
             {{- include "countersign.vaultMount" .Values.vault | nindent 12 }}
             {{- end }}
+            {{- with .Values.controller.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- if not .Values.configInImage }}
         {{- include "countersign.configVolumes" . | nindent 8 }}
         {{- end }}
         {{- if (.Values.vault).tokenFile }}
         {{- include "countersign.vaultVolume" .Values.vault | nindent 8 }}
+        {{- end }}
+        {{- with .Values.controller.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
           {{- end }}
 {{- end }}

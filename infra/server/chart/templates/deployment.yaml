@@ -90,6 +90,9 @@ spec:
             {{- if (.Values.vault).tokenFile }}
             {{- include "countersign.vaultMount" .Values.vault | nindent 12 }}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- if not .Values.configInImage }}
         {{- include "countersign.configVolumes" . | nindent 8 }}
@@ -110,4 +113,7 @@ spec:
         {{- end }}
         {{- if (.Values.vault).tokenFile }}
         {{- include "countersign.vaultVolume" .Values.vault | nindent 8 }}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
