@@ -23,6 +23,7 @@ import {
   toApp,
 } from './middleware/http.ts'
 import type { LogOptions } from './middleware/log.ts'
+import type { TryLogins } from './middleware/probe.ts'
 import type { ReviewOptions } from './middleware/review.ts'
 import type { FollowOptions, RefreshableApp } from './policy-bundle/refresher.ts'
 
@@ -99,6 +100,12 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
   // Keyed by KMS config: a policy bundle may pin other keys, and cached verdicts depend on them.
   const loaded = new WeakMap<Config['kms'], Live>()
   let context: ContextPorts | undefined
+  const tryLogins: TryLogins = async (cluster, signal, timeoutMs) =>
+    (await import('./adapters/try-logins.ts')).tryLogins(config, cluster, {
+      platform,
+      signal,
+      timeoutMs,
+    })
   return (deployment: Deployment): Services => {
     const { config, policies } = deployment
     const instance = createInstanceState({
@@ -125,7 +132,18 @@ function servicesFactory(config: Config, platform: Platform, live: LiveLoader) {
       },
       now,
     })
-    return { deployment, instance, inFlight, maxBodyBytes, now, log, hash, events, metrics }
+    return {
+      deployment,
+      instance,
+      inFlight,
+      maxBodyBytes,
+      now,
+      log,
+      hash,
+      events,
+      metrics,
+      tryLogins,
+    }
   }
 }
 

@@ -4,13 +4,16 @@ import { withTimeout } from '#shared/timeout.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { type AuditFinding, describeUnlisted } from '#shared/tools/fleet/audit/report.ts'
 import { writeReports } from '#shared/tools/fleet/reports/write.ts'
+import { formatProblem } from '#shared/tools/fleet/status/report.ts'
 import { connectLogin } from './adapters/cluster-login/connect.ts'
+import { findTokenEnd } from './adapters/cluster-login/end.ts'
 import { openLogin } from './adapters/cluster-login/open.ts'
 import { getFetch, type Platform } from './adapters/ports.ts'
 import { readVariable, withSecrets } from './adapters/variables.ts'
 import type { ClusterConfig, ControllerConfig } from './deployment/config.ts'
 import type { Deployment } from './deployment/deployment.ts'
 import { auditClusters } from './fleet/audit.ts'
+import { judgeLogin } from './fleet/logins.ts'
 import { checkWebhooks } from './fleet/other-cluster.ts'
 import { type ControllerRun, toRunRecord } from './fleet/run-record.ts'
 import { syncCluster } from './fleet/sync.ts'
@@ -57,7 +60,12 @@ export function createController(
     // Without the published policies nothing runs: older ones would undo webhooks and reports.
     const { deployment, sequence } = await readPolicies(signal)
     if (sequence !== undefined) run.sequence = sequence
-    const client = await connectLogin(openLogin(controller, platform), signal)
+    const login = openLogin(controller, platform)
+    const client = await connectLogin(login, signal)
+    const ends = findTokenEnd(controller, await login.token(signal), now())
+    const ending =
+      ends && judgeLogin({ name: 'controller', state: 'ok', ends }, { config, cluster, now: now() })
+    if (ending) run.warnings.push(formatProblem(ending))
     const job = { deployment, cluster, controller, client, platform, signal, run }
     const synced = controller.sync && (await sync(job).catch(noteError(run, 'sync')))
     if (controller.audit && synced !== 'outdated') await audit(job).catch(noteError(run, 'audit'))

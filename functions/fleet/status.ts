@@ -29,7 +29,11 @@ import { type Commands, judgeWebhooks } from '#shared/tools/fleet/status/webhook
 import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
 import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
 import { listReports, type ProbeOutcome, probeGroups } from '#shared/tools/fleet/sync/probe.ts'
-import { groupStaticWebhooks, groupWebhooks } from '#shared/tools/fleet/sync/probe-groups.ts'
+import {
+  groupStaticWebhooks,
+  groupWebhooks,
+  type WebhookGroup,
+} from '#shared/tools/fleet/sync/probe-groups.ts'
 import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
 import { DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
 import manifest from '../../package.json' with { type: 'json' }
@@ -41,6 +45,7 @@ import {
   maskToken,
   readApplied,
 } from './applied.ts'
+import { judgeFunctionLogins, listFunctionLogins } from './logins.ts'
 import { checkDeployment, getEndpointFetch, PrecheckError } from './sync-precheck.ts'
 import { findCaBundle, generateObjects, type Subject } from './sync-wanted.ts'
 import { selectPolicies } from './webhooks.ts'
@@ -88,6 +93,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     breakGlass: [],
     exceptions: listEndingExceptions(policies, cluster, now),
     certificates: [],
+    logins: [],
     problems: [],
   }
   try {
@@ -176,14 +182,19 @@ async function examine(run: Run): Promise<void> {
     ...breakGlass,
     ...notePlatformExclusions(namespaces, applied.own, { platform, wanted }),
   )
-  const outcomes = await probeGroups(groupWebhooks(applied.own, run.hash), {
-    client,
-    namespaces,
-    platform,
-  })
+  const outcomes = await probe(run, groupWebhooks(applied.own, run.hash), namespaces)
   const isTooOld =
     chosen && outcomes.some(isUnmarked) && (await areTooOld(run, chosen.token, caBundle))
   recordOutcomes(run, outcomes, isTooOld ? [describeTooOld()] : undefined)
+}
+
+function probe(
+  { client, cluster, deployment }: Run,
+  groups: readonly WebhookGroup[],
+  namespaces: readonly Namespace[],
+): Promise<ProbeOutcome[]> {
+  const triesLogins = listFunctionLogins(deployment.config, cluster).length > 0
+  return probeGroups(groups, { client, namespaces, platform: cluster.platform }, { triesLogins })
 }
 
 /** A cluster that stores no webhooks may have static ones, which only a Pod can show. */
@@ -198,7 +209,7 @@ async function probeStatic(
   const { cluster, client, hash, result, commands } = run
   const baseName = cluster.webhooks?.baseName ?? DEFAULT_BASE_NAME
   const groups = groupStaticWebhooks(wanted, { stored: applied.all, baseName }, hash)
-  const outcomes = await probeGroups(groups, { client, namespaces, platform: cluster.platform })
+  const outcomes = await probe(run, groups, namespaces)
   const has = (...results: ProbeOutcome['result'][]) =>
     outcomes.some((each) => results.includes(each.result))
   if (has('answered', 'call-failed', 'not-evaluated')) {
@@ -260,6 +271,13 @@ function recordOutcomes(
     config: hashSettings(deployment.config, cluster, hash),
   }
   result.problems.push(...problems, ...judgeSettings(result.functions, files, now))
+  // Where no function has answered, that is the problem.
+  if (result.functions.length > 0) {
+    const tried = outcomes.flatMap(({ logins = [] }) => logins)
+    const judged = judgeFunctionLogins(tried, { config: deployment.config, cluster, now })
+    result.logins = judged.flatMap((each) => each.result ?? [])
+    result.problems.push(...judged.flatMap(({ problem }) => problem ?? []))
+  }
   const isUntested = ({ type, level }: Problem) => type === 'not-tested' && level === 'unknown'
   if (problems.some(({ type }) => type === 'functions-down')) result.dryRun = 'failed'
   else if (outcomes.some((each) => each.result === 'answered') && !problems.some(isUntested))

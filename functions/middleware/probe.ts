@@ -1,26 +1,45 @@
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { Deployment } from '#functions/deployment/deployment.ts'
 import { hashSettings } from '#functions/deployment/settings-hash.ts'
 import { formatProbeAnswer } from '#shared/admission/probe.ts'
+import {
+  formatLoginResult,
+  type LoginResult,
+  TRY_LOGINS_ANNOTATION,
+} from '#shared/admission/probe-logins.ts'
 import { formatProbeReport, type ProbeReport } from '#shared/admission/probe-report.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { stringAt } from '#shared/json/fields.ts'
 import type { HashPort } from '#shared/ports.ts'
 import manifest from '../../package.json' with { type: 'json' }
+import type { DeadlineVariables } from './deadline.ts'
 import type { Bindings } from './http.ts'
 
 /** Gives the warnings for the dry-run Pod. `problem` is what kept the policies from running. */
 export type AnswerProbe = (problem: string | undefined) => string[]
 
+/** Tries the logins that the webhooks use for this cluster. It never rejects. */
+export type TryLogins = (
+  cluster: ClusterConfig,
+  signal: AbortSignal,
+  timeoutMs: number,
+) => Promise<LoginResult[]>
+
+interface ProbeRequest extends Pick<ProbeReport, 'phase' | 'policySet'>, DeadlineVariables {
+  request: AdmissionRequest
+}
+
 /** Prepares the answer to the dry-run Pod. Older commands compare the first warning exactly. */
-export function prepareProbeAnswer(
+export async function prepareProbeAnswer(
   path: string,
-  {
-    phase,
-    policySet,
-    cluster,
-    config,
-  }: Pick<ProbeReport, 'phase' | 'policySet'> & { cluster: ClusterConfig; config: Config },
+  { phase, policySet, cluster, request, deadline }: ProbeRequest,
   bindings: Bindings,
-  hash: HashPort,
-): AnswerProbe {
+  {
+    deployment: { config },
+    hash,
+    tryLogins,
+  }: { deployment: Deployment; hash: HashPort; tryLogins?: TryLogins },
+): Promise<AnswerProbe> {
   const answer = formatProbeAnswer(path, hash)
   const report = formatProbeReport(path, hash, {
     phase,
@@ -34,7 +53,12 @@ export function prepareProbeAnswer(
     expires:
       bindings.expiresAt === undefined ? undefined : new Date(bindings.expiresAt).toISOString(),
   })
-  return (problem) => [problem ? `${answer}: ${problem}` : answer, report]
+  const isAsked =
+    stringAt(request.object, 'metadata', 'annotations', TRY_LOGINS_ANNOTATION) === 'true'
+  // The policies get the other half of the time.
+  const tried = isAsked ? await tryLogins?.(cluster, deadline.signal, deadline.timeMs / 2) : []
+  const logins = (tried ?? []).map((result) => formatLoginResult(path, hash, result))
+  return (problem) => [problem ? `${answer}: ${problem}` : answer, report, ...logins]
 }
 
 function getSource({ refused, isFallback, sequence }: Bindings): string {

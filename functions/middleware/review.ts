@@ -26,7 +26,7 @@ import type { ConcurrencyVariables } from './concurrency.ts'
 import { formatResponse } from './explanation.ts'
 import { type Bindings, type Env, jsonReply, respond, textReply } from './http.ts'
 import type { LogVariables, Outcome } from './log.ts'
-import type { AnswerProbe } from './probe.ts'
+import type { AnswerProbe, TryLogins } from './probe.ts'
 import type { StaleUrl } from './stale-webhook.ts'
 
 /** The audit annotation on every response: a hash prefix of the policies and exceptions in force. */
@@ -38,6 +38,7 @@ export interface ReviewOptions {
   deployment: Deployment
   hash: HashPort
   maxBodyBytes: number
+  tryLogins?: TryLogins
 }
 
 export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
@@ -67,10 +68,11 @@ const TEXT_STATUS: Partial<Record<ErrorCode, number>> = {
  * read gets the decision of `onUnreadable` if its uid can be found, and a plain-text error otherwise.
  */
 export function review(
-  { deployment, hash, maxBodyBytes }: ReviewOptions,
+  options: ReviewOptions,
   phase: Phase,
   onUnreadable: (error: AdmissionError) => Decision,
 ): MiddlewareHandler<Env<ReviewVariables>> {
+  const { deployment, hash, maxBodyBytes } = options
   const clusterPolicies = perCluster((cluster) => getClusterPolicies(deployment, cluster, hash))
   const evaluatesStale = deployment.config.staleWebhooks === 'evaluate'
   return async (c, next) => {
@@ -86,13 +88,7 @@ export function review(
       c.set('request', parsed.request)
       if (isProbe(parsed.request)) {
         const { prepareProbeAnswer } = await loadProbe()
-        const about = {
-          phase,
-          policySet: granted.policySet,
-          cluster: c.get('cluster'),
-          config: deployment.config,
-        }
-        c.set('answerProbe', prepareProbeAnswer(c.req.path, about, c.env, hash))
+        c.set('answerProbe', await prepareProbeAnswer(c.req.path, c.var, c.env, options))
       }
       const unknown = policies.filter((name) => !granted.names[scope].has(name))
       c.set('unknownPolicies', unknown)

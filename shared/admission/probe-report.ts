@@ -61,11 +61,18 @@ export function listProbeReports(
 const FIELDS = ['phase', 'version', 'policySet', 'source', 'sequence'] as const
 const LATER_FIELDS = ['cluster', 'mode', 'config', 'expires']
 
+/** Reads the `KEY=VALUE` words of a warning. */
+export function readFields(text: string): Map<string, string> {
+  return new Map(
+    [...text.matchAll(/(\S+?)=(\S*)/g)].map(([, key = '', value = '']) => [key, value]),
+  )
+}
+
 function parseFields(text: string): ProbeReport | undefined {
-  const fields = new Map([...text.matchAll(/(\S+?)=(\S*)/g)].map(([, key, value]) => [key, value]))
+  const fields = readFields(text)
   const [phase, version, policySet, source, sequence] = FIELDS.map((key) => fields.get(key))
   if (!phase || !version || !policySet || !source) return undefined
-  const later = [...fields].filter(([key = '', value]) => value && LATER_FIELDS.includes(key))
+  const later = [...fields].filter(([key, value]) => value && LATER_FIELDS.includes(key))
   const report = { phase, version, policySet, source, ...Object.fromEntries(later) }
   if (sequence === undefined) return report
   return /^\d+$/.test(sequence) ? { ...report, sequence: Number(sequence) } : undefined

@@ -11,6 +11,7 @@ import { checkCoverage } from './coverage.ts'
 import { buildRouteUrl, type Endpoint, listEndpoints, type Route } from './endpoints.ts'
 import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
+import { checkLogins } from './logins.ts'
 import { checkApplied, checkNames, checkUrlHashes } from './names.ts'
 import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
 import type { Probe } from './probe.ts'
@@ -139,6 +140,7 @@ async function checkFunctions(
   if (!noValidate) {
     diagnoses.push(...(await checkValidate(probe, pod)), ...(await checkUrlHashes(probe)))
     diagnoses.push(...(await checkRoutes(probe)))
+    diagnoses.push(...(await checkLogins(probe, noMutate ? ['validate'] : ['mutate', 'validate'])))
     const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')
     if (isOther) diagnoses.push(await checkNames(probe))
     else if (!noMutate) diagnoses.push(...(await checkRemainingPolicies(probe, image, pod)))
@@ -222,7 +224,11 @@ async function checkAuth(
     const found = describeUnlistedToken('the token', cluster)
     const fix = `run doctor without --token-file and ${TOKEN_VARIABLE}, so that it takes the token of the webhooks`
     if (right.status === 404) return fail('auth', found, fix)
-    return warn('auth', `${found}; the endpoint accepts it until this config is deployed`, fix)
+    return warn(
+      'auth',
+      `${found}; the endpoint accepts it because this config is not deployed, or because it is the extra token of \`countersign dev\``,
+      fix,
+    )
   }
   if (right.status !== 404) return ok('auth', 'the token is accepted, and a wrong token gets 404')
   const causes = [

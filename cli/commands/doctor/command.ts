@@ -6,6 +6,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
 import { formatOption, print } from '#cli/common/output.ts'
+import { tryControllerLogin } from '#cli/common/status/controller-login.ts'
 import { getCaFile, readCaBundle } from '#cli/common/webhooks/ca.ts'
 import type { Diagnosis, DiagnosisStatus } from '#cli/common/webhooks/diagnosis.ts'
 import { readToken, TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'
@@ -23,6 +24,7 @@ import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/ty
 import { loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
 import { pickTestImage } from './image.ts'
+import { diagnoseLogin } from './logins.ts'
 import { checkMirrors } from './mirrors.ts'
 import { checkPullSecrets } from './pull-secrets.ts'
 import { checkSecrets } from './secrets.ts'
@@ -73,10 +75,13 @@ export function doctorCommand(cli: Cli): Command {
 const MAX_CALLS = 100
 
 async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
-  const { target, config, endpoint, image } = await toProbeTarget(io, options)
+  const { target, endpoint, image } = await toProbeTarget(io, options)
+  const { config } = target
+  const controller = await tryControllerLogin(io, { config, file: options.config }, target.cluster)
   const diagnoses = [
     ...(await checkSecrets(config, target.cluster, io)),
     ...(await checkPullSecrets(config, target.cluster, io)),
+    ...(controller ? [diagnoseLogin(controller)] : []),
     ...(await checkMirrors(config, options.image, io)),
     ...(await runChecks(target, image)),
   ]
@@ -92,7 +97,6 @@ async function toProbeTarget(
   options: DoctorOptions,
 ): Promise<{
   target: ProbeTarget
-  config: Config
   endpoint: Config['endpoint']
   image: string | undefined
 }> {
@@ -115,6 +119,7 @@ async function toProbeTarget(
   const { policySet, names, granted } = getClusterPolicies(deployment, cluster, nodeHash)
   const own = deployment.policies.filter((policy) => granted.has(policyKey(policy)))
   const target = {
+    config,
     cluster,
     endpoints: expandEndpoint(endpoint),
     token: encodeURIComponent(token),
@@ -137,7 +142,7 @@ async function toProbeTarget(
     now: Date.now,
     signal: io.signal,
   }
-  return { target, config, endpoint, image: options.image ?? pickTestImage(own) }
+  return { target, endpoint, image: options.image ?? pickTestImage(own) }
 }
 
 async function readPem(file: string): Promise<string> {
@@ -197,6 +202,9 @@ error, as when a registry or key service refuses the functions, fails the check,
 and in audit mode. It warns if a policy rejects --image, or if none checks it.
 
 With ValidatingPolicies, "routes" fails unless their paths reach the validate function.
+
+The functions try their logins to the cluster and to Vault, and doctor tries the controller's if it
+has the token. It warns a week before a token ends.
 
 If the config has secrets, it reads those of this cluster with your AWS credentials. One that is
 missing or malformed fails the check. It warns if you may not read one.

@@ -18,12 +18,8 @@ export async function checkPullSecrets(
   { name, pullSecrets }: ClusterConfig,
   { env, signal }: Pick<Io, 'env' | 'signal'>,
 ): Promise<Diagnosis[]> {
-  if (pullSecrets === undefined) return []
-  const {
-    tokenEnv = 'its login',
-    namespaces,
-    names: [secret = 'countersign-doctor'] = [],
-  } = pullSecrets
+  if (pullSecrets?.tokenEnv === undefined) return []
+  const { tokenEnv, namespaces, names: [secret = 'countersign-doctor'] = [] } = pullSecrets
   const platform = withSecrets(
     config,
     serverPlatform(env, () => undefined),

@@ -5,6 +5,7 @@ import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import { textAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { DEFAULT_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { AUDIT_MODE } from '#shared/policy/decide.ts'
@@ -45,7 +46,7 @@ export async function review(
 ): Promise<Reviewed> {
   const [group] = target.groups
   const named = given ?? (group && (await withLocalHashes(target, group)))
-  const { uid, body } = createDryRunReview(object)
+  const { uid, body } = createDryRunReview(object, textAt(object, 'metadata', 'name'))
   const url = `${buildRouteUrl(target, findEndpoint(endpoints, phase), phase, named)}?timeout=${getTimeout(target.cluster, phase)}s`
   const answered = await caller.post(askForExplanation(url), body)
   if (answered.status !== 200) {

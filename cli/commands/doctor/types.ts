@@ -1,5 +1,5 @@
 import type { TlsTarget } from '#cli/common/webhooks/tls-check.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
 import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
@@ -24,6 +24,7 @@ export interface AppliedWebhooks {
 
 /** The endpoint to probe, the credentials to present, and the values to expect. */
 export interface ProbeTarget extends TlsTarget {
+  config: Config
   cluster: ClusterConfig
   /** The base URL of each function. */
   endpoints: Endpoints

@@ -10,11 +10,13 @@ import { readStatus } from '#functions/fleet/status.ts'
 import { withOwnListeners } from '#shared/timeout.ts'
 import {
   type ClusterStatus,
+  getStatus,
   getStatusExitCode,
   type StatusReport,
 } from '#shared/tools/fleet/status/report.ts'
 import { createCertificateReader } from './certificates.ts'
 import { listCommands } from './commands.ts'
+import { tryControllerLogin } from './controller-login.ts'
 
 /** Clusters that are asked at once. Each costs a kubectl process, and perhaps a login plugin. */
 const CONCURRENT_CLUSTERS = 50
@@ -43,7 +45,7 @@ export async function readFleetStatus(
     const caFile = getCaFile(options, cluster)
     const caBundle =
       caFile === undefined ? undefined : readCaBundle(caFile, now).then(({ base64 }) => base64)
-    const [status, { certificates, problems }] = await Promise.all([
+    const [status, { certificates, problems: notes }, controller] = await Promise.all([
       readStatus({
         deployment,
         cluster,
@@ -58,8 +60,16 @@ export async function readFleetStatus(
         signal: withOwnListeners(io.signal),
       }),
       readCertificates(cluster, await caBundle?.catch(() => undefined)),
+      tryControllerLogin(
+        io,
+        { config: deployment.config, file: options.config },
+        cluster,
+        timeoutMs,
+      ),
     ])
-    return { ...status, certificates, problems: [...status.problems, ...problems] }
+    const logins = status.logins.concat(controller?.result ?? [])
+    const problems = status.problems.concat(controller?.problem ?? [], notes)
+    return { ...status, status: getStatus(problems), certificates, logins, problems }
   }
 
   const limit = pLimit(CONCURRENT_CLUSTERS)

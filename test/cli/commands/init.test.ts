@@ -71,7 +71,7 @@ describe('init', () => {
     expect(await read('README.md')).not.toContain('aws kms')
   })
 
-  test('makes what dev serves at once, and doctor finds nothing wrong with it', async () => {
+  test('makes what dev serves at once, and no check of doctor fails', async () => {
     await init('--key')
     const config = path.join(folder, 'countersign.yaml')
     const state = path.join(folder, 'state')
@@ -104,9 +104,12 @@ describe('init', () => {
     )
     stop.abort()
     await ended
+    expect(ran.code).toBe(0)
     const { checks } = JSON.parse(ran.out) as { checks: { check: string; status: string }[] }
     expect(checks.filter(({ status }) => status !== 'ok').map(({ check }) => check)).toEqual([
       'dns',
+      // The config does not list the extra token of dev.
+      'auth',
       'image',
       'egress',
     ])

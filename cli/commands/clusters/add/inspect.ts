@@ -3,15 +3,22 @@ import { type Context, readContext } from '#cli/common/kubeconfig/context.ts'
 import { createTransport } from '#cli/common/kubeconfig.ts'
 import { hashToken } from '#cli/common/token.ts'
 import type { EksCluster } from '#functions/deployment/config.ts'
+import { hasRight } from '#shared/cluster/access-review.ts'
 import { KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import type { PlatformName } from '#shared/cluster/types.ts'
-import { fieldAt, stringAt } from '#shared/json/fields.ts'
+import { stringAt } from '#shared/json/fields.ts'
 import { withOwnListeners, withTimeout } from '#shared/timeout.ts'
 import { recognizeCluster } from '#shared/tools/fleet/recognize.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/sync/installation.ts'
 
 /** For a cluster's first answer, milliseconds. A kubeconfig often has contexts of clusters that are gone. */
 const FIRST_ANSWER_TIMEOUT_MS = 15_000
+
+const CREATE_WEBHOOKS = {
+  group: 'admissionregistration.k8s.io',
+  resource: 'validatingwebhookconfigurations',
+  verb: 'create',
+}
 
 /** What a context shows of its cluster. */
 export interface Inspected {
@@ -49,7 +56,7 @@ export async function inspectContext(
     access.io.signal,
     FIRST_ANSWER_TIMEOUT_MS,
     limit,
-    (signal) => askForWebhooks(new KubeClient(transport, signal)),
+    (signal) => hasRight(new KubeClient(transport, signal), CREATE_WEBHOOKS),
   )
   const [recognized, system, objects] = await Promise.all([
     recognizeCluster(client, server),
@@ -74,21 +81,6 @@ export async function inspectContext(
     mayWriteWebhooks,
     appliedTokens: await Promise.all(listUrls(objects ?? []).map(({ token }) => hashToken(token))),
   }
-}
-
-/** Every user may ask this, so it also shows that the login works. */
-async function askForWebhooks(client: KubeClient): Promise<boolean> {
-  const apiVersion = 'authorization.k8s.io/v1'
-  const resourceAttributes = {
-    group: 'admissionregistration.k8s.io',
-    resource: 'validatingwebhookconfigurations',
-    verb: 'create',
-  }
-  const { body } = await client.create(
-    { apiVersion, resource: 'selfsubjectaccessreviews', namespace: '' },
-    { apiVersion, kind: 'SelfSubjectAccessReview', spec: { resourceAttributes } },
-  )
-  return fieldAt(body, 'status', 'allowed') === true
 }
 
 export function ifForbidden(thrown: unknown): undefined {

@@ -1,10 +1,8 @@
 import type { VaultConfig } from '#functions/deployment/config.ts'
+import { LOGIN_NOTICE_MS } from '#shared/admission/probe-logins.ts'
 import { getOwn, type JsonObject } from '#shared/json.ts'
 import { type ConnectedPlatform, useStoredToken } from './open.ts'
 import { callVault, VaultResponseError } from './request.ts'
-
-/** How long before a token's end it is warned of, milliseconds. */
-const NOTICE_MS = 7 * 24 * 3_600_000
 
 /** What Vault says about a token. */
 export interface TokenLifetime {
@@ -15,8 +13,6 @@ export interface TokenLifetime {
   isRenewable: boolean
   /** The end that the token was given at its creation and that no renewal moves, epoch milliseconds. */
   limitAt: number
-  /** True if it also ends with the token that created it. */
-  hasParent: boolean
 }
 
 export type StoredTokenVault = VaultConfig & { tokenEnv: string }
@@ -42,16 +38,21 @@ export function renewToken(
   return callSelf('renew', () => undefined, { vault, platform, signal })
 }
 
-/** Says why the token may end within a week although it is renewed, if it may. */
-export function describeEarlyEnd(token: TokenLifetime, now: number): string | undefined {
+/** Says when and why the token may end within a week although it is renewed, if it may. */
+export function findEarlyEnd(
+  token: TokenLifetime,
+  now: number,
+): { at: number; text: string } | undefined {
   const { leftMs, periodMs, isRenewable, limitAt } = token
-  const at = (time: number) => `${new Date(time).toISOString().slice(0, 16)}Z`
-  if (limitAt - now < NOTICE_MS && isRenewable)
-    return `ends by ${at(limitAt)}, its explicit maximum TTL`
-  if (leftMs >= NOTICE_MS) return undefined
-  if (!isRenewable) return `ends at ${at(now + leftMs)} and is not renewable`
+  const format = (time: number) => `${new Date(time).toISOString().slice(0, 16)}Z`
+  if (limitAt - now < LOGIN_NOTICE_MS && isRenewable)
+    return { at: limitAt, text: `ends by ${format(limitAt)}, its explicit maximum TTL` }
+  if (leftMs >= LOGIN_NOTICE_MS) return undefined
+  const at = now + leftMs
+  if (!isRenewable) return { at, text: `ends at ${format(at)} and is not renewable` }
   if (periodMs !== undefined) return undefined
-  return `may end at ${at(now + leftMs)}: Vault does not show it as periodic, and renews other tokens only up to a maximum TTL`
+  const why = 'Vault does not show it as periodic, and renews other tokens only up to a maximum TTL'
+  return { at, text: `may end at ${format(at)}: ${why}` }
 }
 
 async function callSelf<T>(
@@ -93,6 +94,5 @@ function toLifetime(data: JsonObject): TokenLifetime {
     isRenewable: getOwn(data, 'renewable') === true,
     limitAt:
       (getMs('creation_time') ?? 0) + (getMs('explicit_max_ttl') ?? Number.POSITIVE_INFINITY),
-    hasParent: getOwn(data, 'orphan') === false,
   }
 }

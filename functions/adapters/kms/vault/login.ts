@@ -61,6 +61,26 @@ export async function logIn(
   return send(aws, proof, check)
 }
 
+/** Gives a lease back. If that fails, or the token is a batch token, it ends by itself. */
+export async function logOut(
+  { address, namespace, kubernetes, aws }: VaultConfig,
+  { token }: Lease,
+  { fetch }: LoginPlatform,
+  signal: AbortSignal,
+): Promise<void> {
+  await callVault(fetch, {
+    doing: 'Vault: revoke-self',
+    server: { address, namespace: (kubernetes ?? aws)?.namespace ?? namespace },
+    path: 'auth/token/revoke-self',
+    token,
+    body: {},
+    member: 'data',
+    read: () => undefined,
+    refusals: {},
+    signal,
+  }).catch(() => undefined)
+}
+
 /** A signed STS GetCallerIdentity request, which Vault sends to learn the AWS role. */
 async function signCallerIdentity(
   region: string | undefined,

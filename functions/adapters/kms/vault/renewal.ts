@@ -2,7 +2,7 @@ import { toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { isRefusedLogin } from '../../login/codes.ts'
 import {
-  describeEarlyEnd,
+  findEarlyEnd,
   lookUpToken,
   PERIODIC_TOKEN_ADVICE,
   renewToken,
@@ -37,9 +37,9 @@ export function createRenewalStep(
         if (getVaultStatus(thrown) !== 400) throw thrown
       })
       const token = await lookUpToken(vault, platform, signal)
-      const end = describeEarlyEnd(token, now())
+      const end = findEarlyEnd(token, now())
       if (end !== undefined) {
-        const reason = `the token in ${vault.tokenEnv} ${end}; ${PERIODIC_TOKEN_ADVICE}`
+        const reason = `the token in ${vault.tokenEnv} ${end.text}; ${PERIODIC_TOKEN_ADVICE}`
         log({ level: 'warn', event: 'vault-token-ends', reason })
       }
       retryMs = 0

@@ -1,3 +1,4 @@
+import type { LoginResult } from '../../../admission/probe-logins.ts'
 import type { ProbeReport } from '../../../admission/probe-report.ts'
 
 /** What `countersign status -o json` prints. */
@@ -25,6 +26,8 @@ export interface ClusterStatus {
   exceptions: { name: string; expiresAt: string }[]
   /** The certificates that the endpoint's hosts show to this machine. */
   certificates: { host: string; expiresAt: string }[]
+  /** The logins that were tried. */
+  logins: LoginResult[]
   problems: Problem[]
 }
 
@@ -62,6 +65,9 @@ export type ProblemType =
   | 'exception-ends'
   | 'access-ends'
   | 'certificate'
+  | 'login-fails'
+  | 'login-ends'
+  | 'login-not-tried'
 
 export interface Problem {
   /** `fail`: the cluster is not protected as the files say. `unknown`: that could not be told. */

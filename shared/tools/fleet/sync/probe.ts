@@ -1,8 +1,13 @@
 import { PROBE_POD } from '../../../admission/probe.ts'
+import {
+  type LoginResult,
+  listLoginResults,
+  TRY_LOGINS_ANNOTATION,
+} from '../../../admission/probe-logins.ts'
 import { listProbeReports, type ProbeReport } from '../../../admission/probe-report.ts'
 import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { stringAt } from '../../../json/fields.ts'
+import { stringAt, withMetadata } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
 import type { HashPort } from '../../../ports.ts'
 import { explainForbiddenNamespace, type PlatformName } from '../../webhook/platforms.ts'
@@ -51,6 +56,8 @@ export interface ProbeOutcome {
   text: string
   /** What the functions of the group's phase say that they run. */
   reports: ProbeReport[]
+  /** What came of the functions' logins, if they were asked to try them. */
+  logins?: LoginResult[]
 }
 
 export interface ProbeOptions {
@@ -98,13 +105,14 @@ export function listReports(outcomes: readonly ProbeOutcome[]): ProbeReport[] {
 export async function probeGroups(
   groups: readonly WebhookGroup[],
   { client, namespaces: all, platform }: Pick<ProbeOptions, 'client' | 'namespaces' | 'platform'>,
+  { triesLogins = false } = {},
 ): Promise<ProbeOutcome[]> {
   const namespaces = all.filter(({ name }) => !explainForbiddenNamespace(platform, name))
   const getUser = readUserOnce(client)
   const sent = new Map<string, Promise<DryRun>>()
   const send = (pod: JsonObject) => {
     const key = stringifyJson(pod)
-    const run = sent.get(key) ?? createAsDryRun(pod, client)
+    const run = sent.get(key) ?? createAsDryRun(triesLogins ? askForLogins(pod) : pod, client)
     sent.set(key, run)
     return run
   }
@@ -118,6 +126,10 @@ export async function probeGroups(
     outcomes.push(tried ?? { group, result: 'not-sent', text, reports: [] })
   }
   return outcomes
+}
+
+export function askForLogins(pod: JsonObject): JsonObject {
+  return withMetadata(pod, { annotations: { [TRY_LOGINS_ANNOTATION]: 'true' } })
 }
 
 /** Goes on to the next namespace while something else refuses the Pod. Undefined without a Pod. */
@@ -143,6 +155,7 @@ async function tryPods(
       namespace,
       text,
       reports: reports.filter(({ phase }) => phase === group.phase),
+      logins: listLoginResults(run.warnings, group.isOwnReport),
     }
     found = result === 'not-allowed' ? (found ?? outcome) : outcome
     if (result !== 'not-allowed' && (result !== 'refused' || ++refusals === MAX_REFUSALS)) break

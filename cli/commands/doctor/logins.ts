@@ -1,0 +1,34 @@
+import { type Diagnosis, ok } from '#cli/common/webhooks/diagnosis.ts'
+import {
+  type JudgedLogin,
+  judgeFunctionLogins,
+  listFunctionLogins,
+} from '#functions/fleet/logins.ts'
+import { listLoginResults } from '#shared/admission/probe-logins.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { askForLogins } from '#shared/tools/fleet/sync/probe.ts'
+import { createProbePod } from '#shared/tools/fleet/sync/probe-pod.ts'
+import type { Probe } from './probe.ts'
+import { review } from './reviews.ts'
+
+/** Has the functions of these phases try their logins, with their own credentials and network. */
+export async function checkLogins(probe: Probe, phases: readonly Phase[]): Promise<Diagnosis[]> {
+  const { config, cluster, now } = probe.target
+  if (listFunctionLogins(config, cluster).length === 0) return []
+  const pod = askForLogins(createProbePod('default', {}))
+  const warnings: string[] = []
+  for (const phase of phases) {
+    const reviewed = await review(probe, phase, pod)
+    if (reviewed.status === 'answered') warnings.push(...reviewed.response.warnings)
+  }
+  const results = listLoginResults(warnings.join('\n'), () => true)
+  return judgeFunctionLogins(results, { config, cluster, now: now() }).map(diagnoseLogin)
+}
+
+export function diagnoseLogin({ name, result, problem }: JudgedLogin): Diagnosis {
+  const check = `login ${name}`
+  if (problem === undefined) return ok(check, 'it works, and shows no end within a week')
+  const { level, message: found, fix } = problem
+  const status = result === undefined ? 'skip' : level === 'note' ? 'warn' : 'fail'
+  return { check, status, found, ...(fix && { fix }) }
+}
