@@ -18,7 +18,7 @@ import { startRelay } from './relay.ts'
 
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
-  /^(countersign (init|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens)|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
+  /^(countersign (init|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
 /** These pages have tests of their own: below, and in test/cluster/getting-started.test.ts. */
 const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
 
@@ -26,9 +26,12 @@ const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
 const RUN_ELSEWHERE = [
   'Ask all clusters',
   'Audit',
+  'Check the logins',
   'Create two logins in each cluster',
   'Create two logins in each cluster',
+  'Elsewhere, store a token',
   'From Audit to Deny',
+  'Rotating a cluster token',
   'Who signed what runs',
 ]
 

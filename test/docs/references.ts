@@ -5,6 +5,8 @@ import { STEPS_FILE } from '#cli/commands/init/files.ts'
 /** The texts of a project by their paths from its root. */
 export type Project = ReadonlyMap<string, string>
 
+/** Where a user's project has our pages. */
+const INSTALLED = 'node_modules/countersign/'
 const FENCED = /^ *```[\s\S]*?^ *```$/gm
 const ADDRESS = /https?:\/\/\S+/g
 const LINK = /\]\((?![a-z]+:)([^)\s]+)\)/g
@@ -28,7 +30,7 @@ export function deadReferences(file: string, project: Project): string[] {
     to.startsWith('#') ? file + to : path.posix.join(path.posix.dirname(file), to)
   return [
     ...links.filter((to) => !exists(beside(to), project)),
-    ...(pages.match(PAGE) ?? []).filter(
+    ...(pages.replaceAll(INSTALLED, '').match(PAGE) ?? []).filter(
       (to) =>
         to !== STEPS_FILE && ![to, beside(to), `docs/${to}`].some((each) => exists(each, project)),
     ),
