@@ -9,6 +9,7 @@ import { serveMoto } from '#test/clients/parts/moto.ts'
 import { apiSender } from './parts/api.ts'
 import { type ControlPlane, startApiServer, startControlPlane } from './parts/control-plane.ts'
 import { workload } from './parts/objects.ts'
+import { signedPolicy, trusting } from './parts/policies.ts'
 import { closedPort } from './parts/ports.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { installReportCrd } from './parts/reports.ts'
@@ -22,7 +23,7 @@ spec:
   matchConstraints:
     resourceRules: [{ apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [services] }]
   validations:
-    - expression: "resource.Get('v1', 'configmaps', 'default', 'allowed') != null"
+    - expression: "resource.Get('v1', 'configmaps', 'default', 'allowed').kind == 'ConfigMap'"
 `
 
 const [home, first, second] = [new Workspace(), new Workspace(), new Workspace()]
@@ -266,6 +267,7 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
   test('--with makes accounts with the least rights, and remove takes everything out, the webhooks first', async () => {
     await succeeds('clusters add shop-eu shop-us --yes')
     edit('    context: arn', '    cidrs: [203.0.113.0/24]\n$&')
+    edit('    context: gke', '    policies: [signed-images]\n$&')
     edit('policies: policies\n', '$&validatingPolicies: true\n')
     home.write('project/policies/listed.yaml', READS_CONFIG_MAP)
     const line =
@@ -398,14 +400,17 @@ describe.skipIf(MISSING.length > 0 || isMissing('moto_server'))('clusters add an
     const label =
       'label validatingwebhookconfiguration validate.countersign.dev kustomize.toolkit.fluxcd.io/name'
     async function expectKept(message: string) {
-      const { code, out } = await run('clusters remove shop-eu --yes')
-      expect(out).toContain(message)
+      const { code, out, err } = await run('clusters remove shop-eu --yes')
+      expect(out, err).toContain(message)
       expect([code, entries()[0].name, (await listOurs()).length]).toEqual([2, 'shop-eu', 2])
     }
     await kubectl(`${label}=webhooks`)
     await expectKept('Flux manages')
     await kubectl(`${label}-`)
     const before = read('countersign.yaml')
+    // The policy of init checks image volumes, so it cannot serve image reviews.
+    const attestors = trusting({ data: read('image-signing.pub') })
+    home.write('project/policies/signed-images.yaml', signedPolicy('signed-images', { attestors }))
     edit('    timeouts:', '    imageReview: true\n$&')
     await expectKept('image review')
     edit(/[\s\S]*/, before.replace(ARN, 'gone'))

@@ -1,0 +1,1 @@
+export function findNarrower(before: object, after: object): string[]
