@@ -122,8 +122,9 @@ export interface CallName {
 
 /**
  * An error with a code from one closed union. A verdict is never an AdmissionError: "we know: no"
- * is a value, "we could not tell" carries one of these. Only `policy/decide.ts` turns either into
- * allow or deny. Messages hold no token, no credential, no object body and no URL query.
+ * is a value, "we could not tell" carries one of these. The result of a policy becomes allow or deny
+ * in `policy/decide.ts`, and an error that ends the whole request in its route's handler.
+ * Messages hold no token, no credential, no object body and no URL query.
  *
  * An error takes the fields of `FailedCall` from its cause, unless it is given its own. So they
  * outlast every rewording on the way up.

@@ -91,7 +91,7 @@ function missingClusterApi(
     .filter(({ key }) => cluster.policies?.includes(key) ?? true)
     .map(({ key, source, path, what }) => ({
       path: `clusters[${index}]`,
-      message: `policy ${key} (${source}) needs ${what} in ${path}, which is not part of an AdmissionReview: set api for the cluster, or remove the policy from its list`,
+      message: `policy ${key} (${source}) needs ${what} in ${path}, which is not part of an AdmissionReview: set api for the cluster with \`countersign clusters add NAME --with api\`, or remove the policy from its list`,
     }))
 }
 

@@ -33,7 +33,7 @@ export function describeMissingRoute(
 ): { found: string; fix: string } {
   return {
     found: `/${scope}/validate is not served (${reason}), so every call of its webhooks would fail`,
-    fix: `deploy this version, and have a gateway route POST /v1/{cluster}/{token}/${scope}/validate and all below it to the validate function (docs/guides/aws.md#moving-a-project-with-copied-templates)`,
+    fix: `deploy this version, and have a gateway route POST /v1/{cluster}/{token}/${scope}/validate and all below it to the validate function (docs/reference/formats.md#routes)`,
   }
 }
 

@@ -238,7 +238,7 @@ describe('policies that need what the config does not give', () => {
     { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
   ]
   const NO_API =
-    'which is not part of an AdmissionReview: set api for the cluster, or remove the policy from its list'
+    'which is not part of an AdmissionReview: set api for the cluster with `countersign clusters add NAME --with api`, or remove the policy from its list'
 
   async function deploy(
     spec: object,
