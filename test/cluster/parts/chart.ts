@@ -88,6 +88,7 @@ export interface ChartPod {
       name: string
       configMap?: Items & { name: string }
       secret?: Items & { secretName: string }
+      projected?: { sources: [{ serviceAccountToken: { path: string; audience: string } }] }
     }[]
     containers: [
       Partial<Record<'startupProbe' | 'readinessProbe' | 'livenessProbe', Probe>> & {
@@ -112,7 +113,14 @@ export async function prepareContainer(api: Api, { metadata, spec }: ChartPod, r
   }
   const [{ args, envFrom, volumeMounts }] = spec.containers
   for (const { name, mountPath } of volumeMounts) {
-    const { configMap, secret } = spec.volumes.find((volume) => volume.name === name)!
+    const { configMap, secret, projected } = spec.volumes.find((volume) => volume.name === name)!
+    if (projected) {
+      const { path: file, audience } = projected.sources[0].serviceAccountToken
+      const account = `/api/v1/namespaces/${metadata.namespace}/serviceaccounts/${spec.serviceAccountName}`
+      const issued = await api('POST', `${account}/token`, { spec: { audiences: [audience] } })
+      mountSecret(path.join(root, mountPath), { [file]: JSON.parse(issued).status.token })
+      continue
+    }
     const data = await (configMap
       ? read('configmaps', configMap.name)
       : read('secrets', secret!.secretName))
