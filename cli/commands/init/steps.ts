@@ -63,6 +63,7 @@ export async function planDeployment(
   const guide = renderSteps(project, {
     steps,
     redeploy,
+    controller: setup.controller,
     upgrade: pin.upgrade,
     secrets: ['tokens/', ...secrets],
   })
@@ -78,6 +79,7 @@ function renderSteps(
   parts: {
     steps: readonly NextStep[]
     redeploy: readonly string[]
+    controller: NextStep | undefined
     upgrade: string
     secrets: readonly string[]
   },
@@ -88,6 +90,10 @@ function renderSteps(
     ({ text, commands }, index) =>
       `${index + 1}. ${text}${commands.length === 0 ? '' : `\n\n${block(commands, '   ')}`}`,
   )
+  const controller =
+    parts.controller === undefined
+      ? ''
+      : `## Run the controller\n\n${parts.controller.text}\n\n${block(parts.controller.commands)}\n\n`
   const key = publicKey === undefined ? `${kms.signing} --region ${region}` : PRIVATE_KEY_FILE
   return `${GUIDE_INTRO} Git ignores the secrets, so keep ${parts.secrets.map((name) => `\`${name}\``).join(', ')} in your secret store.
 
@@ -109,7 +115,7 @@ After this and every other change, deploy and sync:
 
 ${block([...parts.redeploy, `${COUNTERSIGN} sync`, `${COUNTERSIGN} status`])}
 
-## Upgrade
+${controller}## Upgrade
 
 Read the changelog of the new version, and pin it with this command. Then deploy and register the webhooks again.
 

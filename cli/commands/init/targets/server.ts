@@ -11,6 +11,7 @@ const KEY = 'tls.key'
 const DEFAULT_PORT = '8443'
 
 const PACKAGE = 'node_modules/countersign'
+const CONTROLLER_FILE = 'controller.env'
 const VALUES_FILE = 'values.yaml'
 
 /** Sets up `countersign serve` at the endpoint. The chart, unit and Containerfile stay in the package. */
@@ -41,6 +42,12 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
       },
     ],
     redeploy: [`# With Helm: ${DEPLOY}. Otherwise stop the server, and start it again:`, serve],
+    controller: {
+      text: `A cluster that you add with \`--with controller\` is synced and audited by a process of its own. The Helm chart runs it. Otherwise copy any logins to registries, keys and \`clusters[].api\` from ${SECRETS_FILE} to ${CONTROLLER_FILE}, and start it beside the server. Restart it whenever you restart the server.`,
+      commands: [
+        `(set -a && . ./${CONTROLLER_FILE} && exec ${COUNTERSIGN} controller --config ${CONFIG_FILE})`,
+      ],
+    },
   }
 }
 

@@ -16,4 +16,6 @@ export interface TargetSetup {
   steps: readonly NextStep[]
   /** The commands to run after a change to the config or the policies, if not `npm run deploy`. */
   redeploy?: readonly string[]
+  /** How to run the controller, if the deployment does not. */
+  controller?: NextStep
 }
