@@ -47,6 +47,11 @@ async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitC
   const folder = path.dirname(configFile)
   let { config } = await readConfig(configFile)
   const job: Job = { io, tools: new Tools(io, folder), configFile, folder, config, args }
+  if (target !== 'server' && findPlaceholders(config).some((each) => each.path === 'endpoint')) {
+    io.out(
+      'The build will note that the endpoint is a placeholder. Leave it: the URL that the platform assigns is recorded for you.\n',
+    )
+  }
   const { endpoint, isDryRun } = await TARGETS[target](job)
   if (isDryRun) return 0
   const changes = endpoint === undefined ? [] : planEndpoint(config.endpoint, endpoint)
@@ -55,7 +60,7 @@ async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitC
     io.out(
       `Recorded the endpoint in ${configFile}; commit that. The functions hold a copy of the config, so they are deployed once more.\n`,
     )
-    await TARGETS[target]({ ...job, config })
+    await TARGETS[target]({ ...job, config, isRepeat: true })
   }
   const [placeholder] = findPlaceholders(config)
   if (placeholder !== undefined)

@@ -15,6 +15,8 @@ export interface Job {
   config: Config
   /** The user's arguments for the target's tool. */
   args: readonly string[]
+  /** True if the project was just deployed, and only its endpoint has changed since. */
+  isRepeat?: boolean
 }
 
 /** What a target did. It has no endpoint if its platform assigned none. */

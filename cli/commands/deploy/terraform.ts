@@ -9,7 +9,7 @@ export async function deployTerraform(job: Job): Promise<Deployed> {
   const { tools, args } = job
   const program = await chooseProgram(job)
   await tools.run('npm', ['run', '--silent', 'build'])
-  await tools.run(program, ['init'])
+  if (!job.isRepeat) await tools.run(program, ['init'])
   await tools.run(program, ['apply', ...args])
   const outputs = JSON.parse(await tools.read(program, ['output', '-json']))
   return { endpoint: ENDPOINT.safeParse(outputs.endpoint?.value).data }

@@ -59,10 +59,16 @@ describe('deploy --target terraform', () => {
     const { deploy, read } = await createProject('--target terraform', { tofu: printOutputs(URLS) })
     const comments = (await read('countersign.yaml')).match(/#.*/g)
     const first = await deploy('-auto-approve')
-    expect(first).toMatchObject({ code: 0, endpoint: URLS, calls: [...ONCE, ...ONCE] })
+    const again = ONCE.filter((call) => call !== 'tofu init')
+    expect(first).toMatchObject({ code: 0, endpoint: URLS, calls: [...ONCE, ...again] })
+    expect(first.out).toContain('placeholder. Leave it')
     const recorded = await read('countersign.yaml')
     expect(recorded.match(/#.*/g)).toEqual(comments)
-    expect(await deploy('-auto-approve')).toMatchObject({ code: 0, calls: ONCE })
+    expect(await deploy('-auto-approve')).toMatchObject({
+      code: 0,
+      calls: ONCE,
+      out: expect.not.stringContaining('placeholder'),
+    })
     expect(await read('countersign.yaml')).toBe(recorded)
   })
 
