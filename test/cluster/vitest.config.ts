@@ -11,8 +11,8 @@ export default suiteConfig('test/cluster', {
   // The first one sleeps for a minute, which costs nothing while the others work.
   ...startFirst('test/cluster', [
     'quiet',
+    'saved-steps',
     'terraform-api',
-    'terraform-urls',
     'deployed',
     'scan-validation',
   ]),

@@ -19,6 +19,8 @@ export const LACKS_TERRAFORM = ['tofu', 'moto_server'].some(isMissing)
 export interface Tofu {
   /** The URL of the moto that stands in for AWS. */
   moto: string
+  /** The variables that `run` sets. */
+  env: Record<string, string>
   /** Runs `tofu` in a folder of the workspace. */
   run(folder: string, ...args: string[]): Promise<Result>
 }
@@ -39,6 +41,7 @@ export async function startTofu(workspace: Workspace): Promise<Tofu> {
   linkProviders(mirror)
   return {
     moto,
+    env,
     run: (folder, ...args) => workspace.run('tofu', [`-chdir=${folder}`, ...args], { env }),
   }
 }
@@ -71,19 +74,30 @@ export interface TerraformProject {
 /** Creates a project in a folder of the workspace. This checkout is its installed Countersign. */
 export async function createTerraformProject(
   workspace: Workspace,
-  { run }: Tofu,
+  tofu: Tofu,
   name: string,
   initFlags: readonly string[] = [],
 ): Promise<TerraformProject> {
-  const folder = path.join(workspace.folder, name)
-  const countersign = (...args: string[]) =>
-    workspace.run(process.execPath, [path.join(ROOT, 'dist/cli/countersign.mjs'), ...args])
-  const tofu = (...args: string[]) => run(folder, ...args)
+  const project = openTerraformProject(workspace, tofu, name)
+  const { folder, countersign } = project
   // With a pin by URL, init does not spend time on packing this checkout.
   const pin = ['--package', 'https://packages.example.com/countersign.tgz']
   succeeded(await countersign('init', folder, '--target', 'terraform', ...pin, ...initFlags))
   mkdirSync(path.join(folder, 'node_modules'))
   symlinkSync(ROOT, path.join(folder, 'node_modules/countersign'))
+  return project
+}
+
+/** The project in a folder of the workspace. */
+export function openTerraformProject(
+  workspace: Workspace,
+  { run }: Tofu,
+  name: string,
+): TerraformProject {
+  const folder = path.join(workspace.folder, name)
+  const countersign = (...args: string[]) =>
+    workspace.run(process.execPath, [path.join(ROOT, 'dist/cli/countersign.mjs'), ...args])
+  const tofu = (...args: string[]) => run(folder, ...args)
   async function build() {
     const paths = ['--config', `${folder}/countersign.yaml`, '--out', `${folder}/dist`]
     succeeded(await countersign('build', '--target', 'terraform', ...paths))

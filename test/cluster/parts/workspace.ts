@@ -31,7 +31,8 @@ export interface Result {
 }
 
 export interface RunOptions {
-  input?: string
+  /** With null, standard input stays open for the caller. */
+  input?: string | null
   env?: Record<string, string>
 }
 
@@ -51,6 +52,8 @@ export function succeeded(result: Result): Result {
 /** A temporary folder and all that runs in it. Programs see nothing of the user's environment: no kubeconfig and no login. */
 export class Workspace {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'countersign-cluster-'))
+  /** Further variables of the programs that start from now on. */
+  readonly env: Record<string, string> = {}
   readonly #running = new Set<Running>()
   readonly #closers: (() => Promise<void>)[] = []
 
@@ -77,8 +80,8 @@ export class Workspace {
   }
 
   /** A program that the caller watches itself. */
-  start(program: string, args: readonly string[]): Running {
-    return this.#spawn(program, args, {})
+  start(program: string, args: readonly string[], options: RunOptions = {}): Running {
+    return this.#spawn(program, args, options)
   }
 
   /** A server, once it is ready. Throws the end of its log when it ends first or never is. */
@@ -121,6 +124,7 @@ export class Workspace {
         NO_COLOR: '1',
         ...AWS_ENV,
         ...FENCE,
+        ...this.env,
         ...env,
       },
     })
@@ -134,7 +138,8 @@ export class Workspace {
       output.stderr += message
     })
     // A program may end without reading; its exit code tells.
-    child.stdin.on('error', () => undefined).end(input)
+    child.stdin.on('error', () => undefined)
+    if (input !== null) child.stdin.end(input)
     const ended = new Promise<Result>((resolve) => {
       child.on('close', (code) => {
         this.#running.delete(running)

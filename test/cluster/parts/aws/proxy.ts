@@ -75,15 +75,17 @@ export async function startAwsProxy(workspace: Workspace, account: Account, regi
     server.keepAliveTimeout = 0
     workspace.onClose(() => closeServer(server))
   }
+  const registryPort = await listenLocally(registry)
   const env = {
     ...AWS_ENV,
     AWS_ENDPOINT_URL: `http://127.0.0.1:${await listenLocally(api)}`,
-    REGISTRY_PORT: `${await listenLocally(registry)}`,
+    REGISTRY_PORT: `${registryPort}`,
     NODE_EXTRA_CA_CERTS: workspace.write('ecr-ca.pem', ca),
     NODE_OPTIONS: `--import=${new URL('./reroute.mjs', import.meta.url)}`,
   }
   return {
     calls,
+    ecr: { port: registryPort, ca },
     /** Gives a caller this role. Returns the variables that lead its calls here. */
     assumeRole(caller: string, role: readonly Statement[]): Record<string, string> {
       roles.set(caller, role)

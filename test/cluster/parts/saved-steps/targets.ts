@@ -1,0 +1,88 @@
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { expect } from 'vitest'
+import { call } from '#test/fakes/served.ts'
+import { freePort } from '../ports.ts'
+import { openTerraformProject } from '../terraform.ts'
+import { listDeployed } from '../terraform-plans.ts'
+import type { Terminal } from './terminal.ts'
+import type { Traffic } from './traffic.ts'
+import type { World } from './world.ts'
+
+/** What differs between the targets of `init`. */
+export interface Target {
+  /** The project's folder in the workspace. */
+  folder: string
+  initFlags: string
+  /** Matches the saved command that deploys. */
+  deployment: RegExp
+  /** Runs that command, and returns when the new deployment answers. */
+  deploy(command: string): Promise<void>
+  /** Sends an empty object to a route of validate. */
+  post(route: string): ReturnType<typeof call>
+  /** Returns the result of one run of the controller. `saved` has the commands that `init` saved for it. */
+  runController(cluster: string, saved: readonly string[]): Promise<unknown>
+}
+
+/** moto runs no code, so each deployment's functions are started here, with the rights of their roles. */
+export async function openTerraform(world: World, terminal: Terminal): Promise<Target> {
+  const { workspace, account, aws, functions } = world
+  const folder = 'admission'
+  const project = openTerraformProject(workspace, world.tofu, folder)
+  let deployments = 0
+  return {
+    folder,
+    initFlags: '--target terraform',
+    deployment: /^npm run deploy$/,
+    async deploy(command) {
+      expect(await terminal.run(command)).toContain('Deployed.')
+      const names = listDeployed(project, 'aws_lambda_function').map(
+        ({ filename, function_name }) => [path.basename(filename, '.zip'), function_name],
+      )
+      const code = path.join(workspace.folder, `deployed-${deployments++}`)
+      const zips = path.join(project.folder, 'dist/terraform')
+      const deployed = await account.unpack(Object.fromEntries(names), zips, code)
+      const settings = deployed.map(({ name, env, timeoutMs, role }) => [
+        name,
+        {
+          env: { ...env, ...aws.assumeRole(name, role), ...world.network, NODE_OPTIONS: '' },
+          timeoutMs,
+          frontDoor: 'function-url',
+        },
+      ])
+      await functions.deploy(code, Object.fromEntries(settings))
+      for (const { function_url } of listDeployed(project, 'aws_lambda_function_url'))
+        world.hosts.set(new URL(function_url).host, Number(new URL(functions.url).port))
+    },
+    post: (route) => call(functions.get('validate').url + route, {}, {}),
+    async runController(cluster) {
+      const controller = functions.get('controller')
+      const outcome = await controller.invoke({ cluster })
+      return outcome.status === 'result' ? outcome.result : controller.lines
+    },
+  }
+}
+
+export async function openServer(_: World, terminal: Terminal, traffic: Traffic): Promise<Target> {
+  const endpoint = `https://127.0.0.1:${await freePort()}`
+  let server: Awaited<ReturnType<Terminal['start']>> | undefined
+  return {
+    folder: 'server',
+    initFlags: `--target server --endpoint ${endpoint}`,
+    deployment: /countersign serve /,
+    async deploy(command) {
+      // The steps run a single server, and say that Pods are blocked while it is down.
+      await traffic.stop()
+      await server?.interrupt()
+      server = await terminal.start(command, '"listening"')
+      traffic.start()
+    },
+    post: (route) =>
+      call(endpoint + route, { ca: readFileSync(`${terminal.folder}/tls.crt`, 'utf8') }, {}),
+    async runController(cluster, [command = '']) {
+      const { line, interrupt } = await terminal.start(command, `"cluster":"${cluster}"`)
+      await interrupt()
+      return JSON.parse(line)
+    },
+  }
+}
