@@ -48,7 +48,7 @@ async function run(io: Io, args: readonly string[], flags: Flags): Promise<ExitC
   let { config } = await readConfig(configFile)
   const job: Job = { io, tools: new Tools(io, folder), configFile, folder, config, args }
   if (target !== 'server' && findPlaceholders(config).some((each) => each.path === 'endpoint')) {
-    io.out(
+    io.err(
       'The build will note that the endpoint is a placeholder. Leave it: the URL that the platform assigns is recorded for you.\n',
     )
   }

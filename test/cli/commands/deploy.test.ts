@@ -61,13 +61,13 @@ describe('deploy --target terraform', () => {
     const first = await deploy('-auto-approve')
     const again = ONCE.filter((call) => call !== 'tofu init')
     expect(first).toMatchObject({ code: 0, endpoint: URLS, calls: [...ONCE, ...again] })
-    expect(first.out).toContain('placeholder. Leave it')
+    expect(first.err).toContain('placeholder. Leave it')
     const recorded = await read('countersign.yaml')
     expect(recorded.match(/#.*/g)).toEqual(comments)
     expect(await deploy('-auto-approve')).toMatchObject({
       code: 0,
       calls: ONCE,
-      out: expect.not.stringContaining('placeholder'),
+      err: expect.not.stringContaining('placeholder'),
     })
     expect(await read('countersign.yaml')).toBe(recorded)
   })
