@@ -83,7 +83,7 @@ export const CONFIG = z
       'Settings of the seal, which carries verification results from mutate to validate.',
     ),
     kms: KMS.prefault({}).describe(
-      'Key services: AWS KMS for attestor keys and the sealing key, Vault for attestor keys.',
+      'Key services. Attestor keys can be in AWS KMS, Azure Key Vault, Google Cloud KMS, Vault or OpenBao, and the sealing key in AWS KMS.',
     ),
     registries: REGISTRIES.prefault({}).describe('Access to container registries.'),
     secrets: SECRETS.exactOptional().describe(
