@@ -18,7 +18,7 @@ import { startRelay } from './relay.ts'
 
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
-  /^(countersign (init|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
+  /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
 /** These pages have tests of their own: below, and in test/cluster/getting-started.test.ts. */
 const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
 
@@ -35,10 +35,15 @@ const RUN_ELSEWHERE = [
   'Who signed what runs',
 ]
 
-const pages = PAGES.filter((page) => !WALK_THROUGHS.includes(page)).map((page) => ({
-  page,
-  blocks: blocksOf(readPage(page)),
-}))
+/** test/clients/guides.test.ts follows these, and test/cluster/logins.test.ts the step on pull secrets. */
+const ON_IMAGES = /guides\/(exceptions|keyless|keys|private-registries|sbom|signing|verifying)\.md/
+
+const pages = PAGES.filter((page) => !WALK_THROUGHS.includes(page) && !ON_IMAGES.test(page)).map(
+  (page) => ({
+    page,
+    blocks: blocksOf(readPage(page)),
+  }),
+)
 
 function isLocal(block: Block): boolean {
   return block.language === 'sh' && commandsOf(block).every((command) => LOCAL.test(command))

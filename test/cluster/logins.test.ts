@@ -255,6 +255,8 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     const readSaved = () =>
       parseEnv(readFileSync(inside('secrets.env'), 'utf8')) as Record<string, string>
     write({ api })
+    const registries = readPage('docs/guides/private-registries.md')
+    await terminal.paste(blockUnder(registries, "Use the Pods' pull secrets"))
     await terminal.paste(block('Elsewhere, store a token'))
     const before = readSaved()
     const output = new RegExp(`^${before.PROD_EU_EVENTS_TOKEN}$`)
