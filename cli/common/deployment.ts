@@ -73,7 +73,7 @@ export async function loadDeployment(
   const policies = resolveFrom(folder, config.policies)
   const loaded = await loadPolicyFolder(policies, policyOptions, tell)
   if (loaded.policies.length === 0) {
-    const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/guides/clusters.md#changing-policies)`
+    const message = `${policies}: no policy in any .yaml, .yml or .json file; a deployment without policies would admit everything. To stop verifying, delete the webhooks (docs/guides/leaving.md)`
     throw new AdmissionError('POLICY_INVALID', message, {
       errors: loaded.warnings.map(toDiagnostic),
     })

@@ -44,7 +44,7 @@ export async function checkNames(probe: Probe): Promise<Diagnosis> {
   return fail(
     check,
     `not deployed: ${formatNames(lacking)}; webhooks generated from the local files would deny everything`,
-    'deploy before you apply `countersign webhooks`; for a rename, deploy both names first',
+    'deploy before you run `countersign sync`; for a rename, deploy both names first',
   )
 }
 
@@ -60,7 +60,7 @@ export async function checkApplied(
     return fail(
       check,
       `the webhooks name ${formatNames(lacking)}, which the functions do not have, so they deny everything`,
-      'deploy the missing policies, or apply `countersign webhooks` without them',
+      'deploy the missing policies, or run `countersign sync` without them',
     )
   }
   const { hasUrlHashes, policySet } = probe.target
@@ -79,7 +79,7 @@ export async function checkApplied(
     return fail(
       check,
       `the webhooks name ${formatNames(removed)}, which the local files do not have`,
-      'apply `countersign webhooks` before you deploy; for a rename, deploy both names first',
+      'run `countersign sync` before you deploy; for a rename, deploy both names first',
     )
   }
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
@@ -90,7 +90,7 @@ export async function checkApplied(
   return warn(
     check,
     `no validating webhook covers ${formatNames(uncovered)}`,
-    'deploy, then apply `countersign webhooks`',
+    'deploy, then run `countersign sync`',
   )
 }
 

@@ -132,7 +132,7 @@ export function diagnosePolicySet(
 ): Diagnosis {
   const order = isAnyOrder
     ? ''
-    : '. If a policy was removed, apply `countersign webhooks` before you deploy (docs/guides/clusters.md#changing-policies)'
+    : '. If a policy was removed, run `countersign sync` before you deploy (docs/guides/clusters.md#changing-policies)'
   if (deployed === expected) return ok(check, `policy set ${deployed}, matching the local files`)
   return typeof deployed !== 'string'
     ? fail(check, 'the response has no policy set', 'deploy the functions of this version')
