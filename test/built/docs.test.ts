@@ -19,19 +19,31 @@ import { startRelay } from './relay.ts'
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
   /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
-/** These pages have tests of their own: below, and in test/cluster/getting-started.test.ts. */
-const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md']
+/** These pages have tests of their own: below, and in test/cluster/{getting-started,tokens}.test.ts. */
+const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md', 'docs/guides/rotate-token.md']
 
 /** Their commands need a cluster. Tests in test/cluster and test/cli/commands/audit compare their output. */
 const RUN_ELSEWHERE = [
+  'Add the clusters to the config',
   'Ask all clusters',
-  'Audit',
+  'Audit the clusters',
+  'Check that nothing is left',
   'Check the logins',
+  'Count the images that need the old key',
   'Create two logins in each cluster',
   'Create two logins in each cluster',
   'Elsewhere, store a token',
-  'From Audit to Deny',
-  'Rotating a cluster token',
+  'Find drift',
+  'Give the controller a login',
+  'List those images',
+  'List what would be denied',
+  'Preview the changes',
+  'Remove a cluster',
+  'Sign the images that you trust',
+  'Sign them with the new key',
+  'Stop trusting the old key',
+  'Sync',
+  'Try one run',
   'Who signed what runs',
 ]
 

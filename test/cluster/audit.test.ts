@@ -9,6 +9,7 @@ import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
+import { openGuide } from './parts/guide.ts'
 import { Namespace } from './parts/namespace.ts'
 import { pod, workload } from './parts/objects.ts'
 import { DENIED, exception, trusting, UNSIGNED } from './parts/policies.ts'
@@ -18,7 +19,6 @@ import { createMix, MEMBERS, toPatch, wakeMix } from './parts/workload-mix.ts'
 import { succeeded, Workspace } from './parts/workspace.ts'
 
 const CONTROLLER = 'system:serviceaccount:kube-system:countersign-controller'
-const MANUAL = readPage('docs/guides/fleet.md')
 
 const read = ({ folder }: Workspace, name: string) => readFileSync(path.join(folder, name), 'utf8')
 const idOf = ({ pinned }: Image) => pinned.replace(':1@', '@')
@@ -155,7 +155,7 @@ describeCluster('audit', () => {
       { image: unsigned.tag, pods: 3, namespaces: ['prod-us/default'] },
     ])
 
-    const command = blockUnder(MANUAL, 'Audit', 1).text.trim()
+    const command = blockUnder(readPage('docs/guides/audit.md'), 'Audit a dump').text.trim()
     for (const line of [command, command.replace('-o json', '-o yaml')])
       expect((await audit(line)).report.clusters).toEqual([
         {
@@ -321,14 +321,14 @@ describeCluster('audit', () => {
   })
 
   describe('the procedures of the manual', () => {
-    /** Runs a block of the manual, with `IMAGE` as the audit has named it. */
-    function step(heading: string, index: number, image = '') {
-      const { text } = blockUnder(MANUAL, heading, index)
-      return stage.project.shell(`export COSIGN_PASSWORD= IMAGE=${image}\n${text}`)
-    }
+    const open = (page: string) =>
+      openGuide(stage.project, page, {
+        'ghcr.io': stage.registry.host,
+        'shop/Deployment': `${ns.name}/Deployment`,
+      })
     const propose = (policy: object) =>
-      stage.workspace.write('policies-next/all.yaml', stringify(policy))
-    const findImage = (text: string) => /^ {4}(\S+@sha256:\w+)$/m.exec(text)?.[1]
+      stage.workspace.write('policies/all.yaml', stringify(policy))
+    const findImage = (text: string) => /^ {4}(\S+@sha256:\w+)$/m.exec(text)?.[1] ?? ''
 
     /** Deletes the Deployment's Pod, and waits for the next. */
     async function replacePod(): Promise<void> {
@@ -337,33 +337,28 @@ describeCluster('audit', () => {
     }
 
     test('from Audit to Deny', async () => {
-      const run = (index: number, image?: string) => step('From Audit to Deny', index, image)
+      const run = open('deny.md')
       const image = await stage.registry.push('legacy')
-      stage.workspace.write('cosign.key', read(stage.workspace, 'team.key'))
+      stage.workspace.write('image-signing.key', read(stage.workspace, 'team.key'))
       await stage.install({ policies: [stage.policy('signed', { validationActions: ['Audit'] })] })
       await ns.create(workload('Deployment', image.tag))
       await start(ns, 1, idOf(image))
 
-      const first = await run(0)
-      expect(first).toMatchObject({ code: 1, stdout: expect.stringContaining(UNSIGNED) })
       const denying = stage.policy('signed', { validationActions: ['Deny'] })
       propose(denying)
-      expect(await run(2)).toMatchObject({
-        code: 1,
-        stdout: expect.stringContaining('1 newly failing'),
-      })
-      succeeded(await run(1, findImage(first.stdout)))
-      succeeded(await run(2))
+      const found = await run('List what would be denied', { exitCode: 1 })
+      await run('Sign the images that you trust', { image: findImage(found) })
+      await stage.project.countersign('audit --policies policies')
 
       await stage.install({ policies: [denying] })
-      succeeded(await run(3))
+      await stage.project.countersign('sync')
       await replacePod()
       expect(await ns.refusal('create -f -', pod(images.unsigned.tag))).toContain(DENIED)
       await deleteWorkloads()
     })
 
     test('rotating a signing key', async () => {
-      const run = (index: number, image?: string) => step('Rotating a signing key', index, image)
+      const run = open('rotate-key.md')
       const keys = {
         old: read(stage.workspace, 'team.pub'),
         new: await stage.registry.newKey('new'),
@@ -383,13 +378,15 @@ describeCluster('audit', () => {
       await ns.create(workload('Deployment', image.tag))
       await start(ns, 1, idOf(image))
 
-      expect(succeeded(await run(0)).stdout).toMatch(/signed +old +1 +1\n +signed +new +0 +0\n/)
+      await run('Count the images that need the old key')
       propose(accepting('new'))
-      const whatIf = await run(1)
-      expect(whatIf.code).toBe(1)
-      succeeded(await run(2, findImage(whatIf.stdout)))
-      expect(succeeded(await run(0)).stdout).toMatch(/signed +old +1 +0\n +signed +new +1 +0\n/)
-      succeeded(await run(1))
+      const found = await run('List those images', { exitCode: 1 })
+      await run('Sign them with the new key', { image: findImage(found) })
+      await run('Stop trusting the old key')
+      propose(accepting('old', 'new'))
+      expect((await stage.project.countersign('audit')).stdout).toMatch(
+        /signed +old +1 +0\n +signed +new +1 +0\n/,
+      )
 
       await stage.install({ policies: [accepting('new')] })
       await replacePod()

@@ -8,7 +8,8 @@ import { type Result, succeeded } from './parts/workspace.ts'
 
 /** Runs a block of commands under a heading of the guide. Only the doctor's image is changed, to one of the local registry. */
 async function follow(heading: string, block = 0): Promise<Result> {
-  const script = readBlocks('clusters.md', heading, 'sh')[block]
+  const page = heading === 'Changing policies' ? 'clusters.md' : 'gitops.md'
+  const script = readBlocks(page, heading, 'sh')[block]
   if (script === undefined) throw new Error(`the guide has too few commands under "${heading}"`)
   // The guide's commands find the saved token by themselves.
   await stage.project.shell('mkdir -p tokens && cp cluster.token tokens/prod-eu.token')

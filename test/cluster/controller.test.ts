@@ -7,6 +7,7 @@ import { startObjects } from '#test/fakes/object-store.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { recordsOf } from '#test/fakes/served.ts'
 import { newKey } from '#test/functions/policy-bundle/setup.ts'
+import { openGuide } from './parts/guide.ts'
 import { pod } from './parts/objects.ts'
 import { freePort } from './parts/ports.ts'
 import { isMissing } from './parts/programs.ts'
@@ -18,14 +19,14 @@ import { validatingPolicy } from './parts/validating.ts'
 import { succeeded } from './parts/workspace.ts'
 
 const VALIDATE = 'validatingwebhookconfiguration validate.countersign.dev'
-const MANUAL = blocksOf(readPage('docs/guides/fleet.md')).map(({ text }) => text)
+const MANUAL = blocksOf(readPage('docs/guides/controller.md')).map(({ text }) => text)
 const read = (name: string) => readFileSync(path.join(stage.workspace.folder, name), 'utf8')
 const kubectl = async (line: string) => succeeded(await stage.plane.kubectl(line)).stdout
 
 describeCluster('the controller, under the RBAC that rbac prints', () => {
   let variables: string[]
 
-  /** Writes the config with these tasks, and applies their RBAC as the manual does. */
+  /** Writes the config with these tasks, and applies their RBAC. */
   async function configure(tasks: object, more = {}, setup: Partial<Setup> = {}): Promise<void> {
     const { server } = JSON.parse(read('.kube/config')).clusters[0].cluster
     const controller = { server, caFile: 'ca.pem', tokenEnv: 'KUBE_TOKEN', ...tasks }
@@ -34,11 +35,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
       cluster: { controller, ...more },
       ...setup,
     })
-    succeeded(
-      await stage.project.shell(
-        MANUAL.find((text) => text.includes('countersign rbac')) ?? 'false',
-      ),
-    )
+    succeeded(await stage.project.shell('countersign rbac --cluster prod-eu | kubectl apply -f -'))
     const token = await kubectl('-n countersign-system create token countersign-controller')
     variables = [`KUBE_TOKEN=${token.trim()}`, `WEBHOOK_TOKEN=${read('cluster.token')}`]
   }
@@ -173,5 +170,20 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     await publish(3)
     expect(await runOnce()).toMatchObject({ code: 0, sequence: 3, errors: [] })
     expect(await isSent()).toBe(false)
+  })
+
+  test('the guides set up the controller, remove the cluster, and add it again', async () => {
+    const { project } = stage
+    await kubectl('config rename-context test prod-eu')
+    project.write({ policies: [stage.policy('signed')] })
+    const follow = openGuide(project, 'controller.md')
+    await follow('Give the controller a login')
+    await project.deploy()
+    await project.countersign('sync --cluster prod-eu --token-file cluster.token')
+    await follow('Try one run')
+    await follow('Pause the controller')
+    await openGuide(project, 'leaving.md')('Remove a cluster')
+    expect(await kubectl(`get ${VALIDATE} --ignore-not-found`)).toBe('')
+    await openGuide(project, 'clusters.md')('Add the clusters to the config')
   })
 })

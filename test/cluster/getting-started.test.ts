@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
@@ -33,14 +33,17 @@ describeCluster('the page on getting started', () => {
     })
 
     const printed = await startDev(step('Start the webhooks'), await localDockerHub())
-    await paste(step('Deny a Pod'))
+    await paste(step('Connect the cluster'))
+    // Sync writes nothing until `dev` has reloaded the config.
+    await vi.waitFor(() => paste(step('Connect the cluster', 1)), 60_000)
     await neighbours.inForce()
-    await paste(step('Deny a Pod', 1), 1)
-    expect(printed()).toContain('validate deny CREATE my-cluster/default/v1/Pod/web')
+    await paste(step('Deny a Pod'), 1)
+    expect(printed()).toContain('validate deny CREATE sandbox/default/v1/Pod/web')
 
     await registry.push('shop/api')
+    const seen = printed().length
     await paste(step('Sign an image'))
-    await expect.poll(printed).toContain('reloaded: signed-images')
+    await expect.poll(() => printed().slice(seen)).toContain('reloaded: signed-images')
     await paste(step('Sign an image', 1))
     await paste(step('Sign an image', 3))
     await paste(step('Sign an image', 2))

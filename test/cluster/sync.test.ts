@@ -1,9 +1,9 @@
-import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
 import { SYNC_RULES } from '#shared/tools/fleet/sync/objects.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { openGuide } from './parts/guide.ts'
 import { type KubeObject, pod } from './parts/objects.ts'
 import { matching, ownWebhooks } from './parts/policies.ts'
 import { MISSING } from './parts/programs.ts'
@@ -60,14 +60,10 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
   })
 
   test("the guide's commands install both clusters, and a second run writes nothing", async () => {
-    const guide = readFileSync(new URL('../../docs/guides/fleet.md', import.meta.url), 'utf8')
-    const script = /^## Sync\n.*?```sh\n(.*?)```/ms.exec(guide)![1]!
-    const first = await fleet.project.shell(script)
-    expect(first).toMatchObject({ code: 0, stderr: '' })
-    expect(first.stdout).toMatch(
-      /^\+ +url: .*\/v1\/two\/<token>\/ivpol.*^one: synced.*^two: synced/ms,
-    )
-    expect(first.stdout).not.toMatch(ANY_TOKEN)
+    const follow = openGuide(fleet.project, 'fleet.md', { 'prod-eu': 'one', 'prod-us': 'two' })
+    const first = (await follow('Preview the changes')) + (await follow('Sync'))
+    expect(first).toMatch(/^\+ +url: .*\/v1\/two\/<token>\/ivpol.*^one: synced.*^two: synced/ms)
+    expect(first).not.toMatch(ANY_TOKEN)
     for (const member of [fleet.one, fleet.two]) expect(await member.verdicts()).toEqual(RIGHT)
 
     const writes = () =>
@@ -83,11 +79,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
     expect(writes()).toBe(before)
 
     await setTimeoutByHand(VALIDATING)
-    expect(await command('--check')).toMatchObject({
-      code: 1,
-      stdout:
-        'one: drift\n  update ValidatingWebhookConfiguration validate.countersign.dev\ntwo: unchanged\n',
-    })
+    await follow('Find drift', { exitCode: 1 })
     expect(await command('--remove --cluster one')).toMatchObject({ code: 0 })
     expect([await names(), (await fleet.two.objects()).length]).toEqual([[], 2])
   })

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { countersign } from '#test/cli/harness.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { openGuide } from './parts/guide.ts'
 import { MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { type Fleet, startFleet, TOKENS } from './parts/sync.ts'
 import { Workspace } from './parts/workspace.ts'
@@ -170,7 +171,21 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
     expect([await applied(), await fleet.one.verdicts()]).toEqual([[NEW], RIGHT])
   })
 
-  // This one deploys other tokens, so it comes last.
+  // The remaining tests deploy other tokens, so they come last.
+  test('the guide rotates a token, and shows what each command prints', async () => {
+    const step = openGuide(fleet.project, 'rotate-token.md', {
+      'prod-eu': 'one',
+      'https://admission.example.com': fleet.functions.url,
+    })
+    await apply(OLD)
+    await step('Add a new token')
+    await fleet.project.deploy()
+    await step('Give the cluster the new token')
+    await step('Revoke the old token')
+    expect((await applied()).map((token = '') => hashOf(token))).toEqual(listed())
+    expect(await fleet.one.verdicts()).toEqual(RIGHT)
+  })
+
   test('after a lost token, the advice and the printed steps rotate, and the cluster is never locked out', async () => {
     await apply(OLD)
     list([OLD, hashOf('lost')])

@@ -1,5 +1,8 @@
 import { readFileSync } from 'node:fs'
+import { expect } from 'vitest'
 import { parse } from 'yaml'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
+import type { Project } from './project.ts'
 
 /** The code blocks of one language under a heading of a page in docs/guides. Throws if there are none. */
 export function readBlocks(page: string, heading: string, language: string): [string, ...string[]] {
@@ -27,4 +30,21 @@ export function readBreakGlassException(): object {
 /** The runbook's command that starts an annotated Pod, with this image. */
 export function readBreakGlassCommand(image: string): string {
   return readBlocks(...BY_ANNOTATION, 'sh')[0].replace(/--image \S+/, `--image ${image}`)
+}
+
+/** Follows a page in docs/guides. `names` maps the page's clusters and hosts to those of the test. */
+export function openGuide(project: Project, page: string, names: Record<string, string> = {}) {
+  let markdown = readPage(`docs/guides/${page}`)
+  for (const [shown, real] of Object.entries(names)) markdown = markdown.replaceAll(shown, real)
+
+  /** Runs the first block under a heading, expects the output that the page shows, and returns it. */
+  return async (heading: string, { exitCode = 0, image = '' } = {}): Promise<string> => {
+    const { text, output } = blockUnder(markdown, heading)
+    const { code, stdout } = await project.shell(
+      `exec 2>&1\nexport COSIGN_PASSWORD= IMAGE=${image}\n${text}`,
+    )
+    expect(code, text + stdout).toBe(exitCode)
+    if (output !== undefined) expect(stdout, text).toMatch(output)
+    return stdout
+  }
 }

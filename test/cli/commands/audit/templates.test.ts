@@ -432,9 +432,9 @@ describe('under --policies', () => {
 })
 
 test.each([
-  ['Audit', 0, 'bad', false],
-  ['From Audit to Deny', 2, 'good', true],
-] as const)('the guide shows the real output under "%s"', async (heading, at, is, isWhatIf) => {
+  ['Audit the clusters', 'audit.md', 'bad', false],
+  ['Check that nothing is left', 'deny.md', 'good', true],
+] as const)('the guide shows the real output under "%s"', async (heading, page, is, isWhatIf) => {
   const exception = {
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'PolicyException',
@@ -461,6 +461,6 @@ test.each([
   })
   // The guide audits a cluster and not a dump.
   const shown = out.replaceAll(world.registry.host, 'ghcr.io').replace(/^The dump .*\n/m, '')
-  const { output = /no output/ } = blockUnder(readPage('docs/guides/fleet.md'), heading, at)
+  const { output = /no output/ } = blockUnder(readPage(`docs/guides/${page}`), heading)
   expect(shown).toMatch(output)
 })
