@@ -1,10 +1,11 @@
 import { Command, CommanderError } from 'commander'
 import { listCandidates } from './commands/completion/candidates.ts'
-import { COMMANDS } from './commands.ts'
+import { COMMAND_GROUPS } from './commands.ts'
 import { resolveConfigOption } from './common/config-option.ts'
 import type { Cli, ExitCode, Io } from './common/io.ts'
 import { printError } from './common/output.ts'
 import { packageVersion } from './common/package.ts'
+import { addFormerSpellings } from './common/renamed-option.ts'
 
 /** Runs one command line (without `node` and the script's name) and returns its exit code. Never throws, never exits. */
 export async function run(argv: readonly string[], io: Io): Promise<ExitCode> {
@@ -51,8 +52,12 @@ function loadCommands(argv: readonly string[], cli: Cli): Promise<Command[]> {
   // No option before a command takes a value.
   const named = argv.find((word) => word !== 'help' && !word.startsWith('-'))
   return Promise.all(
-    Object.entries(COMMANDS).map(async ([name, [summary, load]]) =>
-      (name === named ? (await load())(cli) : new Command(name)).summary(summary),
+    Object.entries(COMMAND_GROUPS).flatMap(([group, commands]) =>
+      Object.entries(commands).map(async ([name, [summary, load]]) =>
+        (name === named ? (await load())(cli) : new Command(name))
+          .summary(summary)
+          .helpGroup(`${group}:`),
+      ),
     ),
   )
 }
@@ -61,9 +66,12 @@ function createProgram(commands: readonly Command[], cli: Cli): Command {
   const program = new Command('countersign')
     .description('Verify container images at Kubernetes admission, from outside the cluster.')
     .version(packageVersion())
+    .commandsGroup('Other:')
+    .helpCommand('help [command]', 'Show the options and examples of a command')
     .addHelpText('after', HELP)
   for (const command of commands) program.addCommand(command)
   for (const command of allCommands(program)) {
+    addFormerSpellings(command)
     command.exitOverride().configureOutput({
       writeOut: cli.io.out,
       writeErr: cli.io.err,
@@ -91,14 +99,24 @@ function getPath(command: Command): string {
 }
 
 const HELP = `
-Examples:
+See it work, without a cluster:
   $ countersign demo
-  $ countersign scan deploy/ --policies policies/
-  $ countersign sign registry.example.com/shop/api:1.4.2 --key cosign.key
-  $ countersign verify registry.example.com/shop/api:1.4.2 --key cosign.pub
-  $ countersign cel 'object.spec.replicas <= 5' --object deployment.yaml
-  $ countersign tokens new --cluster prod-eu
+
+Protect the clusters of your kubeconfig:
+  $ countersign init admission --target terraform --images 'registry.example.com/shop/*'
+  $ cd admission && npm install
+  $ countersign clusters add --all
+  $ npm run deploy
+  $ countersign sync
+  $ countersign status
+
+Find what your policies would deny, and why:
+  $ countersign audit
+  $ countersign verify registry.example.com/shop/api:1.4.2
 
 'countersign COMMAND --help' has the options of a command.
-Exit codes: 0 success, 1 denied or check failed, 2 bad input or usage.
+docs/reference/commands.md says which command answers which question.
+
+Exit codes: 0 success, 1 denied or a check failed, 2 bad input, or the command could not finish or
+could not tell, as when a cluster does not answer.
 `

@@ -3,12 +3,13 @@ import { parseDuration } from '#functions/middleware/deadline.ts'
 import type { Operation } from '#shared/admission/types.ts'
 import { configOption } from './config-option.ts'
 import { badInput } from './errors.ts'
+import { RenamedOption } from './renamed-option.ts'
 
 /** An option that can be given many times. Its value is the list of all of them. */
-export function repeatable(flags: string, description: string): Option {
-  return new Option(flags, `${description}; repeatable`).argParser(
-    (value: string, earlier: string[] = []) => [...earlier, value],
-  )
+export function repeatable(flags: string, description: string, renamed?: { from: string }): Option {
+  const text = `${description}; repeatable`
+  const option = renamed ? new RenamedOption(flags, text, renamed) : new Option(flags, text)
+  return option.argParser((value: string, earlier: string[] = []) => [...earlier, value])
 }
 
 /** The options that mean the same to every command that runs the admission chain. */

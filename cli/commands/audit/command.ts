@@ -65,7 +65,7 @@ export function auditCommand(cli: Cli): Command {
         'a dump of one cluster from kubectl get -o json or yaml; - is standard input',
       ).conflicts('kubeconfig'),
     )
-    .option('--policies <path>', 'list what would newly fail under these policies')
+    .option('-p, --policies <path>', 'list what would newly fail under these policies')
     .addOption(signersOption())
     .addOption(formatOption(Object.keys(WRITERS)))
     .addOption(outputFileOption())

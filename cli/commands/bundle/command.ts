@@ -6,6 +6,7 @@ import { readDeployment } from '#cli/common/deployment.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
+import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { describeRolloutOrder } from '#cli/common/rollout-order.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { writeWhole } from '#cli/files/write.ts'
@@ -49,7 +50,13 @@ export function bundleCommand(cli: Cli): Command {
     )
     .option('--expires-in <time>', 'validity, such as 36h or 30d (default: no expiry)')
     .option('--pin-keys', 'fetch public keys from AWS, Azure and Google Cloud now and embed them')
-    .option('--check <file>', 'verify this bundle and show its contents; writes nothing')
+    .addOption(
+      new RenamedOption(
+        '--inspect <file>',
+        'verify this bundle and show its contents; writes nothing',
+        { from: '--check' },
+      ),
+    )
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
@@ -174,7 +181,7 @@ Exit codes: 0 written or accepted, 1 refused, 2 bad input.
 Examples:
   $ countersign bundle && aws s3 cp dist/policies.json s3://countersign-policies/bundles/prod.json
   $ countersign bundle --key policies.key --expires-in 30d --out prod.json
-  $ countersign bundle --check prod.json --output json
+  $ countersign bundle --inspect prod.json --output json
 `
 
 function formatBundle(io: Io, result: PolicyBundleVerdict): string {

@@ -95,9 +95,9 @@ function formatSummary(io: Io, results: readonly ScenarioResult[], ms: number): 
   return `${bold(summary)}
 
 Next:
-  countersign demo --verbose  print every scenario in full
-  countersign init --key      create a project with a test key
-  countersign dev             serve its webhooks on this machine
+  countersign demo --verbose    print every scenario in full
+  countersign init --local-key  create a project with a test key
+  countersign dev               serve its webhooks on this machine
 `
 }
 

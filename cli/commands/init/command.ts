@@ -4,10 +4,12 @@ import path from 'node:path'
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
+import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
 import { getTokenFile, saveToken } from '#cli/common/token-files.ts'
 import { isThere } from '#cli/files/write.ts'
+import { copyExample, EXAMPLES } from './example.ts'
 import {
   CONFIG_FILE,
   IGNORE_FILE,
@@ -50,11 +52,33 @@ export function initCommand(cli: Cli): Command {
     )
     .option('--certificate-arn <arn>', 'ACM certificate of the endpoint, for aws and terraform')
     .option('--package <spec>', 'Countersign to pin: git+URL#COMMIT, or a .tgz (default: this one)')
-    .option('--key', 'generate a local test key pair instead of using AWS KMS')
+    .addOption(
+      new RenamedOption('--local-key', 'generate a local test key pair instead of using AWS KMS', {
+        from: '--key',
+      }),
+    )
+    .addOption(
+      new Option('--example <name>', 'copy an example with signed images instead, to try offline')
+        .choices(EXAMPLES)
+        .conflicts([
+          'target',
+          'images',
+          'cluster',
+          'endpoint',
+          'region',
+          'certificateArn',
+          'package',
+          'key',
+        ]),
+    )
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(
-      cli.action('init', (folder: string, options: InitOptions) => run(cli.io, folder, options)),
+      cli.action('init', (folder: string, options: InitOptions) =>
+        options.example === undefined
+          ? run(cli.io, folder, options)
+          : copyExample(cli.io, folder, options.example, options.output),
+      ),
     )
 }
 
@@ -199,5 +223,6 @@ Examples:
   $ countersign init admission --target terraform --images 'registry.example.com/shop/*'
   $ countersign init --target aws --cluster prod-eu --region eu-west-1
   $ countersign init admission --target cloudflare --endpoint https://admission.example.com
-  $ countersign init /tmp/try --key
+  $ countersign init quick-start --example key
+  $ countersign init /tmp/try --local-key
 `

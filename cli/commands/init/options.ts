@@ -15,6 +15,7 @@ export function isOnAws(target: InitOptions['target']): boolean {
 }
 
 export interface InitOptions {
+  example?: string
   target?: (typeof TARGET_NAMES)[number]
   cluster: string
   images?: string[]

@@ -43,7 +43,8 @@ async function listPackedFiles(root: string): Promise<string[]> {
   return [...names].sort()
 }
 
-async function listFiles(root: string, name: string): Promise<string[]> {
+/** The files at or below `name`, as paths from `root`. */
+export async function listFiles(root: string, name: string): Promise<string[]> {
   if (!(await stat(path.join(root, name))).isDirectory()) return [name]
   const children = (await readdir(path.join(root, name), { withFileTypes: true })).filter(
     (child) => !child.isSymbolicLink() && !LEFT_BY_TOOLS.test(child.name),

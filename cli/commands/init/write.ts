@@ -23,8 +23,8 @@ export const SECRET_MODE = 0o600
 export async function writeNew(
   folder: string,
   files: readonly NewFile[],
-  moreIgnored: string | undefined,
-  save: () => Promise<unknown>,
+  moreIgnored?: string,
+  save?: () => Promise<unknown>,
 ): Promise<void> {
   await assertNoneExist(folder, files)
   const ignoreFile = path.join(folder, IGNORE_FILE)
@@ -41,7 +41,7 @@ export async function writeNew(
       await writeFile(file, text, { mode, flag: 'wx' })
       created.push(file)
     }
-    await save()
+    await save?.()
     // The existing file may not end with a line break.
     if (moreIgnored !== undefined) await appendFile(ignoreFile, `\n${moreIgnored}`)
   } catch (thrown) {

@@ -33,7 +33,9 @@ export function libraryCommand(cli: Cli): Command {
     .addOption(repeatable('--action <action>', 'Deny, Warn or Audit (default: Warn and Audit)'))
     .addOption(repeatable('--param <key=list>', 'set a param to a list with commas'))
     .addOption(repeatable('--skip <policy>', 'leave out this policy, by name or control id'))
-    .addOption(repeatable('--namespace <name>', 'check only this namespace'))
+    .addOption(
+      repeatable('--only-namespace <name>', 'check only this namespace', { from: '--namespace' }),
+    )
     .addOption(repeatable('--exclude-namespace <name>', 'do not check this namespace'))
     .option(
       '--no-safe-selectors',
@@ -124,7 +126,7 @@ function createSelector(flags: LibraryFlags): LabelSelector | undefined {
   const excluded = namespace.find((name) => exclusions.some(({ values }) => values?.includes(name)))
   if (excluded !== undefined) {
     throw badInput(
-      `--namespace ${excluded} is also excluded; see --exclude-namespace and --no-safe-selectors`,
+      `--only-namespace ${excluded} is also excluded; see --exclude-namespace and --no-safe-selectors`,
     )
   }
   const matchExpressions = [...select('In', namespace), ...exclusions]

@@ -3,6 +3,7 @@ import { Command, Option } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
+import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
@@ -32,7 +33,7 @@ export function migrateCommand(cli: Cli): Command {
     .description('Translate policies of Kyverno, policy-controller and Connaisseur.')
     .argument('<path...>', 'files and folders, or - for standard input')
     .option('--out <folder>', 'where policies/ and tests/ are written', 'migrated')
-    .option('--force', 'overwrite existing files')
+    .addOption(new RenamedOption('--overwrite', 'overwrite existing files', { from: '--force' }))
     .option('--dry-run', 'write nothing')
     .option('-n, --namespace <name>', 'namespace for a Kyverno Policy that has none')
     .option(
@@ -95,7 +96,7 @@ async function refuseChanges(files: readonly NewContent[]): Promise<void> {
   }
   if (changed.length === 0) return
   const more = changed.length > 1 ? ` and ${counted(changed.length - 1, 'other file')}` : ''
-  throw badInput(`refusing to overwrite ${changed[0]}${more}: use --force, or another --out`)
+  throw badInput(`refusing to overwrite ${changed[0]}${more}: use --overwrite, or another --out`)
 }
 
 function formatReport(

@@ -4,6 +4,7 @@ import { Command } from 'commander'
 import { badInput } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
 import { PathReader } from '#cli/common/path-reader.ts'
+import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { refuseOverwrite } from '#cli/files/overwrite.ts'
 import { writeWhole } from '#cli/files/write.ts'
 import type { PlaygroundState } from '#cli/pages/playground/state.ts'
@@ -45,7 +46,13 @@ export function playgroundCommand(cli: Cli): Command {
     .description('Write a page that runs the admission chain in a browser, as you type.')
     .option('--out <file>', 'the page to write', 'countersign-playground.html')
     .option('-f, --filename <path...>', 'start with these manifests')
-    .option('--with <path...>', 'start with these policies, webhook configurations and the like')
+    .addOption(
+      new RenamedOption(
+        '--existing <path...>',
+        'start with these policies, webhook configurations and the like',
+        { from: '--with' },
+      ),
+    )
     .option('--old <path...>', 'start with these stored objects')
     .option('--answers <file...>', 'start with these scripted webhook answers')
     .addHelpText('after', HELP)
@@ -68,5 +75,5 @@ the files, folders or - that you name. Those are copied into it as they are, inc
 
 Examples:
   $ countersign playground
-  $ countersign playground -f pod.yaml --with webhooks.yaml policies.yaml --out incident.html
+  $ countersign playground -f pod.yaml --existing webhooks.yaml policies.yaml --out incident.html
 `

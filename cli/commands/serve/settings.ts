@@ -40,13 +40,13 @@ export interface ServeSettings {
 }
 
 /** The flags that set the address of the webhooks. */
-export const ADDRESS_FLAGS = { host: '--host', port: '--port' }
+export const ADDRESS_FLAGS = { host: '--listen', port: '--port' }
 
 /** Throws `CONFIG_INVALID`. */
 export function parseSettings(options: ServeOptions): ServeSettings {
   const { workers, metricsPort, metricsHost } = options
-  // URLs contain tokens, so plain HTTP listens on loopback unless `--host` says otherwise.
-  const host = parseHost('--host', options.host) ?? (options.plainHttp && '127.0.0.1')
+  // URLs contain tokens, so plain HTTP listens on loopback unless `--listen` says otherwise.
+  const host = parseHost('--listen', options.host) ?? (options.plainHttp && '127.0.0.1')
   if (metricsHost !== undefined && metricsPort === undefined) {
     throw badInput('--metrics-host needs --metrics-port')
   }
@@ -76,10 +76,10 @@ function getTlsFiles(options: ServeOptions): TlsFiles | undefined {
   const { tlsCert: cert, tlsKey: key, clientCa, plainHttp } = options
   if (plainHttp) {
     if ((cert ?? key ?? clientCa) === undefined) return undefined
-    throw badInput('--plain-http cannot be used with --tls-cert, --tls-key or --client-ca')
+    throw badInput('--behind-proxy cannot be used with --tls-cert, --tls-key or --client-ca')
   }
   if (cert !== undefined && key !== undefined) return { cert, key, clientCa }
   throw badInput(
-    'API servers call webhooks over TLS only: give --tls-cert and --tls-key, or --plain-http behind a proxy that terminates TLS',
+    'API servers call webhooks over TLS only: give --tls-cert and --tls-key, or --behind-proxy behind a proxy that terminates TLS',
   )
 }

@@ -16,7 +16,7 @@ export function simulateCommand(cli: Cli): Command {
         'what is submitted: a file, a folder or -',
       ).makeOptionMandatory(),
     )
-    .addOption(repeatable('--with <path>', 'the same as a path argument'))
+    .addOption(repeatable('--existing <path>', 'the same as a path argument', { from: '--with' }))
     .addOption(flags.complete)
     .addOption(flags.kubernetes)
     .addOption(formatOption())
@@ -92,10 +92,12 @@ function addAnswerOptions(command: Command): void {
     )
     .option('--answers <file>', 'scripted or recorded answers, by webhook name')
     .addOption(
-      repeatable('--service <ns/name=url>', 'call this Service at a URL, such as a port-forward'),
+      repeatable('--forward <ns/name=url>', 'call this Service at a URL, such as a port-forward', {
+        from: '--service',
+      }),
     )
-    .option('--ca <file>', "PEM CA certificates for --service (default: the webhook's caBundle)")
-    .option('--offline', 'call no registry, key service or webhook, except through --service')
+    .option('--ca <file>', "PEM CA certificates for --forward (default: the webhook's caBundle)")
+    .option('--offline', 'call no registry, key service or webhook, except through --forward')
     .option('--record <file>', 'record webhook responses, for --answers')
 }
 
@@ -111,7 +113,7 @@ Examples:
   $ countersign simulate -f pod.yaml
   $ countersign simulate -f deployment.yaml applied.yaml
   $ countersign simulate -f deployment.yaml applied.yaml --answer '*=timeout' --html trace.html
-  $ countersign simulate -f pod.yaml applied.yaml --service mesh/injector=https://localhost:8443
+  $ countersign simulate -f pod.yaml applied.yaml --forward mesh/injector=https://localhost:8443
   $ countersign simulate -f new.yaml --old stored.yaml policies/ --user alice --group developers
   $ countersign simulate -f pod.yaml policies/ --subresource exec --body '{command: [sh]}'
 `

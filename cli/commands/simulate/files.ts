@@ -33,7 +33,7 @@ export async function readGiven(
   for (const note of reader.notes) notes.add(note)
   if (endsWithConfiguration(given.manifests))
     notes.add(
-      'webhooks and policies in -f do not apply to the objects before them: pass them with --with',
+      'webhooks and policies in -f do not apply to the objects before them: pass them with --existing',
     )
   const unsubmitted = findUnsubmitted(ofPaths)
   if (unsubmitted.length > 0) notes.add(describeUnsubmitted(unsubmitted))
@@ -90,5 +90,5 @@ function describeUnsubmitted(objects: readonly InputObject[]): string {
     .slice(0, MAX_NAMED)
     .map(({ object, locate }) => `${object.kind} ${getName(object)} (${locate?.('').file})`)
   const more = objects.length > MAX_NAMED ? ` and ${objects.length - MAX_NAMED} more` : ''
-  return `not submitted, but assumed to exist in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --with if the cluster does hold them`
+  return `not submitted, but assumed to exist in the cluster: ${named.join(', ')}${more}. -f takes one path, so repeat it or give a folder; use --existing if the cluster does hold them`
 }

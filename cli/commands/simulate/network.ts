@@ -18,7 +18,7 @@ export interface WebhookNetwork {
   close(): void
 }
 
-/** Throws `CONFIG_INVALID` for a `--service` or `--ca` that cannot be used. */
+/** Throws `CONFIG_INVALID` for a `--forward` or `--ca` that cannot be used. */
 export async function createWebhookNetwork(
   options: SimulateOptions,
   hooks: readonly GivenHook[],
@@ -44,7 +44,7 @@ export async function createWebhookNetwork(
     )
     // A port-forward that is not running does not mean that the webhook is down.
     if (forward && isUnreached && reply.type === 'failure')
-      return createUncalledReply(`--service ${service}: ${reply.message}`)
+      return createUncalledReply(`--forward ${service}: ${reply.message}`)
     if (sent !== call && !isUnreached)
       notes.add(`${call.webhook} was sent dryRun: true, so that the call has no side effects`)
     if (isUnreached || reply.type === 'timeout')
@@ -91,11 +91,11 @@ function getForward(
 ): [service: string, address: { host: string; port: number }] {
   const [, service, address] = /^([^/=]+\/[^/=]+)=(?:https:\/\/)?([^/@?#]+)\/?$/.exec(text) ?? []
   if (service === undefined || !URL.canParse(`https://${address}`)) {
-    throw badInput('--service: expected namespace/name=https://host:port, without a path')
+    throw badInput('--forward: expected namespace/name=https://host:port, without a path')
   }
   const known = hooks.flatMap((hook) => hook.service ?? [])
   if (!known.includes(service))
-    throw badInput(`--service: no webhook calls ${service}${didYouMean(service, known)}`)
+    throw badInput(`--forward: no webhook calls ${service}${didYouMean(service, known)}`)
   const { hostname, port } = new URL(`https://${address}`)
   return [service, { host: hostname, port: Number(port || 443) }]
 }

@@ -106,7 +106,7 @@ function protectInputs(
   )
 }
 
-/** The most specific wins: an answer by name, a `--service`, our functions, `*`, the webhook's URL. */
+/** The most specific wins: an answer by name, a `--forward`, our functions, `*`, the webhook's URL. */
 function createWebhookClient(
   { '*': others = [], ...named }: Record<string, ScriptedAnswer[]>,
   own: WebhookClient | undefined,

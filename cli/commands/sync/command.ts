@@ -47,7 +47,7 @@ export function syncCommand(cli: Cli): Command {
     .option('--dry-run', 'write nothing: print a diff, without tokens')
     .addOption(new Option('--check', 'write nothing: exit with 1 on drift').conflicts('dryRun'))
     .option('--remove', 'delete the webhooks and their companions')
-    .option('--yes', 'do not ask before --remove')
+    .option('-y, --yes', 'do not ask before --remove')
     .addOption(formatOption())
     .addHelpText('after', HELP)
     .action(cli.action('sync', (flags: Flags) => run(cli.io, flags)))

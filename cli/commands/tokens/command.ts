@@ -36,7 +36,7 @@ export function tokensCommand(cli: Cli): Command {
             .createOption('--unused', "remove the token that the cluster's webhooks do not have")
             .conflicts('all'),
         )
-        .option('--yes', 'do not ask before removing a token that the webhooks have')
+        .option('-y, --yes', 'do not ask before removing a token that the webhooks have')
         .option(...KUBECONFIG_OPTION)
     }
     command.action(

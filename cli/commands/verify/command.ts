@@ -4,6 +4,7 @@ import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, listErrors, print } from '#cli/common/output.ts'
 import { PlainHttpCommand, plainHttpOption } from '#cli/common/plain-http.ts'
+import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { loadPolicyFolder, type ReportNote } from '#cli/config/policy-files.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { expiryNote } from '#shared/signature/sigstore/attestor.ts'
@@ -34,16 +35,19 @@ export function verifyCommand(cli: Cli): Command {
       "Verify an image against a policy's attestors and explain the result of each signature and attestation.",
     )
     .argument('<image>', 'image reference, by tag or digest')
-    .option(
-      '--policy <file>',
-      "policy document or folder to verify against (default: the config's policies)",
+    .addOption(
+      new RenamedOption(
+        '-p, --policies <path>',
+        "policy document or folder to verify against (default: the config's policies)",
+        { from: '--policy' },
+      ),
     )
   return withSignerOptions(command)
     .addOption(
       configOption(
         // A policy or signer that is named means the same in every folder.
         (options) => (options.policy === undefined && !namesSigner(options) ? 'optional' : 'named'),
-        'the config with registries, credentials, trusted roots and key services; not searched for with --policy or a signer',
+        'the config with registries, credentials, trusted roots and key services; not searched for with --policies or a signer',
       ),
     )
     .option('--attestor <name>', 'verify against this attestor only')
@@ -101,7 +105,7 @@ async function chosenDemands(
   const where = options.policy ?? folder
   if (where === undefined || attestor !== undefined) {
     const reason =
-      'give either --policy or a signer: --key, --certificate-identity or --certificate'
+      'give either --policies or a signer: --key, --certificate-identity or --certificate'
     throw new CommandError(reason)
   }
   // Admission does not read the variable, and this verdict has to be the same.
@@ -152,7 +156,7 @@ Examples:
   $ countersign verify registry.example.com/shop/api:1.4.2 --certificate-chain ca.pem --annotation stage=ci
   $ countersign verify registry.example.com/shop/api:1.4.2 --key awskms:///alias/release --region eu-central-1
   $ VAULT_TOKEN=… countersign verify registry.example.com/shop/api:1.4.2 --key hashivault://release --vault-address https://vault.example.com:8200
-  $ countersign verify localhost:5000/api:dev --plain-http --policy p.yaml --attestor release --output json
+  $ countersign verify localhost:5000/api:dev --plain-http --policies p.yaml --attestor release --output json
 `
 
 /**

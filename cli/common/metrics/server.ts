@@ -10,7 +10,7 @@ const EXPOSITION = { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' 
 export async function serveMetrics(
   metrics: { host: string | undefined; port: number } | undefined,
   samples: () => Promise<Samples[]>,
-  hostFlag = '--metrics-host or --host',
+  hostFlag = '--metrics-host or --listen',
 ): Promise<NodeServer | undefined> {
   if (metrics === undefined) return undefined
   const hono = new Hono<Env>()

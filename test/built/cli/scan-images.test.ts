@@ -73,7 +73,7 @@ describe('scan and simulate agree', () => {
       const { scan, simulate, change, write } = await project()
       change(spec)
       if (exempt) write('policies/exception.yaml', [exception(exempt)])
-      expect(await scan(`${OBJECTS.join(' ')} --images ${flags}`)).toMatchObject({
+      expect(await scan(`${OBJECTS.join(' ')} --verify-images ${flags}`)).toMatchObject({
         verdicts,
         faults: [],
       })
@@ -88,7 +88,7 @@ describe('scan and simulate agree', () => {
 })
 
 describe('registries', () => {
-  test('none is asked without --images', async () => {
+  test('none is asked without --verify-images', async () => {
     const { scan, registry } = await project()
     expect(await scan('@signed @pinned')).toMatchObject({
       verdicts: 'unknown unknown',
@@ -103,7 +103,7 @@ describe('registries', () => {
       'many',
       Array.from({ length: 40 }, (_, at) => pod(`p${at}`, 'signed', 'unsigned')),
     )
-    const { objects } = await scan('@many --images')
+    const { objects } = await scan('@many --verify-images')
     expect(objects.at(-1)?.findings).toMatchObject([
       {
         message: expect.stringContaining('(attestor '),
@@ -124,7 +124,7 @@ describe('registries', () => {
     const other = { expression: 'has(object.metadata.labels)' }
     change({ validationConfigurations, validations: [signature, signature, other] })
     write('gone', [pod('gone', tag)])
-    const { objects } = await scan('@gone --images')
+    const { objects } = await scan('@gone --verify-images')
     expect(objects[0]?.findings.map((each) => [each.verdict, each.check]).sort()).toEqual([
       ['fail', check],
       ['fail', 'validations[2]'],
@@ -139,7 +139,7 @@ describe('registries', () => {
     const { scan, registry, change } = await project()
     change({ failurePolicy: 'Ignore' })
     registry.failures.add(error, { on })
-    expect((await scan('@signed @pinned @unsigned --images')).verdicts).toBe(
+    expect((await scan('@signed @pinned @unsigned --verify-images')).verdicts).toBe(
       'unknown unknown unknown',
     )
   })
@@ -177,7 +177,7 @@ describe('registries', () => {
   test('other policies see the digest that mutate adds', async () => {
     const { scan, write, digest } = await project()
     write('vap', [policy('digest', `object.spec.containers[0].image.endsWith('${digest}')`)])
-    expect((await scan('@signed -p @vap --images')).verdicts).toBe('pass')
+    expect((await scan('@signed -p @vap --verify-images')).verdicts).toBe('pass')
   })
 })
 
@@ -211,7 +211,7 @@ describe('ValidatingPolicies of a project', () => {
     const { scan, write } = await project()
     write('policies/pinned.yaml', [PINNED])
     write('given.yaml', [{ ...PINNED, metadata: { name: 'given' } }])
-    const { objects } = await scan('@signed --images --policies @given.yaml')
+    const { objects } = await scan('@signed --verify-images --policies @given.yaml')
     expect(objects[0]?.passed).toEqual(['signed-images', 'given'])
   })
 
@@ -221,7 +221,7 @@ describe('ValidatingPolicies of a project', () => {
     write('config', [config])
     write('policies/more.yaml', [PINNED, THEIRS])
     write('given.yaml', [validatingPolicy('given', 'true')])
-    const line = '@pinned --images --cluster trial --policies @given.yaml'
+    const line = '@pinned --verify-images --cluster trial --policies @given.yaml'
     const before = await scan(line)
     expect(before).toMatchObject({ exitCode: 0, objects: [{ passed: ['signed-images', 'given'] }] })
     expect(before.notices.filter(({ type }) => type === 'unsupported-policy')).toMatchObject([

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { symlink } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { COMMANDS } from '#cli/commands.ts'
+import { COMMAND_GROUPS } from '#cli/commands.ts'
 import { recorder } from '../harness.ts'
 import { CONFIG, POD, POLICY, PROJECT, SECOND, saved, TEST } from './saved-project.ts'
 
@@ -99,7 +99,9 @@ describe('a file in the policy folder that is not read', () => {
   test('is named by every command that takes a config, unless it reads no policies', async () => {
     // deploy leaves the policies to build, or to the code of chart-values.
     const lines = [...READERS, ...WARNING_ALL, 'deploy', 'tokens', 'trust', 'sign', 'attest']
-    for (const [name, [, load]] of Object.entries(COMMANDS)) {
+    for (const [name, [, load]] of Object.values(COMMAND_GROUPS).flatMap((group) =>
+      Object.entries(group),
+    )) {
       const command = (await load())({ io: recorder().io, action: () => async () => undefined })
       const options = [command, ...command.commands].flatMap((each) => each.options)
       if (!options.some(({ long }) => long === '--config')) continue

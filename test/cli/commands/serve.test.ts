@@ -41,7 +41,7 @@ const mount = (files: object = {}) =>
   mountSecret(at('tls'), { crt: TLS.cert, key: TLS.key, ca: CLIENT.ca, ...files })
 const withTls = () => ['--tls-cert', at('tls/crt'), '--tls-key', at('tls/key')]
 const line = (...args: string[]) => [
-  ...['serve', '--config', at('countersign.yaml'), '--host', '127.0.0.1', '--port', '0'],
+  ...['serve', '--config', at('countersign.yaml'), '--listen', '127.0.0.1', '--port', '0'],
   ...['--shutdown-delay', '0', ...args],
 ]
 
@@ -64,7 +64,7 @@ async function start(args = withTls()) {
   const logged = (event: string) => recordsOf(ran.out).filter((each) => each.event === event)
   await expect.poll(() => ran.err + ran.out, SOON).toContain('"listening"')
   const { port, metricsPort } = logged('listening')[0]!
-  const origin = `${args.includes('--plain-http') ? 'http' : 'https'}://127.0.0.1:${port}`
+  const origin = `${args.includes('--behind-proxy') ? 'http' : 'https'}://127.0.0.1:${port}`
   return {
     end,
     logged,
@@ -115,14 +115,14 @@ describe('serve does not start with', () => {
   })
 
   test.each([
-    ['', 'give --tls-cert and --tls-key, or --plain-http'],
+    ['', 'give --tls-cert and --tls-key, or --behind-proxy'],
     ['--tls-cert a', 'give --tls-cert and --tls-key'],
     ['--tls-cert /nowhere --tls-key b', '--tls-cert /nowhere: no such file or folder'],
-    ['--plain-http --client-ca a', '--plain-http cannot be used with'],
-    ['--plain-http --workers 0', '--workers 0: expected a number from 1 to 256'],
-    ['--plain-http --shutdown-delay 5s', '--shutdown-delay 5s: expected a number from 0 to 600'],
-    ['--plain-http --metrics-host ::1', '--metrics-host needs --metrics-port'],
-    ['--plain-http --host ', '--host: expected an address'],
+    ['--behind-proxy --client-ca a', '--behind-proxy cannot be used with'],
+    ['--behind-proxy --workers 0', '--workers 0: expected a number from 1 to 256'],
+    ['--behind-proxy --shutdown-delay 5s', '--shutdown-delay 5s: expected a number from 0 to 600'],
+    ['--behind-proxy --metrics-host ::1', '--metrics-host needs --metrics-port'],
+    ['--behind-proxy --listen ', '--listen: expected an address'],
   ])('the options "%s"', async (options, says) => {
     const ran = await countersign(line(...(options ? options.split(' ') : [])), { env: { SEAL } })
     expect(ran).toEqual({ code: 2, out: '', err: expect.stringContaining(says) })
@@ -165,7 +165,7 @@ describe('serve does not start with', () => {
 
 describe('serve', () => {
   test.each(['TLS', 'plain HTTP'])('decides, logs and counts over %s', async (kind) => {
-    const server = await start(kind === 'TLS' ? withTls() : ['--plain-http'])
+    const server = await start(kind === 'TLS' ? withTls() : ['--behind-proxy'])
     expect((await server.ask('example.com/web:1')).text).toContain('"allowed":true')
     expect((await server.ask('example.com/web:latest')).text).toContain('no latest')
     for (const where of [`made-up/${TOKEN}`, 'prod/made-up']) {

@@ -218,8 +218,8 @@ describe('verify asks what admission asks', () => {
   })
 
   test.each([
-    { name: 'a folder is bad input', args: '--policy $/policies', code: 2 },
-    { name: 'one file is asked, with a note', args: '--policy $/policies/shop.json', code: 0 },
+    { name: 'a folder is bad input', args: '--policies $/policies', code: 2 },
+    { name: 'one file is asked, with a note', args: '--policies $/policies/shop.json', code: 0 },
     { name: 'one attestor is asked, with a note', args: '--attestor theirs', code: 1 },
   ])('where no policy is about the image, $name', async ({ args, code }) => {
     const err = expect.stringContaining('the matchImageReferences of no policy in')
@@ -232,7 +232,7 @@ describe('verify asks what admission asks', () => {
       name: 'elsewhere, it asks for a policy',
       at: '..',
       code: 2,
-      said: /give either --policy/,
+      said: /give either --policies/,
     },
   ])('without options $name', async ({ at, code, said }) => {
     const before = process.cwd()

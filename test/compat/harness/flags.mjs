@@ -73,7 +73,10 @@ async function readCommands(level) {
     const [name, help] = [command.join(' '), answers[2 * index].out]
     const base = [...command, ...listRequired(command, answers[2 * index + 1].err)]
     if (name) found.push([name, { base, flags: readFlags(`${help}\n${UNLISTED[name] ?? ''}`) }])
-    const list = /^Commands:\n((?: {2}.*\n)+)/m.exec(help)?.[1]
+    // The program lists its commands under several headings, between its options and `help`.
+    const list = (
+      name ? /^Commands:\n((?: {2}.*\n)+)/m : /^Options:\n.*?\n\n(.*?)^ {2}help /ms
+    ).exec(help)?.[1]
     below.push(
       ...(list?.match(/(?<=^ {2})(?!help)[\w-]+/gm) ?? []).map((each) => [...command, each]),
     )

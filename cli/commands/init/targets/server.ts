@@ -20,7 +20,7 @@ export async function setUpServer({ endpoint }: Project): Promise<TargetSetup> {
   const host = hostname.replace(/^\[|\]$/g, '')
   const name = `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`
   // No other machine can call such an endpoint, so none needs to reach the server.
-  const bind = /^(127\.[\d.]+|::1)$/.test(host) ? ` --host ${host}` : ''
+  const bind = /^(127\.[\d.]+|::1)$/.test(host) ? ` --listen ${host}` : ''
   const serve = `(set -a && . ./${SECRETS_FILE} && exec ${COUNTERSIGN} serve --config ${CONFIG_FILE} --tls-cert ${CERTIFICATE} --tls-key ${KEY} --port ${port || DEFAULT_PORT}${bind})`
   const forward = port === '' ? `, with port 443 forwarded to ${DEFAULT_PORT}` : ''
   return {

@@ -20,7 +20,7 @@ export async function createRecordedFetch(folder: string, network?: FetchPort): 
     const what = `${host}${pathname.replace(/^\/v2/, '')}`
     return new AdmissionError(
       'REGISTRY_UNREACHABLE',
-      `${what} is not recorded in ${folder}: record it, or use --images instead`,
+      `${what} is not recorded in ${folder}: record it, or use --verify-images instead`,
     )
   }
   const noLayout = new Response()

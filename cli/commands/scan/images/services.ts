@@ -18,7 +18,7 @@ interface OpenServices {
   close(): void
 }
 
-/** The clients for `--images` and `--registry`. Throws `CONFIG_INVALID`. */
+/** The clients for `--verify-images` and `--registry`. Throws `CONFIG_INVALID`. */
 export async function openServices(
   io: Io,
   options: ScanImageOptions,

@@ -131,6 +131,6 @@ function writeNextSteps(printer: Printer, step: TraceStep): void {
   // The API server takes any text for a Service's name, and this one is pasted into a shell.
   const [, namespace, name] = /^([a-z\d-]+)\/([a-z\d-]+)$/.exec(service) ?? []
   if (name === undefined) return
-  printer.row([`  --service ${service}=https://localhost:8443`], 'to call it, while this runs:')
+  printer.row([`  --forward ${service}=https://localhost:8443`], 'to call it, while this runs:')
   printer.line(['dim', `      kubectl port-forward -n ${namespace} service/${name} 8443:${port}`])
 }

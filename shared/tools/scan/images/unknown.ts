@@ -10,8 +10,9 @@ import { FactSet } from '../../../seal/facts.ts'
 import type { ScanRun, UnresolvedImages } from './types.ts'
 
 export const NO_REGISTRY =
-  'it needs the registry; use --images, or --registry FOLDER for a recording'
-const NO_HTTP = 'it calls an HTTP service; use --images, with its host in http.allow of the config'
+  'it needs the registry; use --verify-images, or --registry FOLDER for a recording'
+const NO_HTTP =
+  'it calls an HTTP service; use --verify-images, with its host in http.allow of the config'
 
 /** Calls that give a ValidatingPolicy another result when the object is applied than in the scan. */
 const AT_ADMISSION = new Map([

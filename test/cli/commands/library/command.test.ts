@@ -34,8 +34,8 @@ test.each([
   ['--param allowedRegistries=quay.io --param allowedRegistries=ghcr.io', 'shop', 0],
   ['--skip gp-01', 'shop', 0],
   ['--skip countersign-allowed-registries', 'shop', 0],
-  ['--namespace shop', 'shop', 1],
-  ['--namespace shop', 'other', 0],
+  ['--only-namespace shop', 'shop', 1],
+  ['--only-namespace shop', 'other', 0],
   ['--exclude-namespace shop', 'shop', 0],
   ['', 'kube-system', 0],
   ['--no-safe-selectors', 'kube-system', 1],
@@ -57,7 +57,7 @@ test.each([
   ['good-practices --param allowedRegistries', 'expected KEY=LIST'],
   ['baseline --skip PSR-01', 'no policy of baseline'],
   ['baseline --exclude-namespace a,b', 'is not a namespace name'],
-  ['baseline --namespace kube-system', 'is also excluded'],
+  ['baseline --only-namespace kube-system', 'is also excluded'],
 ])('"library %s" prints nothing and ends with 2', async (line, text) => {
   expect(await print(line)).toMatchObject({ code: 2, out: '', said: expect.stringContaining(text) })
 })

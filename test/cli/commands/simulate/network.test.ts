@@ -80,7 +80,7 @@ describe('a Service behind a port-forward', () => {
     ['other', '--ca @ca', 1, 'not other.mesh.svc'],
   ])('named %s, with %j, exits with %i', async (name, flags, code, text) => {
     const { simulate, url } = await serving(service(name))
-    const ran = await simulate(`--service mesh/${name}=${url} ${flags}`)
+    const ran = await simulate(`--forward mesh/${name}=${url} ${flags}`)
     expect([ran.code, ran.said]).toEqual([code, expect.stringContaining(text)])
   })
 
@@ -90,7 +90,7 @@ describe('a Service behind a port-forward', () => {
       failurePolicy: 'Ignore',
     })
     await server.close()
-    const { code, said } = await simulate(`--service mesh/injector=${url}`)
+    const { code, said } = await simulate(`--forward mesh/injector=${url}`)
     expect([code, said]).toEqual([2, expect.stringContaining('connection refused')])
   })
 })

@@ -435,7 +435,9 @@ describe('documents', () => {
     expect(objects[0]?.findings).toMatchObject([
       { message: GOOD, checkPlace: { line: lineOf(text, '1 == 2') } },
       { message: 'CEL expression validation failed at index 1' },
-      { message: 'it needs the registry; use --images, or --registry FOLDER for a recording' },
+      {
+        message: 'it needs the registry; use --verify-images, or --registry FOLDER for a recording',
+      },
     ])
   })
 
