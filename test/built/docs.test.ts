@@ -1,5 +1,3 @@
-import { cp } from 'node:fs/promises'
-import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
 import {
@@ -18,7 +16,7 @@ import { startRelay } from './relay.ts'
 
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
-  /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
+  /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan(?!.*--render) .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
 /** These pages have tests of their own: below, and in test/cluster/{getting-started,tokens}.test.ts. */
 const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md', 'docs/guides/rotate-token.md']
 
@@ -39,6 +37,7 @@ const RUN_ELSEWHERE = [
   'List what would be denied',
   'Preview the changes',
   'Remove a cluster',
+  'Render and scan',
   'Sign the images that you trust',
   'Sign them with the new key',
   'Stop trusting the old key',
@@ -74,11 +73,9 @@ async function offlineTerminal() {
 test("the README's quick start denies one image and admits the other, offline", async () => {
   const readme = readPage('README.md')
   const terminal = await offlineTerminal()
-  await cp(path.join(ROOT, 'examples'), path.join(terminal.folder, 'examples'), { recursive: true })
-  const denied = blockUnder(readme, 'Quick start')
-  // The reader's shell stays in the folder, although the command fails.
-  await terminal.paste({ ...denied, text: `trap 'pwd > ~/.cwd' EXIT\n${denied.text}` }, 1)
-  await terminal.paste(blockUnder(readme, 'Quick start', 1))
+  for (const [index, exitCode] of [0, 1, 0].entries()) {
+    await terminal.paste(blockUnder(readme, 'Quick start', index), exitCode)
+  }
   await terminal.paste(blockUnder(readme, 'Before and after admission'))
 })
 

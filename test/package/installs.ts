@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs'
+import path from 'node:path'
 import { expect } from 'vitest'
 import { packageVersion } from '#cli/common/package.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
+import { blocksOf, readPage } from '#test/docs/pages.ts'
 import { copySources, Scratch } from './scratch.ts'
 
 export const INSTALL_MS = 600_000
@@ -24,6 +26,18 @@ export function installsIn(home: Scratch) {
     project.output(program, 'init', '--key', '--endpoint', 'https://localhost:8443')
     project.output(program, 'build')
     expect(existsSync(project.path('dist/lambda/validate/index.mjs'))).toBe(true)
+    expectQuickStart(program)
+  }
+
+  /** Pastes the README's blocks into one shell, in an empty folder. */
+  function expectQuickStart(program: string): void {
+    const blocks = blocksOf(readPage('README.md')).filter(
+      ({ heading }) => heading === 'Quick start',
+    )
+    const script = blocks.map(({ text }) => text).join("printf '\\0'\n")
+    const PATH = `${path.dirname(program)}${path.delimiter}${process.env.PATH}`
+    const { stdout } = succeeded(folder('reader').run('bash', ['-c', script], { PATH }))
+    expect(stdout.split('\0')).toEqual(blocks.map(({ output }) => expect.stringMatching(output!)))
   }
 
   return { folder, globally, expectWorking }
