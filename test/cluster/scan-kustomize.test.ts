@@ -11,6 +11,8 @@ import {
 } from '#test/cli/commands/scan/kustomizations.ts'
 import { bad, good, policyOf } from '#test/cli/commands/scan/samples.ts'
 import { type Files, scratch } from '#test/cli/commands/simulate/scratch.ts'
+import { blocksOf, isProjectFile, readPage } from '#test/docs/pages.ts'
+import { openTerminal } from '#test/docs/terminal.ts'
 import { isMissing, SEARCH_PATH } from './parts/programs.ts'
 import { Workspace } from './parts/workspace.ts'
 
@@ -43,6 +45,16 @@ configMapGenerator: [{ name: d, files: [d.yaml], options: { disableNameSuffixHas
 
 describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () => {
   const render = (files: Files) => repositoryWith(files, pathWith('kustomize'))
+
+  test("the guide's repository gives the result that the guide shows", async () => {
+    const blocks = blocksOf(readPage('docs/guides/scan-repository.md'))
+    const files = blocks.filter(isProjectFile).map(({ text }) => [/^# (\S+)/.exec(text)![1], text])
+    const workspace = new Workspace()
+    onTestFinished(() => workspace.close())
+    const terminal = openTerminal(workspace, { NO_COLOR: '1' })
+    workspace.write('.cwd', scratch(Object.fromEntries(files)).at('.'))
+    await terminal.paste(blocks.find(({ heading }) => heading === 'Render and scan')!, 1)
+  })
 
   test.each(['kustomize', 'kubectl'])('%s leads back to the line or the file', async (tool) => {
     const repository = repositoryWith(OVERLAYS, pathWith(tool))
