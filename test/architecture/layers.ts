@@ -5,7 +5,7 @@
 export const LAYERS: Readonly<Record<string, string>> = {
   '.': 'shared < functions < cli',
   shared:
-    '* json limits yaml < http admission < cel < image < registry cluster < signature < seal < policy < engine < events < tools',
+    '* json limits yaml < http admission < cel < image schema < registry cluster < signature < seal < policy < engine < events < tools',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < analysis < document < compile',
   'shared/engine': 'host-calls < * existing messages',

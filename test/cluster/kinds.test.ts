@@ -1,12 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { objectAt, withMetadata } from '#shared/json/fields.ts'
 import { type JsonObject, stringifyJson } from '#shared/json.ts'
+import { DecodeError, type TypeSchema } from '#shared/schema/types.ts'
 import { formatApiVersion } from '#shared/tools/apiserver/api-version.ts'
-import {
-  DecodeError,
-  type ServedResource,
-  type TypeSchema,
-} from '#shared/tools/apiserver/catalog.ts'
+import type { ServedResource } from '#shared/tools/apiserver/catalog.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
 import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
 import { loadCatalog, TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'

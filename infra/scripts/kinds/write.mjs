@@ -1,4 +1,4 @@
-// Writes shared/tools/apiserver/kinds/table.ts. Needs `go` and the programs of `npm run test:cluster`.
+// Writes shared/schema/table.ts. Needs `go` and the programs of `npm run test:cluster`.
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -53,7 +53,7 @@ ${types.join('\n')}
 }
 
 try {
-  await writeFile(path.join(root, 'shared/tools/apiserver/kinds/table.ts'), await tableText())
+  await writeFile(path.join(root, 'shared/schema/table.ts'), await tableText())
 } catch (error) {
   console.error(error.message)
   process.exitCode = 1

@@ -1,7 +1,7 @@
 import { fieldAt, objectAt, stringAt, withFields } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
+import { DecodeError } from '../../../schema/types.ts'
 import { grouped } from '../../grouped.ts'
-import { DecodeError } from '../catalog.ts'
 import type { ClusterState } from '../context.ts'
 import { fixedRandom } from '../generated.ts'
 import { asStored, pastContext } from '../server/stored.ts'

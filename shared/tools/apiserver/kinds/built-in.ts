@@ -1,20 +1,18 @@
+import { builtInType } from '../../../schema/built-in.ts'
+import { schemaOfType } from '../../../schema/go/schema.ts'
+import { RESOURCES } from '../../../schema/table.ts'
 import { parseGroupVersion } from '../api-version.ts'
 import type { ServedKind, ServedResource } from '../catalog.ts'
 import { roundTrips } from './convert/internal.ts'
 import { defaulter } from './defaults/apply.ts'
 import { decodeStruct } from './go/decode.ts'
-import { schemaOfType } from './go/schema.ts'
-import { parseTypes } from './go/types.ts'
 import { withSharedLabels } from './strategy/workloads.ts'
-import { RESOURCES, TYPES } from './table.ts'
 
 /** Subresources that are younger than their kind, with the first minor version to serve them. */
 const LATE_SUBRESOURCES: Readonly<Record<string, number>> = { 'pods/resize': 33 }
 
 /** This group registers no defaults, not even those of the core types that it uses. */
 const GROUP_WITHOUT_DEFAULTS = 'node.k8s.io'
-
-export const builtInType = parseTypes(TYPES)
 
 const setDefaults = defaulter({})
 const setDefaultsAndConvert = defaulter(roundTrips(builtInType))

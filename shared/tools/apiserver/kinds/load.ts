@@ -1,11 +1,11 @@
 import type { GroupVersionResource } from '../../../admission/types.ts'
 import type { JsonObject } from '../../../json.ts'
+import type { TypeLookup } from '../../../schema/go/types.ts'
 import { grouped } from '../../grouped.ts'
 import { formatApiVersion } from '../api-version.ts'
 import type { Catalog, ServedKind, ServedResource } from '../catalog.ts'
 import { autoscalerToV1, autoscalerToV2 } from './convert/autoscaler.ts'
 import { customResources } from './custom/definition.ts'
-import type { TypeLookup } from './go/types.ts'
 
 /** The Kubernetes minor version that the built-in types and their defaults are taken from. */
 export const TYPES_MINOR = 34
@@ -18,7 +18,8 @@ export async function loadCatalog(options: {
   minor: number
   definitions: readonly JsonObject[]
 }): Promise<Catalog> {
-  const { builtInKind, builtInResources, builtInType } = await import('./built-in.ts')
+  const { builtInKind, builtInResources } = await import('./built-in.ts')
+  const { builtInType } = await import('../../../schema/built-in.ts')
   const shared = {
     metadata: builtInType('meta/v1.ObjectMeta'),
     scale: builtInKind('autoscaling/v1', 'autoscaling/v1.Scale'),

@@ -1,12 +1,13 @@
 import { fieldAt, getName, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
-import type { ServedKind, TypeSchema } from '../catalog.ts'
+import { mergeMembers } from '../../../schema/merge.ts'
+import { schemaMismatch } from '../../../schema/mismatch.ts'
+import type { TypeSchema } from '../../../schema/types.ts'
+import type { ServedKind } from '../catalog.ts'
 import { badRequest, plainError, StatusError } from '../status.ts'
 import { hasLastApplied, lastApplied, withLastApplied } from './last-applied.ts'
 import { appliedFields, ownedFields, withoutAbandoned } from './ownership.ts'
-import { mergeMembers } from './structured.ts'
-import { schemaMismatch } from './typed.ts'
 
 interface Applier {
   manager: string

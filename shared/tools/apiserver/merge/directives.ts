@@ -1,8 +1,8 @@
 import { fieldAt } from '../../../json/fields.ts'
 import { canonicalJson, type JsonValue } from '../../../json.ts'
-import type { TypeSchema } from '../catalog.ts'
+import { printed } from '../../../schema/go/format.ts'
+import type { TypeSchema } from '../../../schema/types.ts'
 import { plainError } from '../status.ts'
-import { printed } from './errors.ts'
 
 // The vocabulary of strategic merge patches, for those who write them and those who apply them.
 

@@ -1,8 +1,8 @@
 import { fieldAt, objectAt } from '../../../json/fields.ts'
 import { isJsonEqual, type JsonObject, type JsonValue, setOwn } from '../../../json.ts'
 import { compareTexts } from '../../../policy/types.ts'
-import type { TypeSchema } from '../catalog.ts'
-import { assemble, listElements, type MergeElement } from './elements.ts'
+import { assemble, listElements, type MergeElement } from '../../../schema/elements.ts'
+import type { TypeSchema } from '../../../schema/types.ts'
 
 // A set of fields has the form of `fieldsV1`: a tree of element ids. A node is itself in the set
 // if it has no children, or the child `.`.

@@ -6,11 +6,11 @@ import {
   type JsonObject,
   type JsonValue,
 } from '../../../json.ts'
-import type { TypeSchema } from '../catalog.ts'
+import { itemSchema, memberSchema } from '../../../schema/elements.ts'
+import { getGoType, printed } from '../../../schema/go/format.ts'
+import type { TypeSchema } from '../../../schema/types.ts'
 import { badRequest, plainError, type StatusError } from '../status.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
-import { itemSchema, memberSchema } from './elements.ts'
-import { getGoType, printed } from './errors.ts'
 
 type Member = JsonValue | undefined
 

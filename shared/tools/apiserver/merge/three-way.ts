@@ -6,11 +6,12 @@ import {
   type JsonObject,
   type JsonValue,
 } from '../../../json.ts'
-import { DecodeError, type ServedKind, type TypeSchema } from '../catalog.ts'
+import { itemSchema, memberSchema, UNTYPED } from '../../../schema/elements.ts'
+import { DecodeError, type TypeSchema } from '../../../schema/types.ts'
+import type { ServedKind } from '../catalog.ts'
 import { badRequest } from '../status.ts'
 import type { RequestPatch } from '../types.ts'
 import { DELETE_FROM, hasStrategy, itemId, PATCH, RETAIN_KEYS, SET_ORDER } from './directives.ts'
-import { itemSchema, memberSchema, UNTYPED } from './elements.ts'
 import { hasLastApplied, LAST_APPLIED, lastApplied, withLastApplied } from './last-applied.ts'
 
 /** One value as it was last applied, as it is stored, and as the manifest has it. */

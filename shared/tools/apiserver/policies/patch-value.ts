@@ -1,15 +1,10 @@
-import { patchInvalid } from '../../../admission/pointer.ts'
-import { toJson } from '../../../cel/run/to-json.ts'
 import {
-  CelError,
   CelMap,
   type CelValue,
   Duration,
   getElements,
   isList,
-  isMap,
   Message,
-  mapEntries,
   Opaque,
   Optional,
   Timestamp,
@@ -19,6 +14,12 @@ import {
 import { AdmissionError } from '../../../errors.ts'
 import { objectAt, objectsAt } from '../../../json/fields.ts'
 import { isJsonObject, JsonDouble, type JsonObject, type JsonValue } from '../../../json.ts'
+import {
+  checkConfiguration,
+  checkedOperation,
+  checkTypeNames,
+  getJson,
+} from '../../../schema/literals.ts'
 import type { ExpressionInput } from '../expressions/activation.ts'
 import { internalError } from '../status.ts'
 import type { PolicyMutation } from './compile.ts'
@@ -55,18 +56,6 @@ export function readOperations(
   })
 }
 
-/** `dyn` gets other types past the checker. */
-function checkedOperation(item: CelValue): Message {
-  if (!(item instanceof Message) || item.type !== 'JSONPatch') {
-    throw patchInvalid(`type mismatch: expected JSONPatch, got ${typeName(item)}`)
-  }
-  for (const [name, field] of item.fields) {
-    if (name === 'value' || typeof field === 'string') continue
-    throw patchInvalid(`unexpected type ${typeName(field)} for JSONPatchType '${name}' field`)
-  }
-  return item
-}
-
 function checkOperand(value: CelValue, rules: StrayRules, minor: number): void {
   if (value instanceof Message) checkTypeNames(value)
   const stray = strayInValue(value, rules)
@@ -80,22 +69,10 @@ function checkOperand(value: CelValue, rules: StrayRules, minor: number): void {
 /** The fields that an `Object{…}` sets. Throws `PATCH_INVALID`. */
 export function toApplyConfiguration(value: CelValue, input: ExpressionInput): JsonObject {
   const configuration = objectAt(getJson(value))
-  if (!(value instanceof Message)) {
-    throw patchInvalid(
-      `unsupported return type from ApplyConfiguration expression: ${typeName(value)}`,
-    )
-  }
-  checkTypeNames(value)
+  checkConfiguration(value)
   const stray = strayInObject(value, strayRules(input, 'ApplyConfiguration'))
   if (stray) throw new UnconvertibleValue(`${NOT_TYPED}: ${stray.cause}`, stray.advice)
   return configuration
-}
-
-/** Comes first, because it bounds the size of the value. */
-function getJson(value: CelValue): JsonValue {
-  const json = toJson(value)
-  if (json instanceof CelError) throw patchInvalid(json.message)
-  return json
 }
 
 /** A `google.protobuf.Value` has only doubles: `2.0` is written `2`, and a large integer does not fit. */
@@ -107,22 +84,6 @@ function throughProtobuf(value: JsonValue, large: (integer: bigint) => JsonValue
   return Object.fromEntries(
     Object.entries(value).map(([key, each]) => [key, throughProtobuf(each, large)]),
   )
-}
-
-function checkTypeNames(root: Message): void {
-  const errors = misnamed(root, root.type)
-  if (errors.length > 0) throw patchInvalid(`type mismatch: ${errors.join('\n')}`)
-}
-
-/** A nested literal is named after the fields that lead to it; lists and maps add nothing. */
-function misnamed(value: CelValue, expected: string): string[] {
-  if (isList(value)) return [...value].flatMap((item) => misnamed(item, expected))
-  if (isMap(value)) return [...mapEntries(value)].flatMap(([, item]) => misnamed(item, expected))
-  if (!(value instanceof Message)) return []
-  const inner = [...value.fields].flatMap(([name, field]) => misnamed(field, `${expected}.${name}`))
-  if (value.type === expected) return inner
-  const names = `unexpected type name "${value.type}", expected "${expected}"`
-  return [`${names}, which matches field name path from root Object type`, ...inner]
 }
 
 // Some values pass the type checker and look like JSON, yet the API server cannot make a patch of

@@ -1,6 +1,7 @@
 import { AdmissionError } from '../../../errors.ts'
 import { isJsonObject, type JsonObject } from '../../../json.ts'
-import { type Catalog, DecodeError, type ServedKind } from '../catalog.ts'
+import { DecodeError } from '../../../schema/types.ts'
+import type { Catalog, ServedKind } from '../catalog.ts'
 import { decodePatched, withOperations } from '../patched.ts'
 import { internalError } from '../status.ts'
 import { CallFailure } from './failure.ts'

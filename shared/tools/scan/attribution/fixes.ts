@@ -1,6 +1,7 @@
 import { fieldAt } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../json.ts'
-import { DecodeError, type ServedKind } from '../../apiserver/catalog.ts'
+import { DecodeError } from '../../../schema/types.ts'
+import type { ServedKind } from '../../apiserver/catalog.ts'
 import type { FieldFix, FieldSteps } from '../report.ts'
 
 /** How many stored values of fixes are cached per kind. A policy library has a few dozen. */

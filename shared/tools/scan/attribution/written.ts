@@ -8,7 +8,7 @@ import {
   type JsonValue,
   stringifyJson,
 } from '../../../json.ts'
-import { canonicalQuantity } from '../../apiserver/kinds/go/quantity.ts'
+import { canonicalQuantity } from '../../../schema/go/quantity.ts'
 import type { FailingField } from '../report.ts'
 
 type Held = JsonValue | undefined

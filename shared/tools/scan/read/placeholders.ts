@@ -1,7 +1,8 @@
 import { fromBase64, toBase64, utf8 } from '../../../bytes.ts'
 import { fieldAt, withFields } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
-import type { ServedKind, TypeSchema } from '../../apiserver/catalog.ts'
+import type { TypeSchema } from '../../../schema/types.ts'
+import type { ServedKind } from '../../apiserver/catalog.ts'
 import { formatField } from '../names.ts'
 import type { FieldSteps } from '../report.ts'
 import {

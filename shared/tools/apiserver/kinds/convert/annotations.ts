@@ -1,7 +1,7 @@
 import { AdmissionError } from '../../../../errors.ts'
 import { objectAt, stringAt, withFields, withMetadata } from '../../../../json/fields.ts'
 import { type JsonObject, type JsonValue, parseJson } from '../../../../json.ts'
-import { DecodeError } from '../../catalog.ts'
+import { DecodeError } from '../../../../schema/types.ts'
 
 /** Sets annotations; `undefined` removes one. */
 export function withAnnotations(

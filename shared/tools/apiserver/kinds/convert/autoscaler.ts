@@ -7,8 +7,8 @@ import {
   withFields,
 } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../../../../json.ts'
+import type { GoType, TypeLookup } from '../../../../schema/go/types.ts'
 import { decodeStruct, type ValueRewrite } from '../go/decode.ts'
-import type { GoType, TypeLookup } from '../go/types.ts'
 import { readAnnotation, withAnnotations } from './annotations.ts'
 
 // autoscaling/v1 keeps in annotations what it has no field for. The results of both conversions

@@ -1,8 +1,8 @@
 import { toBase64, utf8 } from '../../../../bytes.ts'
 import { listAt, objectAt, objectsAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import type { TypeLookup } from '../../../../schema/go/types.ts'
 import { fillIn, type RewriteTable } from '../defaults/rule.ts'
-import type { TypeLookup } from '../go/types.ts'
 import { withAnnotations } from './annotations.ts'
 import { autoscalerToV1, autoscalerToV2, withoutV1Annotations } from './autoscaler.ts'
 

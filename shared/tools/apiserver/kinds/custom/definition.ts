@@ -1,11 +1,12 @@
 import type { GroupVersionKind } from '../../../../admission/types.ts'
 import { fieldAt, objectAt, objectsAt, stringAt } from '../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../../json.ts'
-import type { ServedKind, ServedResource, TypeSchema } from '../../catalog.ts'
+import { memberSchema, PRESERVE, toMergeSchema } from '../../../../schema/custom.ts'
+import type { GoType } from '../../../../schema/go/types.ts'
+import type { TypeSchema } from '../../../../schema/types.ts'
+import type { ServedKind, ServedResource } from '../../catalog.ts'
 import { StatusError } from '../../status.ts'
-import type { GoType } from '../go/types.ts'
 import { pruneResource } from './prune.ts'
-import { memberSchema, PRESERVE, toMergeSchema } from './schema.ts'
 
 const VERBS = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update', 'watch']
 const SUBRESOURCE_VERBS = ['get', 'patch', 'update']

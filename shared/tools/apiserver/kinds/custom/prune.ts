@@ -6,10 +6,11 @@ import {
   setOwn,
   stringifyJson,
 } from '../../../../json.ts'
-import { DecodeError, type ServedKind } from '../../catalog.ts'
+import { EMBEDDED, memberSchema, PRESERVE } from '../../../../schema/custom.ts'
+import type { GoType } from '../../../../schema/go/types.ts'
+import { DecodeError } from '../../../../schema/types.ts'
+import type { ServedKind } from '../../catalog.ts'
 import { decodeStruct } from '../go/decode.ts'
-import type { GoType } from '../go/types.ts'
-import { EMBEDDED, memberSchema, PRESERVE } from './schema.ts'
 
 /** Every resource has these, whatever its schema says. */
 const RESOURCE_FIELDS = ['apiVersion', 'kind', 'metadata']

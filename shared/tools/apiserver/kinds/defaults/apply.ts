@@ -1,7 +1,7 @@
 import { withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
+import type { GoField, GoType } from '../../../../schema/go/types.ts'
 import { isEmpty, type ValueRewrite } from '../go/decode.ts'
-import type { GoField, GoType } from '../go/types.ts'
 import { CORE_DEFAULTS } from './core.ts'
 import { DERIVED_DEFAULTS } from './derived.ts'
 import { GROUP_DEFAULTS } from './groups.ts'

@@ -8,7 +8,7 @@ import {
   withMetadata,
 } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
-import { roundedToMilli } from '../go/quantity.ts'
+import { roundedToMilli } from '../../../../schema/go/quantity.ts'
 import { withPodDefaults } from './pod.ts'
 import { fillIn, type RewriteTable } from './rule.ts'
 

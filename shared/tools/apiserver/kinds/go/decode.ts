@@ -5,9 +5,10 @@ import {
   setOwn,
   stringifyJson,
 } from '../../../../json.ts'
-import { DecodeError, type ServedKind } from '../../catalog.ts'
-import { getLeaf } from './leaves.ts'
-import type { GoField, GoType } from './types.ts'
+import { getLeaf } from '../../../../schema/go/leaves.ts'
+import type { GoField, GoType } from '../../../../schema/go/types.ts'
+import { DecodeError } from '../../../../schema/types.ts'
+import type { ServedKind } from '../../catalog.ts'
 
 /** Unknown fields reported for one built-in object: the API server's decoder stops listing here. */
 export const MAX_UNKNOWN_FIELDS = 100

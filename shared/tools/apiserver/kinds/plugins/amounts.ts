@@ -7,8 +7,8 @@ import {
 } from '../../../../cel/library/quantity.ts'
 import { objectAt, objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../../json.ts'
+import { quantityText } from '../../../../schema/go/quantity.ts'
 import { internalError } from '../../status.ts'
-import { quantityText } from '../go/quantity.ts'
 
 /** A ResourceList: quantities in their canonical spelling, by resource name. */
 export type Amounts = ReadonlyMap<string, string>

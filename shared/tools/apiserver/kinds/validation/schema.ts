@@ -1,4 +1,4 @@
-import type { TypeSchema } from '../../catalog.ts'
+import type { TypeSchema } from '../../../../schema/types.ts'
 import type { ObjectField } from './field.ts'
 
 /**

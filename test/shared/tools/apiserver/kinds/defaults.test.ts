@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
-import { builtInResources, builtInType } from '#shared/tools/apiserver/kinds/built-in.ts'
+import { builtInType } from '#shared/schema/built-in.ts'
+import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
 import { roundTrips } from '#shared/tools/apiserver/kinds/convert/internal.ts'
 import { defaulter } from '#shared/tools/apiserver/kinds/defaults/apply.ts'
 import { CORE_DEFAULTS } from '#shared/tools/apiserver/kinds/defaults/core.ts'

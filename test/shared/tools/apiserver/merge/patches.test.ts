@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { atomicPaths } from '#shared/tools/apiserver/merge/structured.ts'
+import { atomicPaths } from '#shared/schema/merge.ts'
 import { kubectlApplyPatch } from '#shared/tools/apiserver/merge/three-way.ts'
 import { deployment, playSituation, pod, resourceOf, testExamples } from '../examples.ts'
 import { APPLY_EXAMPLES } from './apply-examples.ts'

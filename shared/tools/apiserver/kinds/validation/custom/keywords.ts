@@ -1,7 +1,7 @@
 import { objectAt } from '../../../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../../../json.ts'
+import { memberSchema, PRESERVE } from '../../../../../schema/custom.ts'
 import type { ChainContext } from '../../../context.ts'
-import { memberSchema, PRESERVE } from '../../custom/schema.ts'
 import type { ObjectField } from '../field.ts'
 import { internal } from '../printed.ts'
 import { getRules } from './compile.ts'

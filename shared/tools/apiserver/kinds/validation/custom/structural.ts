@@ -1,7 +1,7 @@
 import { objectAt } from '../../../../../json/fields.ts'
 import { isJsonObject } from '../../../../../json.ts'
+import { PRESERVE } from '../../../../../schema/custom.ts'
 import { fieldErrorText } from '../../../status.ts'
-import { PRESERVE } from '../../custom/schema.ts'
 import { ObjectField } from '../field.ts'
 import { EMBEDDED, INT_OR_STRING, LIST_TYPE, MAP_KEYS, MAP_TYPE, RULES } from './node.ts'
 import { getPattern } from './strings.ts'

@@ -1,4 +1,4 @@
-import { type JsonValue, parseJson } from '../../../../json.ts'
+import { type JsonValue, parseJson } from '../../json.ts'
 import { getLeaf } from './leaves.ts'
 
 /**

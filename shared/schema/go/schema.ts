@@ -1,4 +1,4 @@
-import type { TypeSchema } from '../../catalog.ts'
+import type { TypeSchema } from '../types.ts'
 import { getLeaf } from './leaves.ts'
 import type { GoField, GoType } from './types.ts'
 

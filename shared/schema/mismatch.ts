@@ -1,7 +1,7 @@
-import { isJsonObject, type JsonValue } from '../../../json.ts'
-import type { TypeSchema } from '../catalog.ts'
+import { isJsonObject, type JsonValue } from '../json.ts'
 import { itemSchema, KEYLESS, listElements, type MergeElement, memberSchema } from './elements.ts'
-import { getGoType, printed } from './errors.ts'
+import { getGoType, printed } from './go/format.ts'
+import type { TypeSchema } from './types.ts'
 
 const GO_TYPES = { string: 'string', numeric: 'int64', boolean: 'bool' }
 

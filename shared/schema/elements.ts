@@ -1,12 +1,6 @@
-import { fieldAt } from '../../../json/fields.ts'
-import {
-  goJson,
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-  stringifyJson,
-} from '../../../json.ts'
-import type { TypeSchema } from '../catalog.ts'
+import { fieldAt } from '../json/fields.ts'
+import { goJson, isJsonObject, type JsonObject, type JsonValue, stringifyJson } from '../json.ts'
+import type { TypeSchema } from './types.ts'
 
 /** A member or list item that is merged and owned on its own. */
 export interface MergeElement {

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
+import { isJsonObject, type JsonValue, stringifyJson } from '../../json.ts'
 
 /** A value as Go's `%v` prints it. */
 export function printed(value: JsonValue | undefined): string {

@@ -1,6 +1,6 @@
-import { toBase64 } from '../../../../bytes.ts'
-import { JsonDouble, type JsonValue, stringifyJson } from '../../../../json.ts'
-import { DecodeError } from '../../catalog.ts'
+import { toBase64 } from '../../bytes.ts'
+import { JsonDouble, type JsonValue, stringifyJson } from '../../json.ts'
+import { DecodeError } from '../types.ts'
 import { canonicalQuantity } from './quantity.ts'
 
 /** A piece of Go's layout, what it matches, and the name and range of its number. */

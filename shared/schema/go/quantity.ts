@@ -1,6 +1,6 @@
-import { parseQuantity, type Quantity, roundedUp } from '../../../../cel/library/quantity.ts'
-import { CelError } from '../../../../cel/values.ts'
-import { DecodeError } from '../../catalog.ts'
+import { parseQuantity, type Quantity, roundedUp } from '../../cel/library/quantity.ts'
+import { CelError } from '../../cel/values.ts'
+import { DecodeError } from '../types.ts'
 
 const MILLI = -3
 const NANO = -9

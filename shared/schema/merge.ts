@@ -1,6 +1,5 @@
-import { objectAt } from '../../../json/fields.ts'
-import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../../../json.ts'
-import type { TypeSchema } from '../catalog.ts'
+import { objectAt } from '../json/fields.ts'
+import { getOwn, isJsonObject, type JsonObject, type JsonValue, setOwn } from '../json.ts'
 import {
   isGranularList,
   isGranularObject,
@@ -9,6 +8,7 @@ import {
   type MergeElement,
   memberSchema,
 } from './elements.ts'
+import type { TypeSchema } from './types.ts'
 
 /**
  * The atomic lists, maps and structs that a configuration sets, such as `.spec.containers[0].args`.

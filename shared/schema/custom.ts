@@ -1,8 +1,8 @@
-import { fieldAt, objectAt, stringAt, stringsAt } from '../../../../json/fields.ts'
-import { isJsonObject, type JsonObject } from '../../../../json.ts'
-import type { TypeSchema } from '../../catalog.ts'
-import { getScalar, getTopology, schemaOfType } from '../go/schema.ts'
-import type { GoType } from '../go/types.ts'
+import { fieldAt, objectAt, stringAt, stringsAt } from '../json/fields.ts'
+import { isJsonObject, type JsonObject } from '../json.ts'
+import { getScalar, getTopology, schemaOfType } from './go/schema.ts'
+import type { GoType } from './go/types.ts'
+import type { TypeSchema } from './types.ts'
 
 export const PRESERVE = 'x-kubernetes-preserve-unknown-fields'
 export const EMBEDDED = 'x-kubernetes-embedded-resource'
