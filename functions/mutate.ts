@@ -3,6 +3,7 @@ import { admitted, errorDecision } from '#shared/admission/response.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { createMutate } from '#shared/engine/mutate.ts'
 import type { AdmissionError } from '#shared/errors.ts'
+import { lazy } from '#shared/lazy.ts'
 import type { Services } from './app.ts'
 import { authenticate } from './middleware/authenticate.ts'
 import { concurrency } from './middleware/concurrency.ts'
@@ -11,15 +12,31 @@ import type { Env } from './middleware/http.ts'
 import { log } from './middleware/log.ts'
 import { evaluate, reportStaleWebhook, respondWithReview, review } from './middleware/review.ts'
 
-/** The mutating webhook. It allows, with a patch that pins digests and adds the outcomes and their seal. */
+const loadMutating = lazy(() => import('./middleware/mutating.ts'))
+
+/**
+ * The mutating webhooks. The first applies MutatingPolicies, and denies if one ends in an error.
+ * The second allows, with a patch that pins digests and adds the outcomes and their seal.
+ */
 export function createMutateApp(services: Services, mutate = createMutate(services.instance)) {
   const app = new Hono<Env>()
-  app.post(
-    '/v1/:cluster/:token/:scope{ivpol|nivpol}/mutate/*',
+  const common = [
     log(services, 'mutate'),
     authenticate(services),
     deadline(services, 'mutateSeconds'),
     concurrency(services),
+  ] as const
+  app.post(
+    '/v1/:cluster/:token/:scope{mpol|nmpol}/mutate/*',
+    ...common,
+    review(services, 'mutate', async (error, c) =>
+      (await loadMutating()).followFailurePolicy(error, c, services),
+    ),
+    async (c) => (await loadMutating()).answerMutating(c, mutate, services),
+  )
+  app.post(
+    '/v1/:cluster/:token/:scope{ivpol|nivpol}/mutate/*',
+    ...common,
     review(services, 'mutate', denyIfMalformed),
     async (c) => {
       const { decision, error } = await evaluate(c, mutate, allowUnchanged)

@@ -27,6 +27,7 @@ export function getPolicyOptions(config: Config, trust: TrustStore, now: number)
     ...(config.exceptions !== undefined && { exceptions: config.exceptions }),
     ignoreOtherKinds: config.ignoreOtherKinds ?? false,
     ignoreValidatingPolicies: config.ignoreOtherKinds === true && !config.validatingPolicies,
+    ignoreMutatingPolicies: config.ignoreOtherKinds === true && !config.mutatingPolicies,
     httpInNamespacedPolicies: config.http?.namespacedPolicies ?? false,
     isForImageReviews: (key) =>
       config.clusters.some(
@@ -42,6 +43,7 @@ const SECTIONS = [
   'policies',
   'ignoreOtherKinds',
   'validatingPolicies',
+  'mutatingPolicies',
   'exceptions',
   'kms',
   'registries',

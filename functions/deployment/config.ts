@@ -9,9 +9,10 @@ import type { RevocationMode } from '#shared/signature/revocation/types.ts'
 /** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */
 export interface Config {
   policies: string
-  /** This, `validatingPolicies` and `exceptions` are used only when policies are loaded. */
+  /** This, the next two and `exceptions` are used only when policies are loaded. */
   ignoreOtherKinds?: boolean
   validatingPolicies?: boolean
+  mutatingPolicies?: boolean
   exceptions?: ExceptionOptions
   /** What a webhook gets that was generated from other policies. `deny` when absent. */
   staleWebhooks?: 'evaluate' | 'deny'

@@ -131,6 +131,8 @@ export function getClusterPolicies(
       nivpol: named('NamespacedImageValidatingPolicy'),
       vpol: named('ValidatingPolicy'),
       nvpol: named('NamespacedValidatingPolicy'),
+      mpol: named('MutatingPolicy'),
+      nmpol: named('NamespacedMutatingPolicy'),
     },
   }
 }

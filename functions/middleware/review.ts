@@ -54,7 +54,7 @@ export interface ReviewVariables extends ConcurrencyVariables, LogVariables {
   answerProbe?: AnswerProbe
 }
 
-type ReviewContext = Context<Env<ReviewVariables>>
+export type ReviewContext = Context<Env<ReviewVariables>>
 
 /** The status of a review whose uid cannot be read; 400 for any other error. */
 const TEXT_STATUS: Partial<Record<ErrorCode, number>> = {
@@ -70,7 +70,7 @@ const TEXT_STATUS: Partial<Record<ErrorCode, number>> = {
 export function review(
   options: ReviewOptions,
   phase: Phase,
-  onUnreadable: (error: AdmissionError) => Decision,
+  onUnreadable: (error: AdmissionError, c: ReviewContext) => Decision | Promise<Decision>,
 ): MiddlewareHandler<Env<ReviewVariables>> {
   const { deployment, hash, maxBodyBytes } = options
   const clusterPolicies = perCluster((cluster) => getClusterPolicies(deployment, cluster, hash))
@@ -101,7 +101,8 @@ export function review(
       return next()
     }
     const { uid, error } = parsed
-    if (uid !== undefined) return respondToUid(c, uid, { decision: onUnreadable(error), error })
+    if (uid !== undefined)
+      return respondToUid(c, uid, { decision: await onUnreadable(error, c), error })
     const httpStatus = TEXT_STATUS[error.code] ?? 400
     c.set('outcome', { scope, policies, policySet: granted.policySet, httpStatus, error })
     return respond(textReply(httpStatus, `${error.message}\n`))

@@ -2,6 +2,7 @@ import type { PinnedCloudKey } from '#functions/deployment/config.ts'
 import { isRecord } from '#shared/json.ts'
 import {
   type CompiledPolicy,
+  isMutatingKind,
   type LabelSelector,
   type MatchConstraints,
   POLICY_SCOPES,
@@ -147,6 +148,12 @@ const MEMBERS: Readonly<Record<Required, ShapeGuard>> = {
 const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>, ShapeGuard>> = {
   namespace: isNonEmptyText,
   autogen: among('defaults', 'cronjobs', 'extract'),
+  mutations: listOf(
+    objectOf({ patchType: among('ApplyConfiguration', 'JSONPatch'), expression: isRecord }),
+  ),
+  isReinvoked: (value) => value === true,
+  replacesAtomic: (value) => value === true,
+  schemas: (value) => isRecord(value) && Object.values(value).every(isRecord),
   credentials: isRecord,
   timeoutSeconds: isSeconds,
   background: (value) => value === false,
@@ -175,6 +182,8 @@ export function findShapeError(policy: object): string | undefined {
       : undefined
     if (check?.(value) !== true) return `its ${name} is invalid or not supported by this version`
   }
+  if (isMutatingKind(String(members.get('kind'))) !== members.has('mutations'))
+    return 'its kind and mutations do not match'
   const isNamespaced = String(members.get('kind')).startsWith('Namespaced')
   return isNamespaced === members.has('namespace')
     ? undefined

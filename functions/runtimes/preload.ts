@@ -4,7 +4,7 @@ import type { Config } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { getPinScope } from '#shared/engine/types.ts'
 import { loadRuntime } from '#shared/policy/prepare.ts'
-import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import { type CompiledPolicy, isImagePolicy, isValidatingKind } from '#shared/policy/types.ts'
 import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'
 
 /** Whether a chunk is wanted, and how to load it. */
@@ -29,11 +29,18 @@ export function preload(
     policyBundle !== undefined && 'kms' in policyBundle.key ? policyBundle.key.kms : ''
   const renewsToken = config.kms.vault?.tokenEnv !== undefined
   const stores = config.secrets?.variables.map(({ service }) => service) ?? []
+  const mutations = phases.mutate ? policies.flatMap((each) => each.mutations ?? []) : []
   const chunks: Chunk[] = [
+    [mutations.length > 0, () => import('#functions/middleware/mutating.ts')],
+    [mutations.length > 0, () => import('#shared/engine/mutating/request.ts')],
+    [
+      mutations.some(({ patchType }) => patchType === 'ApplyConfiguration'),
+      () => import('#shared/engine/mutating/schemas.ts'),
+    ],
     [seals, () => import('#shared/engine/existing/controlled.ts')],
     [config.clusters.some(getPinScope) && seals, () => import('#shared/engine/kept-tags.ts')],
     [
-      phases.validate !== undefined && !policies.every(isImagePolicy),
+      phases.validate !== undefined && policies.some(({ kind }) => isValidatingKind(kind)),
       () => import('#shared/engine/validating.ts'),
     ],
     [sealsByKms || bundleKey.startsWith('awskms:'), loadKms],
@@ -72,7 +79,7 @@ export function preload(
   return Promise.all([
     ...chunks.map(([isWanted, load]) => isWanted && load()),
     ...policies
-      .filter((each) => phases.validate !== undefined || isImagePolicy(each))
+      .filter((each) => isImagePolicy(each) || phases[each.mutations ? 'mutate' : 'validate'])
       .map(loadRuntime),
   ])
 }

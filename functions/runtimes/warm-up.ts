@@ -70,7 +70,9 @@ export async function reviewEmptyPod(
   }
   const images = deployment.policies.filter(isImagePolicy)
   const scope = images.length === 0 && phase === 'validate' ? 'vpol' : 'ivpol'
-  const policies = (scope === 'vpol' ? deployment.policies : images).slice(0, 1)
+  const policies = (
+    scope === 'vpol' ? deployment.policies.filter((each) => !each.mutations) : images
+  ).slice(0, 1)
   const app = createApp({ ...deployment, config, policies }, platform, phases)
   // The shortest deadline there is, so that no policy can hold up the start.
   const url = `https://${NAME}/v1/${NAME}/${NAME}/${scope}/${phase}?timeout=1ms`

@@ -10,11 +10,14 @@ const REVIEW_GROUPS: readonly string[] = ['authentication.k8s.io', 'authorizatio
 
 /** True if mutate may patch the object. DELETE has none, and CONNECT's is not stored. */
 export function isPatchable(request: AdmissionRequest): boolean {
+  return isPatchableIfUnowned(request) && !isControllerOwned(request)
+}
+
+export function isPatchableIfUnowned(request: AdmissionRequest): boolean {
   const { operation, resource } = request
   return (
     (operation === 'CREATE' || operation === 'UPDATE') &&
     !REVIEW_GROUPS.includes(resource.group) &&
-    !isControllerOwned(request) &&
     !isMirrorPod(request)
   )
 }

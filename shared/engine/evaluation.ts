@@ -65,6 +65,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   /** Also set on a pass, which `required` may still turn into a failure. */
   reasons: readonly Reason[]
   failedOpen?: true
+  /** A MutatingPolicy has changed the object. */
+  mutated?: true
   /** Why the failure is reported, but not denied. */
   excuse?: Excuse
 }
@@ -204,7 +206,7 @@ function evaluateOnce(
 }
 
 /** Names the exceptions that had an effect; one that matches but exempts no image is left out. */
-function withExceptions(found: Finding, exemption: PartialExemption | undefined): Finding {
+export function withExceptions(found: Finding, exemption: PartialExemption | undefined): Finding {
   if (exemption === undefined) return found
   const exceptions = new Set([...exemption.withValues, ...(found.exempted?.values() ?? [])])
   return {
@@ -295,11 +297,15 @@ function reasonOf(settled: Settled, image: string): string | undefined {
   }
 }
 
-function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
+export function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
   const causes = listHostErrors(error.fault).flatMap((each) => each.causes ?? [])
   return { ...finding(prepared, 'error', error.message), ...error, causes }
 }
 
-function finding(prepared: PreparedPolicy, status: Finding['status'], message: string): Finding {
+export function finding(
+  prepared: PreparedPolicy,
+  status: Finding['status'],
+  message: string,
+): Finding {
   return { prepared, status, message, auditAnnotations: {}, images: [], reasons: [] }
 }

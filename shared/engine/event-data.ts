@@ -23,6 +23,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       message: finding.message,
       auditAnnotations: finding.auditAnnotations,
       validationIndex: finding.validationIndex,
+      mutated: finding.mutated,
       isExempt: finding.exempt,
       images: finding.images,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),

@@ -3,8 +3,10 @@ import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toAdmissionError, toPublicError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
+import { lazy } from '../lazy.ts'
 import { decide } from '../policy/decide.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
+import { isMutatingScope } from '../policy/types.ts'
 import {
   annotationPatch,
   getAnnotation,
@@ -39,6 +41,8 @@ import { requireEvidence } from './required.ts'
 import { type Sealed, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
 
+const loadMutating = lazy(() => import('./mutating/request.ts'))
+
 /**
  * The mutate phase: pins digests, evaluates the policies on the pinned object and seals what that
  * proved. It always allows and never throws for anything a request can cause; validate makes up for
@@ -46,9 +50,13 @@ import type { Engine, EngineDecision } from './types.ts'
  *
  * Kyverno denies in this phase when a digest cannot be resolved. Here its message goes into the
  * outcomes annotation, and validate denies with it.
+ *
+ * MutatingPolicies have calls of their own, which come first and may deny.
  */
 export function createMutate(instance: InstanceState): Engine['mutate'] {
   return async (request, call) => {
+    if (isMutatingScope(call.scope))
+      return (await loadMutating()).applyMutatingPolicies(request, call, instance)
     try {
       return request.object !== null && isPatchable(request)
         ? await mutate(createView(request), {

@@ -5,10 +5,11 @@ import { matchesNamespace, onlyName, selectorKey } from '../policy/selector.ts'
 import {
   type CompiledPolicy,
   compareTexts,
-  isImagePolicy,
-  isImageScope,
+  isMutatingScope,
   isNamespacedScope,
+  POLICY_SCOPES,
   policyKey,
+  toClusterScope,
 } from '../policy/types.ts'
 import type { EngineCall } from './types.ts'
 
@@ -16,13 +17,15 @@ import type { EngineCall } from './types.ts'
  * Returns the function that selects a request's policies: those of its route whose
  * `matchConstraints` match, ordered by key and autogen variant. A policy is prepared on its first
  * match, so that a cold start plans only what it uses. A stale webhook gets the cluster-wide and
- * the namespaced policies, but never image policies together with others.
+ * the namespaced policies, but never image policies together with others, and MutatingPolicies
+ * only of its own scope.
  */
 export function createPolicySelector(
   policies: readonly CompiledPolicy[],
 ): (request: AdmissionRequest, call: EngineCall) => Promise<PreparedPolicy[]> {
-  const images = grouped(policies.filter(isImagePolicy))
-  const others = grouped(policies.filter((policy) => !isImagePolicy(policy)))
+  const group = (scope: string) =>
+    grouped(policies.filter(({ kind }) => toClusterScope(POLICY_SCOPES[kind]) === scope))
+  const kinds = { ivpol: group('ivpol'), vpol: group('vpol'), mpol: group('mpol') }
   const prepared = new Map<CompiledPolicy, PreparedPolicy>()
 
   async function prepare(policy: CompiledPolicy): Promise<PreparedPolicy> {
@@ -32,14 +35,14 @@ export function createPolicySelector(
   }
 
   return async (request, call) => {
-    const byNamespace = isImageScope(call.scope) ? images : others
+    const byNamespace = kinds[toClusterScope(call.scope)]
     const names = new Set(call.stale ? [] : call.policies)
     const matching = listCandidates(byNamespace, request, call).filter(
-      ({ key, policy }) =>
+      ({ key, policy, constraints }) =>
         (policy.autogen === 'extract') === (call.workload !== undefined) &&
         (names.size === 0 || names.has(policy.name)) &&
         (call.granted?.has(key) ?? true) &&
-        matchesConstraints(policy.matchConstraints, call.workload ?? request),
+        matchesConstraints(constraints, call.workload ?? request),
     )
     const chosen = applyWebhookSelector(matching, request, call)
     const known = chosen.map((policy) => prepared.get(policy))
@@ -51,6 +54,8 @@ export function createPolicySelector(
 interface Keyed {
   key: string
   policy: CompiledPolicy
+  /** A MutatingPolicy's object selector is left for its turn, since an earlier one may set labels. */
+  constraints: CompiledPolicy['matchConstraints']
   /** The policy for a namespace whose labels the API server has found to match. */
   selected: CompiledPolicy
   /** Equal for namespace selectors that share a generated webhook. */
@@ -63,6 +68,7 @@ function keyed(policy: CompiledPolicy): Keyed {
   return {
     key: policyKey(policy),
     policy,
+    constraints: policy.mutations ? { ...matchConstraints, objectSelector: {} } : matchConstraints,
     selected: own
       ? { ...policy, matchConstraints: { ...matchConstraints, namespaceSelector: onlyName(own) } }
       : policy,
@@ -129,6 +135,7 @@ function listCandidates(
   { namespace = '' }: AdmissionRequest,
   { scope, stale }: EngineCall,
 ): Keyed[] {
-  if (stale) return [undefined, namespace].flatMap((each) => byNamespace.get(each) ?? [])
+  if (stale && !isMutatingScope(scope))
+    return [undefined, namespace].flatMap((each) => byNamespace.get(each) ?? [])
   return byNamespace.get(isNamespacedScope(scope) ? namespace : undefined) ?? []
 }

@@ -40,7 +40,7 @@ export interface EngineCall {
   pin?: 'pods' | 'nothing' | undefined
   /** No mutate phase has run, so tags are resolved as mutate resolves those that it would pin. */
   standsInForMutate?: boolean
-  /** ValidatingPolicies also judge an update that would always pass, as Kyverno's tests expect. */
+  /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
   judgesEveryUpdate?: boolean
   /**
    * Set while a Pod template of this custom workload is judged as a Pod. Only then are the autogen
@@ -61,6 +61,17 @@ export interface StaleWebhook {
   selector: string | undefined
   /** Policies that select by other labels have webhooks that send them all that they need. */
   hasOtherSelectors: boolean
+  /** Set for a webhook of MutatingPolicies, which must not run those of another webhook again. */
+  share?: WebhookShare
+}
+
+/** The MutatingPolicies of its scope that a stale webhook runs. */
+export interface WebhookShare {
+  includes(name: string): boolean
+  /** The API server may call the webhook twice. */
+  isReinvoked: boolean
+  /** One of its policies may have been renamed into the share of a webhook that is not called. */
+  mayHaveLost: boolean
 }
 
 /** Derives `EngineCall.pin` from a cluster's config. */
@@ -119,6 +130,8 @@ export interface AppliedPolicy {
   auditAnnotations: Readonly<Record<string, string>>
   /** The position of the validation that ended a ValidatingPolicy: `cel.validationIndex` in reports. */
   validationIndex?: number | undefined
+  /** A MutatingPolicy has changed the object, or would have outside audit mode. */
+  mutated?: true | undefined
   /** An exception covers the whole policy, so it was not evaluated. */
   isExempt?: true | undefined
   /** The matched images; empty if they could not be extracted. */

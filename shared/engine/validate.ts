@@ -6,7 +6,7 @@ import { lazy } from '../lazy.ts'
 import { getImages } from '../policy/images.ts'
 import type { PreparedPolicy } from '../policy/prepare.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
-import { isImagePolicy, isImageScope, type PolicyScope } from '../policy/types.ts'
+import { isImageScope, isValidatingKind, type PolicyScope } from '../policy/types.ts'
 import { bringsImages } from '../policy/update/new-images.ts'
 import { emptySeal, type IncomingSeal, openIncomingSeal } from '../seal/incoming.ts'
 import { applyPolicies } from './apply-policies.ts'
@@ -98,7 +98,7 @@ async function validateStale(
   custom: readonly Finding[],
 ): Promise<EngineDecision> {
   const under = (scope: PolicyScope): EngineRun => ({ ...run, call: { ...run.call, scope } })
-  const others = run.instance.options.policies.every(isImagePolicy)
+  const others = !run.instance.options.policies.some(({ kind }) => isValidatingKind(kind))
     ? []
     : await (await loadValidating()).judgeValidating(view, under('vpol'))
   return validateImages(view, under('ivpol'), [...others, ...custom])

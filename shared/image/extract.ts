@@ -118,7 +118,7 @@ export function getPodTemplate(
 }
 
 /** The kind takes precedence over the resource: a subresource may have a kind of its own. */
-function podSpecPath(request: AdmissionRequest): readonly string[] | undefined {
+export function podSpecPath(request: AdmissionRequest): readonly string[] | undefined {
   const byKind = getPodSpec(request.kind)
   if (byKind !== undefined || request.subResource !== undefined) return byKind
   const kind = kindOfResource(request)

@@ -4,6 +4,7 @@ import type { Activation } from '../cel/run/frame.ts'
 import { Variables } from '../cel/run/variables.ts'
 import type { Budget, Host } from '../cel/types.ts'
 import { CEL_MATCH_CONDITIONS_COST, CEL_POLICY_COST } from '../limits/cel.ts'
+import { evaluateAnnotations } from './audit-annotations.ts'
 import { failsOpen } from './decide.ts'
 import type { PartialExemption } from './exemption.ts'
 import { COUNTS } from './image-library.ts'
@@ -11,7 +12,12 @@ import { getImages, hasDigest, matchesImage } from './images.ts'
 import type { PreparedPolicy } from './prepare.ts'
 import { type RequestView, runsImages } from './request-view.ts'
 import { labelsIn, matchesNamespace } from './selector.ts'
-import { type EvaluationError, isImagePolicy, type PlannedExpression } from './types.ts'
+import {
+  type EvaluationError,
+  isImagePolicy,
+  isValidatingKind,
+  type PlannedExpression,
+} from './types.ts'
 import { isNewImage } from './update/new-images.ts'
 
 /** The result of a policy's namespace selector and match conditions. */
@@ -39,9 +45,7 @@ export function matchConditions(
   if (selected !== undefined) return selected
   if (prepared.matchConditions.length === 0) return { status: 'matched' }
   const isImages = isImagePolicy(prepared.policy)
-  const activation = isImages
-    ? view.activation
-    : { exceptions: exemption?.variable ?? NO_EXCEPTIONS, ...view.activation }
+  const activation = isImages ? view.activation : activationOf(prepared, view, {}, exemption)
   const budget: Budget = { limit: CEL_MATCH_CONDITIONS_COST, spent: 0 }
   const errors: (Faulted & { message: string })[] = []
   for (const { name, program } of prepared.matchConditions) {
@@ -52,7 +56,7 @@ export function matchConditions(
   }
   if (errors.length === 0) return { status: 'matched' }
   const texts = errors.map((each) => each.message).join('; ')
-  const message = `${isImages ? IMAGE_ERROR : CONTEXT_ERROR}: ${texts}`
+  const message = `${isValidatingKind(prepared.policy.kind) ? CONTEXT_ERROR : POLICY_ERROR}: ${texts}`
   const status = failsOpen(prepared.policy) ? 'failed-open' : 'error'
   return { status, message, fault: nestFaults(errors) }
 }
@@ -170,15 +174,15 @@ function evaluateValidating(
     : { ...annotations, message: `error: ${annotations.message}`, validationIndex }
 }
 
-/** How Kyverno begins an error of an image policy, and one of a ValidatingPolicy outside its validations. */
-const IMAGE_ERROR = 'failed to evaluate policy'
+/** How Kyverno begins an error of a policy, and one of a ValidatingPolicy outside its validations. */
+const POLICY_ERROR = 'failed to evaluate policy'
 const CONTEXT_ERROR = 'failed to load context'
 
 const NO_EXCEPTIONS: PartialExemption['variable'] = { allowedImages: [], allowedValues: [] }
 const NO_VARIABLES = new Variables([], {})
 
 /** Variables are evaluated at most once per pass: what waited for the host in one pass is asked again in the next. */
-function activationOf(
+export function activationOf(
   prepared: PreparedPolicy,
   view: RequestView,
   images: Readonly<Record<string, readonly string[]>>,
@@ -307,32 +311,8 @@ class Run {
       : 'failed to convert message expression to string: the value is not a string'
   }
 
-  /** Computed whether the policy passed or failed; empty text and null are left out. */
-  auditAnnotations():
-    | { status: 'pending' }
-    | EvaluationError
-    | { status: 'done'; values: Record<string, string> } {
-    const budget: Budget = { limit: CEL_POLICY_COST, spent: 0 }
-    const values: Record<string, string> = {}
-    for (const { key, program } of this.#prepared.auditAnnotations) {
-      const result = this.#evaluate(program, budget)
-      if (result.kind === 'error') {
-        if (result.code === 'pending') return { status: 'pending' }
-        return {
-          status: 'error',
-          message: `failed to evaluate auditAnnotation '${key}': ${result.message}`,
-          stage: 'auditAnnotations',
-          fault: result.fault,
-        }
-      }
-      if (typeof result.value === 'string') {
-        if (result.value !== '') values[key] = result.value
-      } else if (result.value !== null) {
-        const message = `failed to convert auditAnnotation '${key}' expression: the value is not a string`
-        return { status: 'error', message, stage: 'auditAnnotations' }
-      }
-    }
-    return { status: 'done', values }
+  auditAnnotations() {
+    return evaluateAnnotations(this.#prepared, this.#activation, this.#host)
   }
 
   #evaluate(program: PlannedExpression, budget: Budget) {
@@ -346,6 +326,10 @@ export function describeFailedValidation(index: number): string {
 }
 
 /** Kyverno's text for a policy that could not be evaluated to the end. */
-function failure({ message, stage, fault }: Omit<EvaluationError, 'status'>): EvaluationError {
-  return { status: 'error', message: `${IMAGE_ERROR}: ${message}`, stage, fault }
+export function failure({
+  message,
+  stage,
+  fault,
+}: Omit<EvaluationError, 'status'>): EvaluationError {
+  return { status: 'error', message: `${POLICY_ERROR}: ${message}`, stage, fault }
 }

@@ -21,6 +21,7 @@ import type { WithholdSecrets } from './secrets.ts'
 import {
   type CompiledCondition,
   type CompiledPolicy,
+  type PatchType,
   type PlannedExpression,
   type PolicyAttestor,
   SECRET_RESOURCES,
@@ -41,6 +42,9 @@ export interface PreparedPolicy {
     message: string | undefined
     messageProgram: PlannedExpression | undefined
   }[]
+  /** These are not filtered yet, because applying their values can fail too. */
+  readonly mutations: readonly { patchType: PatchType; program: Program }[]
+  readonly withholdSecrets: WithholdSecrets
   readonly auditAnnotations: readonly { key: string; program: PlannedExpression }[]
   /**
    * Makes the CEL variable `attestors`. `activation` is called only if an attestor's expression
@@ -158,6 +162,11 @@ export function preparePolicy(policy: CompiledPolicy, runtime: Runtime = {}): Pr
       messageProgram:
         each.messageExpression && withholdSecrets(program(each.messageExpression), each),
     })),
+    mutations: (policy.mutations ?? []).map(({ patchType, expression }) => ({
+      patchType,
+      program: program(expression),
+    })),
+    withholdSecrets,
     auditAnnotations: policy.auditAnnotations.map(({ key, valueExpression }) => ({
       key,
       program: withholdSecrets(program(valueExpression), null),
@@ -201,6 +210,8 @@ function isUnresolved(attestor: PolicyAttestor): attestor is UnresolvedAttestor 
 function readsNamespace(policy: CompiledPolicy): Pick<PreparedPolicy, 'readsNamespace'> {
   const isRead = ({ needs }: CheckedExpression) => needs.includes(NAMESPACE_NEED)
   const conditions = [policy, ...policy.exceptions].flatMap((each) => each.matchConditions)
+  // The conditions of a MutatingPolicy may read its variables.
+  if (policy.mutations && policy.matchConditions.length > 0) conditions.push(...policy.variables)
   if (conditions.some(({ expression }) => isRead(expression))) return { readsNamespace: 'match' }
   return everyExpression(policy).some(isRead) ? { readsNamespace: 'evaluation' } : {}
 }
@@ -261,6 +272,7 @@ export function everyExpression(policy: CompiledPolicy): CheckedExpression[] {
       return expressions.map(({ expression }) => expression)
     }),
     ...policy.validations.flatMap((v) => [v.expression, v.messageExpression ?? []].flat()),
+    ...(policy.mutations ?? []).map((mutation) => mutation.expression),
     ...policy.auditAnnotations.map((annotation) => annotation.valueExpression),
     ...policy.exceptions.flatMap((e) => e.matchConditions.map((condition) => condition.expression)),
   ]

@@ -1,6 +1,7 @@
 import type { Faulted } from '../cel/fault.ts'
 import type { Program } from '../cel/run/program.ts'
 import type { CheckedExpression } from '../cel/types.ts'
+import type { JsonObject } from '../json.ts'
 import type { CredentialNames } from '../registry/types.ts'
 import type { Attestation, Attestor, AttestorDraft } from '../signature/types.ts'
 
@@ -40,6 +41,8 @@ export interface MatchConstraints {
  */
 export type AutogenConfig = 'defaults' | 'cronjobs' | 'extract'
 
+export type PatchType = 'ApplyConfiguration' | 'JSONPatch'
+
 export type ValidationAction = 'Deny' | 'Audit' | 'Warn'
 
 /** The kinds of policy, each with the segment of a webhook's URL that selects it. */
@@ -48,20 +51,37 @@ export const POLICY_SCOPES = {
   NamespacedImageValidatingPolicy: 'nivpol',
   ValidatingPolicy: 'vpol',
   NamespacedValidatingPolicy: 'nvpol',
+  MutatingPolicy: 'mpol',
+  NamespacedMutatingPolicy: 'nmpol',
 } as const
 
 export type PolicyKind = keyof typeof POLICY_SCOPES
 
 export type PolicyScope = (typeof POLICY_SCOPES)[PolicyKind]
 
-/** False for a ValidatingPolicy or NamespacedValidatingPolicy, which has no images and no seal. */
+/** False for the validating and the mutating kinds, which have no images and no seal. */
 export function isImagePolicy({ kind }: { kind: PolicyKind }): boolean {
   return isImageScope(POLICY_SCOPES[kind])
 }
 
-/** True for the two kinds without images. Takes the kind of any object, or of an event that has none. */
+/** True for the two kinds of ValidatingPolicy. Takes the kind of any object, or of an event that has none. */
 export function isValidatingKind(kind: string | undefined): boolean {
   return kind === 'ValidatingPolicy' || kind === 'NamespacedValidatingPolicy'
+}
+
+/** The same for the two kinds of MutatingPolicy. */
+export function isMutatingKind(kind: string | undefined): boolean {
+  return kind === 'MutatingPolicy' || kind === 'NamespacedMutatingPolicy'
+}
+
+export function isMutatingScope(scope: PolicyScope): boolean {
+  return scope === 'mpol' || scope === 'nmpol'
+}
+
+/** The scope of the cluster-wide kind, which stands for the namespaced kind too. */
+export function toClusterScope(scope: PolicyScope): 'ivpol' | 'vpol' | 'mpol' {
+  if (isImageScope(scope)) return 'ivpol'
+  return isMutatingScope(scope) ? 'mpol' : 'vpol'
 }
 
 export function isImageScope(scope: PolicyScope): boolean {
@@ -69,13 +89,14 @@ export function isImageScope(scope: PolicyScope): boolean {
 }
 
 export function isNamespacedScope(scope: PolicyScope): boolean {
-  return scope === 'nivpol' || scope === 'nvpol'
+  return scope !== toClusterScope(scope)
 }
 
 /**
  * A policy as plain JSON, made by `compile/load.ts` at build time. Each autogen variant for
  * Pod controllers is a CompiledPolicy of its own with the same key. In a ValidatingPolicy the lists
- * about images are empty, and `mutateDigest`, `verifyDigest` and `required` are false.
+ * about images are empty, and `mutateDigest`, `verifyDigest` and `required` are false. A
+ * MutatingPolicy is like that, has no validations, and has the action Deny for its errors.
  */
 export interface CompiledPolicy {
   kind: PolicyKind
@@ -107,6 +128,14 @@ export interface CompiledPolicy {
     messageExpression?: CheckedExpression
   }[]
   auditAnnotations: readonly { key: string; valueExpression: CheckedExpression }[]
+  /** Set for the mutating kinds only. A variant has the same expressions, and sees a template as a Pod. */
+  mutations?: readonly { patchType: PatchType; expression: CheckedExpression }[]
+  /** `reinvocationPolicy: IfNeeded`. */
+  isReinvoked?: true
+  /** `evaluation.useServerSideApply`: an apply configuration may replace atomic values. */
+  replacesAtomic?: true
+  /** The OpenAPI schemas of the project's CRDs that the policy matches, by `group/version/Kind`. */
+  schemas?: Readonly<Record<string, JsonObject>>
   /** Logins for all registry calls of this policy, in place of the registries' own. */
   credentials?: CredentialNames
   /**
@@ -201,15 +230,16 @@ export function getDraft(attestor: PolicyAttestor): AttestorDraft {
 
 /**
  * What configs and messages call a policy: `name`, or `namespace/name`. Its autogen variants share
- * it, and so may an image policy and a ValidatingPolicy: `policyId` tells those apart.
+ * it, and so may policies of different kinds: `policyId` tells those apart.
  */
 export function policyKey({ name, namespace }: Pick<CompiledPolicy, 'name' | 'namespace'>): string {
   return namespace === undefined ? name : `${namespace}/${name}`
 }
 
-/** A policy's identifier in a deployment: its key, after `vpol:` unless it is an image policy. */
+/** A policy's identifier in a deployment: its key, after `vpol:` or `mpol:` unless it is an image policy. */
 export function policyId(policy: Pick<CompiledPolicy, 'kind' | 'name' | 'namespace'>): string {
-  return isImagePolicy(policy) ? policyKey(policy) : `vpol:${policyKey(policy)}`
+  const scope = toClusterScope(POLICY_SCOPES[policy.kind])
+  return scope === 'ivpol' ? policyKey(policy) : `${scope}:${policyKey(policy)}`
 }
 
 /** The distinct keys of the policies. */

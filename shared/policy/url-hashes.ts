@@ -35,19 +35,22 @@ export function selectsByLabels({ namespace, matchConstraints }: CompiledPolicy)
 
 /**
  * Describes the requests that policies which select by labels need to be sent. While this stays the
- * same, webhooks generated from other policies still send each of them all that it needs.
+ * same, webhooks generated from other policies still send each of them all that it needs. No
+ * webhook leaves a MutatingPolicy to another on that ground, so those do not count.
  */
 export function describeLabelWebhooks(policies: readonly CompiledPolicy[]): string {
-  const needs = policies.filter(selectsByLabels).map((policy) => {
-    const conditions = policy.matchConditions.map(({ expression }) => expression.source)
-    // Constraints are JSON by construction; interfaces just have no index signature.
-    return goJson([
-      policy.matchConstraints as unknown as JsonValue,
-      conditions,
-      policy.failurePolicy,
-      // The webhooks of image policies leave out objects that a controller owns.
-      ...(isImagePolicy(policy) ? [] : [policy.kind]),
-    ])
-  })
+  const needs = policies
+    .filter((each) => selectsByLabels(each) && !each.mutations)
+    .map((policy) => {
+      const conditions = policy.matchConditions.map(({ expression }) => expression.source)
+      // Constraints are JSON by construction; interfaces just have no index signature.
+      return goJson([
+        policy.matchConstraints as unknown as JsonValue,
+        conditions,
+        policy.failurePolicy,
+        // The webhooks of image policies leave out objects that a controller owns.
+        ...(isImagePolicy(policy) ? [] : [policy.kind]),
+      ])
+    })
   return [...new Set(needs)].sort().join('\n')
 }

@@ -7,8 +7,8 @@ export const LAYERS: Readonly<Record<string, string>> = {
   shared:
     '* json limits yaml < http admission < cel < image schema < registry cluster < signature < seal < policy < engine < events < tools',
   'shared/cel': '* < regex < run < library < release < compile',
-  'shared/policy': '* update < analysis < document < compile',
-  'shared/engine': 'host-calls < * existing messages',
+  'shared/policy': '* update < mutation < analysis < document < compile',
+  'shared/engine': 'host-calls < * existing messages mutating',
   'shared/tools': '* < apiserver < webhook reports < scan fleet',
   'shared/tools/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',

@@ -36,7 +36,7 @@ export function findHooks(objects: readonly InputObject[]): GivenHook[] {
 /** Names and hosts can be chosen freely, so the path is what identifies our webhooks. */
 export function parseOwnRoute(url: string): OwnRoute | undefined {
   const [, cluster, token, rest] =
-    /\/v1\/([^/]+)\/([^/]+)(\/n?i?vpol\/(?:mutate|validate)\b.*)/s.exec(url) ?? []
+    /\/v1\/([^/]+)\/([^/]+)(\/n?(?:i?v|m)pol\/(?:mutate|validate)\b.*)/s.exec(url) ?? []
   return cluster && token && rest ? { cluster, token, rest } : undefined
 }
 

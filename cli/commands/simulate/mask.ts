@@ -20,7 +20,8 @@ const MIN_EMBEDDED_CHARS = 6
 const ORDINARY = /^([A-Z]?[a-z]{1,12}|.{1,3})$/
 
 /** A token in the path of one of our webhooks, also where the text was cut off in it. */
-const TOKEN_IN_PATH = /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?i?vpol\/|\/image-review)|[a-z0-9]+(?=…))/g
+const TOKEN_IN_PATH =
+  /(\/v1\/[^/\s]+\/)(?:[^/\s]+(?=\/n?(?:i?v|m)pol\/|\/image-review)|[a-z0-9]+(?=…))/g
 
 /** Replaces the scalars below the fields of a Secret that hold its values. `path` leads to `value`. */
 export function mapSecretValues(

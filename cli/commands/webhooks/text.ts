@@ -69,5 +69,5 @@ function webhookText(webhook: Webhook): string {
 /** The route and policy names of the URL, without the prefix that contains the token. */
 function policiesText({ clientConfig }: Webhook): string {
   const called = clientConfig.url ?? clientConfig.service?.path ?? ''
-  return /\/n?i?vpol\/(?:mutate|validate)\/.*$/.exec(called)?.[0] ?? ''
+  return /\/n?(?:i?v|m)pol\/(?:mutate|validate)\/.*$/.exec(called)?.[0] ?? ''
 }

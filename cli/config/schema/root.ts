@@ -66,6 +66,12 @@ export const CONFIG = z
       .describe(
         'With ignoreOtherKinds, enforce ValidatingPolicies instead of skipping them. Without ignoreOtherKinds they are always enforced.',
       ),
+    mutatingPolicies: z
+      .boolean()
+      .exactOptional()
+      .describe(
+        'With ignoreOtherKinds, apply MutatingPolicies instead of skipping them. Without ignoreOtherKinds they are always applied.',
+      ),
     exceptions: EXCEPTIONS.exactOptional().describe('Restricts which policy exceptions apply.'),
     pin: PIN.exactOptional().describe(
       'Where tags are pinned to digests. With pods, a workload keeps the images that were written wherever the same policy pins its Pods. Defaults to workloads.',

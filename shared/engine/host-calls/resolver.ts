@@ -270,6 +270,12 @@ export class Resolver {
     }
   }
 
+  /** A CRD of the cluster, or null. Throws AdmissionError. */
+  async definition(name: string): Promise<JsonValue> {
+    const args = ['apiextensions.k8s.io/v1', 'customresourcedefinitions', '', name]
+    return (await this.#contextSession()).answer({ name: 'resource.Get', args }, undefined)
+  }
+
   async #contextSession(): Promise<ContextSession> {
     const { context, cluster, signal, memory, now } = this.#options
     const [{ ContextSession }, ports] = await Promise.all([

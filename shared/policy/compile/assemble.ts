@@ -2,6 +2,7 @@ import type { CheckedExpression } from '../../cel/types.ts'
 import { moreNeverHurts } from '../analysis/signature-counts.ts'
 import { toAttestations } from '../document/attestations.ts'
 import { credentialNames } from '../document/credentials.ts'
+import { PATCH_FIELDS } from '../document/mutations.ts'
 import type { PolicyDocument } from '../document/schema.ts'
 import { formatPath, type Path } from '../document/shape.ts'
 import { type CompiledPolicy, getDraft, type PolicyAttestor } from '../types.ts'
@@ -66,6 +67,14 @@ export function assemble(
       key,
       valueExpression: checked('auditAnnotations', i, 'valueExpression'),
     })),
+    ...(spec.mutations && {
+      mutations: spec.mutations.map(({ patchType }, i) => ({
+        patchType,
+        expression: checked('mutations', i, PATCH_FIELDS[patchType], 'expression'),
+      })),
+    }),
+    ...(spec.reinvocationPolicy === 'IfNeeded' && { isReinvoked: true }),
+    ...(spec.evaluation?.useServerSideApply && { replacesAtomic: true }),
     ...(spec.credentials === undefined ? {} : { credentials: credentialNames(spec.credentials) }),
     moreNeverHurts: moreNeverHurts({ variables, validations }),
     ...spec.validationConfigurations,

@@ -2,9 +2,8 @@ import { isRecord } from '../../json.ts'
 import { isPolicyKind } from '../document/kinds.ts'
 import { isPresent, own } from '../document/shape.ts'
 import { type AutogenConfig, isImagePolicy } from '../types.ts'
-import { type AutogenTarget, autogenVariants } from './autogen.ts'
-import { requestEnvironment } from './environment.ts'
-import { replaceAsText } from './text-autogen.ts'
+import type { AutogenTarget } from './autogen.ts'
+import { variantsOf } from './policy.ts'
 
 /** A policy's `status.autogen` in Kyverno's format. Empty when nothing is generated. */
 export interface AutogenStatus {
@@ -14,12 +13,9 @@ export interface AutogenStatus {
 /** The `status.autogen` that Kyverno would write for the policy. The document may have errors. */
 export function autogenStatus(document: unknown): AutogenStatus {
   if (!isRecord(document)) return {}
-  const kind = String(own(document, 'kind'))
-  const isImages = !isPolicyKind(kind) || isImagePolicy({ kind })
-  const spec = withDefaults(own(document, 'spec'), isImages)
-  const variants = autogenVariants(spec, requestEnvironment().macros).map((each) =>
-    isImages ? each : replaceAsText(spec, each),
-  )
+  const written = String(own(document, 'kind'))
+  const kind = isPolicyKind(written) ? written : 'ImageValidatingPolicy'
+  const variants = variantsOf(withDefaults(own(document, 'spec'), isImagePolicy({ kind })), kind)
   if (variants.length === 0) return {}
   const configs = variants.map(({ config, targets, spec: variant }) => [
     config,

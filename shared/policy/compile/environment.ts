@@ -218,8 +218,18 @@ const namespacedValidatingBase = once(() =>
   validatingEnvironmentWith(NAMESPACED_RESOURCE_FUNCTIONS),
 )
 
-function validatingEnvironmentWith(resources: readonly FunctionDeclaration[]): Environment {
+const mutatingBase = once(() => validatingEnvironmentWith(KYVERNO_PORTS.resource, true))
+
+const namespacedMutatingBase = once(() =>
+  validatingEnvironmentWith(NAMESPACED_RESOURCE_FUNCTIONS, true),
+)
+
+function validatingEnvironmentWith(
+  resources: readonly FunctionDeclaration[],
+  patchTypes = false,
+): Environment {
   return createEnvironment({
+    patchTypes,
     profile: 'kyverno',
     variables: { ...REQUEST_VARIABLES, ...CONTEXT_VARIABLES, exceptions: EXCEPTIONS },
     objectTypes: IMAGE_TYPES,
@@ -238,6 +248,15 @@ export function validatingEnvironment(
   isNamespaced = false,
 ): Environment {
   const base = validatingConditionEnvironment(isNamespaced)
+  return base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) })
+}
+
+/** For every expression of a MutatingPolicy: the same, with `Object` and `JSONPatch`. */
+export function mutatingEnvironment(
+  variables: ReadonlyMap<string, TypeName>,
+  isNamespaced = false,
+): Environment {
+  const base = isNamespaced ? namespacedMutatingBase() : mutatingBase()
   return base.extend({ variables: VARIABLES }, { [VARIABLES]: Object.fromEntries(variables) })
 }
 

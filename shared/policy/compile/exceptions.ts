@@ -1,7 +1,7 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { canonicalJson, type JsonValue } from '../../json.ts'
 import { type ExceptionSpec, exceptionDocument } from '../document/exception.ts'
-import { isPolicyKind } from '../document/kinds.ts'
+import { findMissingOptIn, isPolicyKind } from '../document/kinds.ts'
 import type { LoadOptions } from '../document/options.ts'
 import type { SourceObject } from '../document/read.ts'
 import { JSON_MODE } from '../document/schema.ts'
@@ -13,7 +13,7 @@ import { compileExpressions } from './expressions.ts'
 /** A compiled exception and its policy references, before it is attached to policies. */
 export interface LoadedException {
   exception: CompiledException
-  /** The same for ValidatingPolicies, whose CEL differs; absent if it names none. */
+  /** The same for ValidatingPolicies and MutatingPolicies, whose CEL differs; absent if it names none. */
   forValidating?: CompiledException
   namespace: string
   refs: readonly PolicyRef[]
@@ -43,7 +43,9 @@ export async function loadException(
   const specPath = [...path, 'spec']
   const written = own(value, 'spec')
   const refs = read?.spec.policyRefs ?? []
-  const namesValidating = !options.ignoreValidatingPolicies && refs.some(isValidatingRef)
+  const namesValidating = refs.some(
+    (ref) => isValidatingRef(ref) && !findMissingOptIn(ref.kind, options),
+  )
   const isValidating = namesValidating && refs.every(isValidatingRef)
   const compiled = await compileExpressions(written, specPath, errors, {
     isValidating,

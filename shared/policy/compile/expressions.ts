@@ -16,19 +16,8 @@ import {
 import { type Diagnostics, formatPath, own, type Path } from '../document/shape.ts'
 import { createRuntime, NAMESPACE_NEED, planOptions } from '../prepare.ts'
 import type { PolicyError } from '../types.ts'
-import {
-  conditionEnvironment,
-  fileEnvironment,
-  filePolicyEnvironment,
-  policyEnvironment,
-  REFUSED_CALLS,
-  referenceEnvironment,
-  requestEnvironment,
-  UNSUPPORTED_NAMES,
-  validatingConditionEnvironment,
-  validatingEnvironment,
-  validatingExceptionEnvironment,
-} from './environment.ts'
+import { REFUSED_CALLS, requestEnvironment, UNSUPPORTED_NAMES } from './environment.ts'
+import { Environments, type ExpressionOptions } from './policy-environments.ts'
 import { VariableOrder } from './variable-order.ts'
 
 /** Allowed result types by role. As in Kyverno they match exactly: `dyn` is not `bool`. */
@@ -40,6 +29,8 @@ const ALLOWED_TYPES: Readonly<Record<ExpressionRole, readonly TypeName[] | undef
   attestor: ['string', 'dyn'],
   validation: ['bool'],
   message: ['string'],
+  applyConfiguration: ['Object'],
+  jsonPatch: ['list(JSONPatch)'],
   auditAnnotation: ['string', 'null_type'],
 }
 
@@ -60,6 +51,9 @@ export async function compileExpressions(
   const attestations = namesOf(spec, 'attestations')
   const dependencies = new Dependencies(['attestors'])
   const expressions = listExpressions(spec, path)
+  // The conditions of a MutatingPolicy may read its variables.
+  if (options.isMutating)
+    expressions.sort((a, b) => Number(b.role === 'variable') - Number(a.role === 'variable'))
   const order = new VariableOrder(expressions)
   for (const expression of expressions) {
     const environment = environments.for(expression.role)
@@ -94,19 +88,6 @@ export async function compileExpressions(
  */
 const CIRCULAR = 'an attestor expression must not read attestors, directly or through a variable'
 
-/** Policy-wide settings that affect how expressions compile. */
-export interface ExpressionOptions {
-  /** Evaluation mode JSON: the policy is about files. */
-  isJson?: boolean
-  isNamespaced?: boolean
-  /** The expressions are for a ValidatingPolicy or its namespaced kind. */
-  isValidating?: boolean
-  /** They are the conditions of an exception, which look nothing up. */
-  isException?: boolean
-  /** Variables that the expressions must not use, and why. */
-  forbidden?: ReadonlyMap<string, string>
-}
-
 const NOTHING: ReadonlyMap<string, string> = new Map()
 
 /** Adds an error for each use of a forbidden variable, and says whether there was any. */
@@ -125,39 +106,6 @@ function addForbidden(
     }
   }
   return errors.count > before
-}
-
-/** The environments of one policy. The policy environment grows with each compiled variable. */
-class Environments {
-  readonly #options: ExpressionOptions
-  readonly #variables = new Map<string, TypeName>()
-  #policy: Environment | undefined
-
-  constructor(options: ExpressionOptions) {
-    this.#options = options
-  }
-
-  add(variable: string, type: TypeName): void {
-    this.#variables.set(variable, type)
-    this.#policy = undefined
-  }
-
-  for(role: ExpressionRole): Environment {
-    if (role === 'imageReference') return referenceEnvironment()
-    const { isValidating, isJson, isNamespaced, isException } = this.#options
-    const isEarly = role === 'matchCondition' || role === 'image'
-    if (isValidating) {
-      if (isException) return validatingExceptionEnvironment()
-      if (isEarly) return validatingConditionEnvironment(isNamespaced)
-      this.#policy ??= validatingEnvironment(this.#variables, isNamespaced)
-      return this.#policy
-    }
-    if (isJson) return isEarly ? fileEnvironment() : filePolicyEnvironment()
-    if (isException || role === 'image') return requestEnvironment()
-    if (isEarly) return conditionEnvironment(isNamespaced)
-    this.#policy ??= policyEnvironment(this.#variables, isNamespaced)
-    return this.#policy
-  }
 }
 
 /** Compiles one expression and also plans it, which detects invalid constants and patterns. */

@@ -1,3 +1,4 @@
+import type { JsonObject } from '../../json.ts'
 import { readKind } from '../document/kinds.ts'
 import { nameOf } from '../document/metadata.ts'
 import type { LoadOptions, PolicyFile } from '../document/options.ts'
@@ -30,6 +31,7 @@ import {
   policyId,
   policyKey,
 } from '../types.ts'
+import { isDefinition, needsDefinition, withSchemas } from './definitions.ts'
 import {
   addTargetNotes,
   isAllowedNamespace,
@@ -66,6 +68,7 @@ class Loader {
   readonly #options: LoadOptions
   readonly #policies: CompiledPolicy[] = []
   readonly #exceptions: FoundException[] = []
+  readonly #definitions: { value: JsonObject; file: string; object: SourceObject }[] = []
   readonly #errors: PolicyError[] = []
   readonly #warnings: PolicyError[] = []
   /** The document of each valid policy, by identifier. */
@@ -84,10 +87,13 @@ class Loader {
     const current = this.#exceptions.filter(({ exception }) => !exception.hasExpired)
     for (const found of current) this.#addExceptionNotes(found, exceptions, found === current[0])
     const loaded = this.#exceptions.map(({ exception }) => exception)
+    const definitions = await this.#takeDefinitions()
     const policies = await Promise.all(
       this.#policies
         .sort(comparePolicies)
-        .map((policy) => withExceptions(policy, loaded, exceptions)),
+        .map(async (policy) =>
+          withExceptions(await withSchemas(policy, definitions), loaded, exceptions),
+        ),
     )
     for (const policy of policies) this.#addWriteNotes(policy, policies)
     return { policies, errors: this.#errors, warnings: this.#warnings }
@@ -118,9 +124,22 @@ class Loader {
     for (const error of errors) this.#errors.push(fileError(name, error))
     for (const document of documents) {
       const found = new Diagnostics()
-      for (const object of listObjects(document, found)) await this.#object(name, object)
+      for (const object of listObjects(document, found)) {
+        const { value } = object
+        if (isDefinition(value)) this.#definitions.push({ value, file: name, object })
+        else await this.#object(name, object)
+      }
       this.#report(name, document, found.found)
     }
+  }
+
+  /** A CRD that no MutatingPolicy needs is an object of another kind, and is reported as one. */
+  async #takeDefinitions(): Promise<JsonObject[]> {
+    for (const { value, file, object } of this.#definitions) {
+      if (!this.#policies.some((policy) => needsDefinition(policy, value)))
+        await this.#object(file, object)
+    }
+    return [...(this.#options.definitions ?? []), ...this.#definitions.map(({ value }) => value)]
   }
 
   async #object(file: string, object: SourceObject): Promise<void> {

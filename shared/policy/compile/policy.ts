@@ -13,7 +13,9 @@ import { addUnmatchableErrors } from '../document/unmatchable.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
+  isMutatingKind,
   isNamespacedScope,
+  isValidatingKind,
   POLICY_SCOPES,
   type PolicyKind,
 } from '../types.ts'
@@ -22,7 +24,8 @@ import { addAttestorNotes, addExpiryNotes, addRevocationNotes } from './attestor
 import { type AttestorContext, compileAttestors, policyHash } from './attestors.ts'
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
-import { compileExpressions, type ExpressionOptions } from './expressions.ts'
+import { compileExpressions } from './expressions.ts'
+import { addMutatingNotes, listMutatingVariants } from './mutating.ts'
 import {
   addAttestationNotes,
   addAutogenNotes,
@@ -31,6 +34,7 @@ import {
   addVolumeNotes,
   addWholeObjectNotes,
 } from './notes.ts'
+import type { ExpressionOptions } from './policy-environments.ts'
 import { replaceAsText } from './text-autogen.ts'
 import { addValidatingNotes } from './validating-notes.ts'
 
@@ -75,7 +79,10 @@ export async function compilePolicy(
   if (errors.count > 0 || policy === undefined) return []
   if (spec.evaluation?.admission?.enabled === false) {
     const at = [...specPath, 'evaluation', 'admission', 'enabled']
-    addNote(notes, at, 'the policy is switched off at admission, so it is left out')
+    const more = spec.evaluation.mutateExisting?.enabled
+      ? ', and existing objects are not mutated'
+      : ''
+    addNote(notes, at, `the policy is switched off at admission${more}, so it is left out`)
     return []
   }
   const variants = isJsonMode(value) ? [] : variantsOf(own(value, 'spec'), kind)
@@ -83,14 +90,15 @@ export async function compilePolicy(
     addNotes(spec, variants.length > 0, specPath, notes)
     addVolumeNotes(policy, options, specPath, notes)
     addMigrationNotes(policy, specPath, notes)
-  } else addValidatingNotes(policy, own(value, 'spec'), specPath, notes)
+  } else if (isMutatingKind(kind)) addMutatingNotes(policy, spec, specPath, notes)
+  else addValidatingNotes(policy, own(value, 'spec'), specPath, notes)
   addAutogenNotes(spec, variants.length > 0, specPath, notes)
   if (policy.verifyDigest && variants.some(({ config }) => config === 'extract')) {
     const message =
       'the tags of custom workloads are not pinned, so verifyDigest denies them: write digests into their templates, or set validationConfigurations.verifyDigest to false'
     addNote(notes, [...specPath, 'autogen', 'podControllers', 'controllers'], message)
   }
-  if (variants.some(({ config }) => config !== 'extract')) {
+  if (!isMutatingKind(kind) && variants.some(({ config }) => config !== 'extract')) {
     const written = listExpressions(own(value, 'spec'), specPath).flatMap(({ path: at }) => {
       const expression = compiled.get(formatPath(at))
       return expression === undefined ? [] : [[at, expression] as const]
@@ -112,7 +120,8 @@ export async function compilePolicy(
 }
 
 /** Takes the spec as written, because Kyverno's autogen works on it without our defaults. */
-function variantsOf(spec: unknown, kind: PolicyKind): readonly AutogenVariant[] {
+export function variantsOf(spec: unknown, kind: PolicyKind): readonly AutogenVariant[] {
+  if (isMutatingKind(kind)) return listMutatingVariants(spec)
   const variants = autogenVariants(spec, requestEnvironment().macros)
   return isImagePolicy({ kind }) ? variants : variants.map((each) => replaceAsText(spec, each))
 }
@@ -127,7 +136,8 @@ function compileOptionsFor(
   return {
     isJson: isJsonMode(value),
     isNamespaced,
-    isValidating: !isImagePolicy({ kind }),
+    isValidating: isValidatingKind(kind),
+    isMutating: isMutatingKind(kind),
     ...(isRestricted ? { forbidden: NO_HTTP } : {}),
   }
 }

@@ -7,7 +7,7 @@ import {
 } from '../analysis/write-requests.ts'
 import { covers } from '../document/unmatchable.ts'
 import { matchesLabels, selectorKey, selectsAll } from '../selector.ts'
-import { type CompiledPolicy, isImagePolicy, type ResourceRule } from '../types.ts'
+import { type CompiledPolicy, isValidatingKind, type ResourceRule } from '../types.ts'
 import { hasNoLabels } from '../unlabelled.ts'
 
 /** A read of the object, with its path from the object on. */
@@ -69,7 +69,7 @@ export function findUnmatchedWrites(
 
 function isDenying(policy: CompiledPolicy): boolean {
   return (
-    !isImagePolicy(policy) &&
+    isValidatingKind(policy.kind) &&
     policy.mode === undefined &&
     policy.autogen === undefined &&
     policy.validationActions.includes('Deny')

@@ -1,3 +1,4 @@
+import { valueAt } from '../../json/fields.ts'
 import { isRecord } from '../../json.ts'
 import { attestorSources } from './attestor-expressions.ts'
 import { own, type Path } from './shape.ts'
@@ -11,6 +12,8 @@ export type ExpressionRole =
   | 'attestor'
   | 'validation'
   | 'message'
+  | 'applyConfiguration'
+  | 'jsonPatch'
   | 'auditAnnotation'
 
 /** One expression of a spec, with its path. */
@@ -22,8 +25,8 @@ export interface SourceExpression {
   name?: string
 }
 
-/** Role, list in the spec, and field of the list's items, in Kyverno's compile order. */
-const PLACES: readonly [ExpressionRole, string, string?][] = [
+/** Role, list in the spec, and path in the list's items, in Kyverno's compile order. */
+const PLACES: readonly [ExpressionRole, string, ...string[]][] = [
   ['matchCondition', 'matchConditions', 'expression'],
   ['imageReference', 'matchImageReferences', 'expression'],
   ['image', 'images', 'expression'],
@@ -32,6 +35,8 @@ const PLACES: readonly [ExpressionRole, string, string?][] = [
   ['attestor', 'attestors'],
   ['validation', 'validations', 'expression'],
   ['message', 'validations', 'messageExpression'],
+  ['applyConfiguration', 'mutations', 'applyConfiguration', 'expression'],
+  ['jsonPatch', 'mutations', 'jsonPatch', 'expression'],
   ['auditAnnotation', 'auditAnnotations', 'valueExpression'],
 ]
 
@@ -41,22 +46,22 @@ const PLACES: readonly [ExpressionRole, string, string?][] = [
  */
 export function listExpressions(spec: unknown, path: Path): SourceExpression[] {
   if (!isRecord(spec)) return []
-  return PLACES.flatMap(([role, list, field]) => {
+  return PLACES.flatMap(([role, list, ...field]) => {
     const items = own(spec, list)
     if (!Array.isArray(items)) return []
     return items.flatMap((item, index): SourceExpression[] => {
-      if (field === undefined) {
+      if (field.length === 0) {
         return attestorSources(item).map(({ path: below, source }) => {
           return { role, path: [...path, list, index, ...below], source }
         })
       }
-      const source = isRecord(item) ? own(item, field) : undefined
+      const source = valueAt(item, ...field)
       if (typeof source !== 'string' || source.trim() === '') return []
       const name = own(item, 'name')
       return [
         {
           role,
-          path: [...path, list, index, field],
+          path: [...path, list, index, ...field],
           source,
           ...(role === 'variable' && typeof name === 'string' ? { name } : {}),
         },

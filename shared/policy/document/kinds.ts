@@ -1,5 +1,5 @@
 import { editDistance } from '../../edit-distance.ts'
-import { isImagePolicy, type PolicyKind } from '../types.ts'
+import { isMutatingKind, isValidatingKind, type PolicyKind } from '../types.ts'
 import { migrateAdvice } from './foreign.ts'
 import type { LoadOptions } from './options.ts'
 import { addNote, type Diagnostics, own, type Path, unsupportedValue } from './shape.ts'
@@ -16,6 +16,8 @@ const VERSIONS: Readonly<Record<DocumentKind, readonly string[]>> = {
   NamespacedImageValidatingPolicy: ['v1', 'v1beta1'],
   ValidatingPolicy: ['v1', 'v1beta1', 'v1alpha1'],
   NamespacedValidatingPolicy: ['v1', 'v1beta1'],
+  MutatingPolicy: ['v1', 'v1beta1', 'v1alpha1'],
+  NamespacedMutatingPolicy: ['v1', 'v1beta1'],
   PolicyException: ['v1', 'v1beta1', 'v1alpha1'],
 }
 
@@ -31,7 +33,7 @@ const OLD_GROUP = 'kyverno.io'
 export function readKind(
   value: Record<string, unknown>,
   path: Path,
-  { ignoreOtherKinds, ignoreValidatingPolicies }: LoadOptions,
+  options: LoadOptions,
   { errors, notes }: { errors: Diagnostics; notes: Diagnostics },
 ): DocumentKind | undefined {
   const apiVersion = own(value, 'apiVersion')
@@ -44,8 +46,9 @@ export function readKind(
   }
   const [group, version = ''] = apiVersion.split('/')
   const what = `${kind} of ${apiVersion}`
-  if (ignoreValidatingPolicies && isPolicyKind(kind) && !isImagePolicy({ kind })) {
-    const message = `${what} is ignored because of ignoreOtherKinds; to enforce it, set validatingPolicies: true in the config`
+  const optIn = findMissingOptIn(kind, options)
+  if (optIn !== undefined) {
+    const message = `${what} is ignored because of ignoreOtherKinds; to enforce it, set ${optIn}: true in the config`
     addNote(notes, [...path, 'kind'], message)
     return undefined
   }
@@ -55,7 +58,7 @@ export function readKind(
     const message = unsupportedValue(apiVersion, served)
     return errors.add([...path, 'apiVersion'], message, 'POLICY_UNSUPPORTED')
   }
-  if (ignoreOtherKinds && !isTypo(kind, group)) {
+  if (options.ignoreOtherKinds && !isTypo(kind, group)) {
     addNote(
       notes,
       [...path, 'kind'],
@@ -71,6 +74,12 @@ export function readKind(
   )
 }
 
+/** The key of the config that would turn this kind on, if `ignoreOtherKinds` leaves it out. */
+export function findMissingOptIn(kind: string, options: LoadOptions): string | undefined {
+  if (options.ignoreValidatingPolicies && isValidatingKind(kind)) return 'validatingPolicies'
+  return options.ignoreMutatingPolicies && isMutatingKind(kind) ? 'mutatingPolicies' : undefined
+}
+
 function isDocumentKind(kind: string): kind is DocumentKind {
   return Object.hasOwn(VERSIONS, kind)
 }
@@ -78,7 +87,9 @@ function isDocumentKind(kind: string): kind is DocumentKind {
 /** True for a loadable kind that is misspelt, in the wrong case, or in the wrong group. */
 export function isTypo(kind: string, group: string | undefined): boolean {
   if (kind === 'PolicyException' && group === OLD_GROUP) return false
-  return KINDS.some((ours) => isNear(ours.toLowerCase(), kind.toLowerCase()))
+  // Other projects have kinds such as RoutingPolicy, which are as close to MutatingPolicy.
+  const candidates = KINDS.filter((ours) => !isMutatingKind(ours) || group?.endsWith(OLD_GROUP))
+  return candidates.some((ours) => isNear(ours.toLowerCase(), kind.toLowerCase()))
 }
 
 /** The largest edit distance treated as a typo. No other Kyverno kind is this close to ours. */

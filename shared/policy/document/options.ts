@@ -1,3 +1,4 @@
+import type { JsonObject } from '../../json.ts'
 import type { VaultSettings } from '../../signature/keys/kms-reference.ts'
 import type { RevocationMode } from '../../signature/revocation/types.ts'
 import type { ExceptionOptions } from '../types.ts'
@@ -45,6 +46,10 @@ export interface LoadOptions {
   ignoreOtherKinds?: boolean
   /** ValidatingPolicies and their namespaced kind are left out with a warning. */
   ignoreValidatingPolicies?: boolean
+  /** The same for MutatingPolicies. */
+  ignoreMutatingPolicies?: boolean
+  /** CRDs that MutatingPolicies may use, beside those in the files. */
+  definitions?: readonly JsonObject[]
   /**
    * Allows `http.*` in namespaced policies. Their authors can then send request data to the hosts
    * in `http.allow`.

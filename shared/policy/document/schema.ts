@@ -2,10 +2,10 @@ import { isRecord } from '../../json.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
 import { compileGlob } from '../glob.ts'
 import {
-  isImagePolicy,
   isNamespacedScope,
   POLICY_SCOPES,
   type PolicyKind,
+  toClusterScope,
   type ValidationAction,
 } from '../types.ts'
 import { type AttestationFields, attestation } from './attestations.ts'
@@ -13,6 +13,7 @@ import { type AttestorFields, attestor } from './attestors.ts'
 import { MISSING_CONSTRAINTS, matchConstraints } from './constraints.ts'
 import { credentials } from './credentials.ts'
 import { clusterMetadata, named, namespacedMetadata } from './metadata.ts'
+import { MUTATION_FIELDS, MUTATION_SETTINGS } from './mutations.ts'
 import { isIdentifier, isQualifiedName } from './names.ts'
 import type { LoadOptions } from './options.ts'
 import {
@@ -106,11 +107,11 @@ export const evaluationMode: Shape<string> = (value, path, errors) => {
 export const JSON_MODE =
   'evaluation mode "JSON" is for files, not admission requests: only `countersign test` runs this policy'
 
-const evaluation = object({
+const evaluationFields = {
   admission: optional(object({ enabled: defaulted(flag, () => true) })),
   background: optional(object({ enabled: defaulted(flag, () => true) })),
   mode: optional(evaluationMode),
-})
+}
 
 // `[]` disables autogen, whereas an absent list means every controller.
 const podControllers = optional(object({ controllers: optional(listOf(text)) }))
@@ -130,7 +131,7 @@ const specFields = {
   ),
   autogen: optional(object({ podControllers })),
   credentials: optional(credentials),
-  evaluation: optional(evaluation),
+  evaluation: optional(object(evaluationFields)),
   failurePolicy: defaulted(oneOf('Ignore', 'Fail'), () => 'Fail' as const),
   images: defaulted(namedExpressions(nonBlank), () => []),
   matchConditions: defaulted(matchConditions, () => []),
@@ -155,8 +156,6 @@ const JSON_FIELDS = {
   })),
 }
 
-const imageSpecs = { request: object(specFields), json: object({ ...specFields, ...JSON_FIELDS }) }
-
 const validatingFields = {
   auditAnnotations: specFields.auditAnnotations,
   autogen: optional(
@@ -175,13 +174,32 @@ const validatingFields = {
   webhookConfiguration: specFields.webhookConfiguration,
 }
 
-/** Reads the spec of a ValidatingPolicy as that of a policy which asks nothing about images. */
-function withoutImages(shape: Shape<ObjectOf<typeof validatingFields>>): Shape<PolicySpec> {
+const { validationActions: _, validations: __, ...commonFields } = validatingFields
+
+const mutatingFields = {
+  ...commonFields,
+  ...MUTATION_FIELDS,
+  autogen: optional(
+    object({
+      podControllers,
+      mutatingAdmissionPolicy: optional(object({ enabled: optional(flag) })),
+    }),
+  ),
+  evaluation: optional(object({ ...evaluationFields, ...MUTATION_SETTINGS })),
+  matchConditions: defaulted(namedExpressions(nonBlank, MAX_MATCH_CONDITIONS), () => []),
+}
+
+/** Reads the spec of a ValidatingPolicy or MutatingPolicy as that of a policy which asks nothing about images. */
+function withoutImages(
+  shape: Shape<ObjectOf<typeof validatingFields> | ObjectOf<typeof mutatingFields>>,
+): Shape<PolicySpec> {
   return (value, path, errors) => {
     const read = shape(value, path, errors)
     if (read === undefined) return undefined
     const validationConfigurations = { mutateDigest: false, verifyDigest: false, required: false }
     return {
+      validationActions: [],
+      validations: [],
       ...read,
       attestors: [],
       images: [],
@@ -191,13 +209,23 @@ function withoutImages(shape: Shape<ObjectOf<typeof validatingFields>>): Shape<P
   }
 }
 
-const validatingSpecs = {
-  request: withoutImages(object(validatingFields)),
-  json: withoutImages(object({ ...validatingFields, ...JSON_FIELDS })),
+const SPECS: Record<
+  ReturnType<typeof toClusterScope>,
+  Record<'request' | 'json', Shape<PolicySpec>>
+> = {
+  ivpol: { request: object(specFields), json: object({ ...specFields, ...JSON_FIELDS }) },
+  vpol: {
+    request: withoutImages(object(validatingFields)),
+    json: withoutImages(object({ ...validatingFields, ...JSON_FIELDS })),
+  },
+  mpol: {
+    request: withoutImages(object(mutatingFields)),
+    json: withoutImages(object({ ...mutatingFields, ...JSON_FIELDS })),
+  },
 }
 
 /** The spec of a policy with its defaults, expressions still as text. */
-export type PolicySpec = ObjectOf<typeof specFields>
+export type PolicySpec = ObjectOf<typeof specFields> & Partial<ObjectOf<typeof mutatingFields>>
 
 /** A policy document that has passed schema validation. */
 export interface PolicyDocument {
@@ -244,7 +272,7 @@ export function readPolicy(
   }> = isNamespacedScope(POLICY_SCOPES[kind])
     ? namespacedMetadata(kind, defaultNamespace)
     : clusterMetadata
-  const specs = isImagePolicy({ kind }) ? imageSpecs : validatingSpecs
+  const specs = SPECS[toClusterScope(POLICY_SCOPES[kind])]
   const read = documentOf(metadata, isJson && jsonMode ? specs.json : specs.request)(
     value,
     path,

@@ -32,7 +32,7 @@ export function filterByUpdate(
   const { object, oldObject } = request
   if (object === null || oldObject === null) return policies
   if (!EXCUSABLE_SUBRESOURCES.includes(request.subResource ?? '')) return policies
-  if (equals(object, oldObject) || onlyRemovesFinalizers(object, oldObject, request)) return []
+  if (changesAtMostFinalizers(request)) return []
   // A template that is new or renamed makes other Pods than before.
   if (workload && (view.request.oldObject === null || changes([['metadata', 'name']], view)))
     return policies
@@ -55,6 +55,13 @@ export function filterByUpdate(
     // A policy that does not match the creation of this object is about the update itself.
     return !matchesConstraints(policy.matchConstraints, creation)
   })
+}
+
+/** True for an update that changes nothing, or only removes finalizers. */
+export function changesAtMostFinalizers(request: AdmissionRequest): boolean {
+  const { object, oldObject } = request
+  if (object === null || oldObject === null) return false
+  return equals(object, oldObject) || onlyRemovesFinalizers(object, oldObject, request)
 }
 
 function onlyRemovesFinalizers(

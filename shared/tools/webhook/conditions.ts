@@ -3,16 +3,15 @@ import { findChains } from '../../cel/chains.ts'
 import { compile } from '../../cel/compile/compile.ts'
 import { ADMISSION_VARIABLES } from '../../cel/compile/declare/admission.ts'
 import { createEnvironment, type Environment } from '../../cel/compile/environment.ts'
-import type { MacroTable } from '../../cel/compile/parse/parse.ts'
 import { OLDEST_MINOR } from '../../cel/compile/profiles.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression, RegexEngine } from '../../cel/types.ts'
 import { MAX_MATCH_CONDITIONS } from '../../limits/webhook.ts'
-import { type AutogenTarget, autogenVariants } from '../../policy/compile/autogen.ts'
 import { isQualifiedName } from '../../policy/document/names.ts'
 import type { CompiledCondition, CompiledPolicy } from '../../policy/types.ts'
+import { autogenForms, mutatingForms } from './condition-forms.ts'
 import { neverFails } from './never-fails.ts'
-import { checksImages, type PolicySource } from './sources.ts'
+import { checksImages, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition } from './types.ts'
 import { mayConvert } from './versions.ts'
 
@@ -73,7 +72,7 @@ export function selectConditions(
   }
   const conditions = selectOffloaded(
     base.matchConditions.map((_, index) => {
-      return autogenForms(source, index)
+      return mutates(source) ? mutatingForms(source, index) : autogenForms(source, index)
     }),
     {
       base,
@@ -169,7 +168,7 @@ const NOT_ALONE =
   'if it failed, the API server would also deny requests that another condition, evaluated by the function, excludes'
 
 function whyNotOffloaded(
-  { expression }: CompiledCondition,
+  { name, expression }: CompiledCondition,
   forms: readonly WebhookCondition[],
   taken: ReadonlySet<string>,
   { environment, reach, isLenient }: OffloadContext,
@@ -185,7 +184,9 @@ function whyNotOffloaded(
     return `if it failed, the API server would also deny requests admitted by ${reach.admitting}`
   }
   if (forms.some((form) => !isQualifiedName(form.name))) {
-    return 'its name is too long with the controller prefix added'
+    return isQualifiedName(name)
+      ? 'its name is too long with the controller prefix added'
+      : 'the API server does not accept its name'
   }
   if (forms.some((form) => taken.has(form.name))) {
     return 'another condition of the webhook has the same name, with the controller prefix added'
@@ -248,66 +249,4 @@ function mentions({ ast }: CheckedExpression, name: string): boolean {
     if (node.k === 'ident' && (node.name === name || node.name === `.${name}`)) found = true
   })
   return found
-}
-
-/** Nothing is parsed for a spec without expressions. */
-const NO_MACROS: MacroTable = new Map()
-
-/**
- * The forms of a condition for Pods and each controller group, each guarded by the object's kind.
- */
-function autogenForms({ base, variants }: PolicySource, index: number): WebhookCondition[] {
-  const condition = base.matchConditions[index]
-  if (condition === undefined) return []
-  const { name, expression } = condition
-  const groups = autogenVariants({ matchConstraints: base.matchConstraints }, NO_MACROS)
-  if (groups.length === 0) return [{ name, expression: expression.source }]
-  const hasDelete = mayDelete(base)
-  const pods = {
-    name: `autogen-${name}`,
-    expression: guardedByKind([POD], expression.source, hasDelete),
-  }
-  const controllers = variants.flatMap((variant): WebhookCondition[] => {
-    const source = variant.matchConditions[index]?.expression.source
-    const wanted = new Set(
-      variant.matchConstraints.resourceRules.flatMap(({ resources }) => resources),
-    )
-    const targets = groups
-      .filter(({ config }) => config === variant.autogen)
-      .flatMap((group) => group.targets.filter(({ resource }) => wanted.has(resource)))
-    if (source === undefined || targets.length === 0) return []
-    return [
-      {
-        name: `autogen-${variant.autogen}-${name}`,
-        expression: guardedByKind(targets, source, hasDelete),
-      },
-    ]
-  })
-  // Sorted by controller group name, as in Kyverno.
-  return [pods, ...controllers.sort((a, b) => (a.name < b.name ? -1 : 1))]
-}
-
-const POD: AutogenTarget = { group: '', version: 'v1', kind: 'Pod', resource: 'pods' }
-
-function mayDelete({ matchConstraints }: CompiledPolicy): boolean {
-  return matchConstraints.resourceRules.some(({ operations }) =>
-    operations.some((operation) => operation === 'DELETE' || operation === '*'),
-  )
-}
-
-/**
- * Builds `!(kind is one of targets) || (condition)`. Policies that match DELETE test
- * `request.kind`: Kyverno's form reads `object`, which is null there, and would always fail.
- */
-function guardedByKind(
-  targets: readonly AutogenTarget[],
-  source: string,
-  hasDelete: boolean,
-): string {
-  const kinds = targets.map(({ group, version, kind }) =>
-    hasDelete
-      ? `(request.kind.group == '${group}' && request.kind.version == '${version}' && request.kind.kind == '${kind}')`
-      : `(object.apiVersion == '${group === '' ? version : `${group}/${version}`}' && object.kind =='${kind}')`,
-  )
-  return `!(${[...new Set(kinds)].sort().join(' || ')}) || (${source})`
 }

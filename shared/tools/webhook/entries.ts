@@ -6,9 +6,9 @@ import { selectConditions } from './conditions.ts'
 import type { EntryIdentity } from './names.ts'
 import { describeOwnRequests, namesIpAddresses, ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
-import { toWebhookRules } from './rules.ts'
+import { mutatingRules, toWebhookRules } from './rules.ts'
 import { resolveSelectors, type Selectors, selectorHash, selectsNothing } from './selectors.ts'
-import { checksImages, describePolicy, getForms, type PolicySource } from './sources.ts'
+import { checksImages, describePolicy, getForms, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 import { isShadowed, mayConvert } from './versions.ts'
 
@@ -56,9 +56,17 @@ export async function preparePolicies(
       }
       const rules = toWebhookRules(getForms(source))
       if (rules.length === 0) {
-        const kind = checksImages(source) ? 'an ImageValidatingPolicy' : 'a ValidatingPolicy'
+        const kind = checksImages(source)
+          ? 'an ImageValidatingPolicy'
+          : `a ${base.kind.replace('Namespaced', '')}`
         const message = `its rules match no namespaced resources, so the policy would never be enforced: write it as ${kind}`
         errors.push({ path, message })
+      } else if (mutates(source) && mutatingRules(rules).length === 0) {
+        errors.push({
+          path,
+          message:
+            'its rules match neither CREATE nor UPDATE, so it would change nothing: add one of them to operations',
+        })
       }
       const reserved = [
         bootstrapCondition(options),
@@ -74,6 +82,7 @@ export async function preparePolicies(
         isFineGrained:
           offloaded.isFineGrained ||
           isExact(base) ||
+          base.isReinvoked === true ||
           base.timeoutSeconds !== undefined ||
           // In a shared webhook, the wildcards of other policies would get IPAddresses too.
           namesIpAddresses(rules),
@@ -110,7 +119,7 @@ export async function groupIntoEntries(policies: readonly Prepared[]): Promise<E
 }
 
 /** True if the policy is shadowed by another that would share its webhook. */
-function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean {
+export function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean {
   const { hash, failure, source } = policy
   const forms = getForms(source)
   if (!mayConvert(forms)) return false
@@ -123,7 +132,7 @@ function isShadowedInGroup(policy: Prepared, all: readonly Prepared[]): boolean 
   )
 }
 
-function fineEntry({ source, failure, conditions, selectors }: Prepared): Entry {
+export function fineEntry({ source, failure, conditions, selectors }: Prepared): Entry {
   const { base, route } = source
   return {
     identity: { route, failure, of: { policy: source } },
@@ -159,7 +168,7 @@ async function shadowedEntries(policies: readonly Prepared[]): Promise<Entry[]> 
 }
 
 /** One entry per failure policy in use. */
-function sharedEntries(
+export function sharedEntries(
   policies: readonly Prepared[],
   of: { selectors: string; isOnly: boolean },
 ): Entry[] {

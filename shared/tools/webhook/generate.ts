@@ -7,13 +7,20 @@ import { webhookEnvironment } from './conditions.ts'
 import { type Entry, groupIntoEntries, type Prepared, preparePolicies } from './entries.ts'
 import { keepDigestsWebhooks, keepsDigestsOnly } from './keep-digests.ts'
 import { findLockoutRisks } from './lockout.ts'
+import { addRange, groupInOrder, isReinvoked } from './mutating.ts'
 import { configurationName, DEFAULT_BASE_NAME, entryNames, withStaticSuffix } from './names.ts'
 import { findUnselected, splitOffUnlabelled } from './object-selector.ts'
 import { ownRequestsCondition } from './own-requests.ts'
 import { ownedCondition } from './owned.ts'
 import { acceptsMutating, findRejected } from './rejected.ts'
 import { mutatingRules, toWebhookRules } from './rules.ts'
-import { checksImages, getForms, groupPolicySources, type PolicySource } from './sources.ts'
+import {
+  checksImages,
+  getForms,
+  groupPolicySources,
+  mutates,
+  type PolicySource,
+} from './sources.ts'
 import type {
   ByPhase,
   ClientConfig,
@@ -49,7 +56,7 @@ export async function generateWebhooks(
   const prepared = await preparePolicies(sources, environment, options, { notes, errors })
   const hashes = await hashUrls(sources, options)
   const mutating = await buildConfiguration('mutate', inMutate(prepared, options), options, hashes)
-  const validating = await buildConfiguration('validate', prepared, options, hashes)
+  const validating = await buildConfiguration('validate', inValidate(prepared), options, hashes)
   for (const configuration of [mutating, validating]) {
     errors.push(...validateWebhookConfiguration(configuration, options))
     errors.push(...longUrls(configuration))
@@ -59,10 +66,14 @@ export async function generateWebhooks(
   const others = prepared.filter(({ source }) => !checksImages(source))
   const risks = others.flatMap((policy) => [
     ...findLockoutRisks(policy, options),
-    ...findUnselected(policy.source, options),
+    ...(mutates(policy.source) ? [] : findUnselected(policy.source, options)),
   ])
   // An API server reads only the folders that it was started with, so manifests keep both.
-  const hasMutating = others.length === 0 || others.length < prepared.length || options.isStatic
+  const hasMutating =
+    others.length === 0 ||
+    others.length < prepared.length ||
+    sources.some(mutates) ||
+    options.isStatic
   const configurations =
     hasMutating && acceptsMutating(options) ? [mutating, validating] : [validating]
   return { mutating, validating, configurations, notes, risks, errors }
@@ -85,7 +96,7 @@ export async function listNeededWebhooks(
   const prepared = await preparePolicies(sources, environment, options, { notes: [], errors: [] })
   const needed: NeededWebhook[] = []
   for (const phase of ['validate', 'mutate'] as const) {
-    for (const policy of phase === 'mutate' ? inMutate(prepared, options) : prepared) {
+    for (const policy of phase === 'mutate' ? inMutate(prepared, options) : inValidate(prepared)) {
       for (const webhook of (await buildConfiguration(phase, [policy], options)).webhooks)
         if (!keepsDigestsOnly(webhook)) needed.push({ source: policy.source, phase, webhook })
     }
@@ -109,7 +120,11 @@ async function hashUrls(
 function inMutate(policies: readonly Prepared[], { onMissing }: WebhookOptions): Prepared[] {
   const sources = policies.map(({ source }) => source).filter(checksImages)
   const needing = onMissing === 'deny' ? sources : ivpolsNeedingMutation(sources)
-  return policies.filter(({ source }) => needing.includes(source))
+  return policies.filter(({ source }) => mutates(source) || needing.includes(source))
+}
+
+function inValidate(policies: readonly Prepared[]): Prepared[] {
+  return policies.filter(({ source }) => !mutates(source))
 }
 
 /** The policies that need the mutate phase. As in Kyverno, those with `mutateDigest`. */
@@ -124,7 +139,7 @@ async function buildConfiguration(
   hashes?: ReadonlyMap<PolicySource, string>,
 ): Promise<WebhookConfiguration> {
   const { baseName = DEFAULT_BASE_NAME, labels, annotations } = options
-  const grouped = await groupIntoEntries(policies)
+  const grouped = await groupIntoEntries(inValidate(policies))
   // Mutate has nothing to pin or seal in an object without labels.
   const entries =
     phase === 'mutate'
@@ -157,8 +172,27 @@ async function buildConfiguration(
       labels: { ...sortedByKey(labels ?? {}) },
       ...(annotations === undefined ? {} : { annotations: sortedByKey(annotations) }),
     },
-    webhooks: [...webhooks, ...keeping.flat()],
+    // Mutations come first, so that the image that is pinned and verified is the one that runs.
+    webhooks: [...(await buildMutating(policies, options, hashes)), ...webhooks, ...keeping.flat()],
   }
+}
+
+async function buildMutating(
+  policies: readonly Prepared[],
+  options: WebhookOptions,
+  hashes: ReadonlyMap<PolicySource, string> | undefined,
+): Promise<Webhook[]> {
+  const entries = groupInOrder(policies.filter(({ source }) => mutates(source)))
+  const identities = entries.map(({ identity }) => identity)
+  const names = await entryNames(identities, 'mutate', options.baseName ?? DEFAULT_BASE_NAME)
+  return Promise.all(
+    entries.map(async (entry, index): Promise<Webhook> => {
+      const own = entry.sources[0] && hashes?.get(entry.sources[0])
+      const segment = own && (await addRange(own, entry, entries))
+      const webhook = buildWebhook(entry, { name: names[index] ?? '', segment }, 'mutate', options)
+      return { ...webhook, reinvocationPolicy: isReinvoked(entry) ? 'IfNeeded' : 'Never' }
+    }),
+  )
 }
 
 /** Custom workloads are neither pinned nor sealed, so they need no mutating webhook. */

@@ -1,5 +1,5 @@
 import { sha256, toHex, utf8 } from '../../bytes.ts'
-import type { LabelSelector } from '../../policy/types.ts'
+import { isMutatingScope, type LabelSelector } from '../../policy/types.ts'
 import { mergeSelectors } from './selectors.ts'
 import type { PolicySource } from './sources.ts'
 import type { WebhookOptions, WebhookPhase } from './types.ts'
@@ -102,7 +102,8 @@ function defaultScheme(baseName: string): NamingScheme {
 function kyvernoScheme(baseName: string): NamingScheme {
   return {
     name: ({ route, failure, of }, phase, tail) => {
-      const start = `${route}.${phase}.${baseName}-${failure}`
+      // Kyverno has `validate` in the names of its webhooks for MutatingPolicies.
+      const start = `${route}.${isMutatingScope(route) ? 'validate' : phase}.${baseName}-${failure}`
       if ('selectors' in of) {
         if (of.isOnly && tail === undefined) return start
         return `${start}-${tail ?? of.selectors.slice(0, SHORT)}`

@@ -2,7 +2,7 @@ import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { selectsObjects } from '../../policy/update/affected.ts'
-import { checksImages, type PolicySource } from './sources.ts'
+import { checksImages, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
 import { CONTROLLERS, matchesWorkload, PODS, type Workload } from './workloads.ts'
 
@@ -23,7 +23,7 @@ export function ownedCondition(
   sources: readonly PolicySource[],
   phase: WebhookPhase,
 ): WebhookCondition | undefined {
-  if (!sources.every(checksImages)) return undefined
+  if (!sources.every((each) => checksImages(each) || mutates(each))) return undefined
   return notOwned(
     CONTROLLERS.filter((workload) => {
       const about = sources.filter(({ base, variants }) =>

@@ -1,7 +1,7 @@
 import type { Prepared } from './entries.ts'
 import { PLATFORMS } from './platforms.ts'
 import { type Resource, toWebhookRules } from './rules.ts'
-import { describePolicy, getForms } from './sources.ts'
+import { describePolicy, getForms, mutates } from './sources.ts'
 import type { WebhookNote, WebhookOptions, WebhookRule } from './types.ts'
 
 // Names the policies whose webhooks the cluster's platform would refuse to store.
@@ -21,7 +21,7 @@ export function findRejected(
   const { title, rejected, firstMutatingMinor } = PLATFORMS[options.platform]
   const unsupported = (acceptsMutating(options) ? [] : mutating).map(({ source }) => ({
     path: describePolicy(source),
-    message: explainNoMutating(title, `1.${firstMutatingMinor}`, options),
+    message: explainNoMutating(title, `1.${firstMutatingMinor}`, options, mutates(source)),
   }))
   const matching = (rejected?.phase === 'mutate' ? mutating : policies).flatMap(({ source }) => {
     const rules = toWebhookRules(getForms(source))
@@ -38,13 +38,17 @@ function explainNoMutating(
   title: string,
   version: string,
   { minor, onMissing }: WebhookOptions,
+  isMutating: boolean,
 ): string {
   const upgrade =
     minor === undefined
       ? `set the cluster's kubernetes if it has ${version} or later`
       : "upgrade the cluster and set the cluster's kubernetes"
   const settings = `validationConfigurations.mutateDigest: false${onMissing === 'deny' ? ' and outcomes.onMissing: verify' : ''}`
-  return `needs a mutating webhook, which ${title} refuses before Kubernetes ${version}: ${upgrade}, or name images by digest and set ${settings}`
+  const otherwise = isMutating
+    ? "leave the policy out of this cluster's policies"
+    : `name images by digest and set ${settings}`
+  return `needs a mutating webhook, which ${title} refuses before Kubernetes ${version}: ${upgrade}, or ${otherwise}`
 }
 
 /** Platforms look at groups and resources alone, and count a subresource as its resource. */

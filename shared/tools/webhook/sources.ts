@@ -2,6 +2,7 @@ import {
   type CompiledPolicy,
   compareTexts,
   isImagePolicy,
+  isMutatingKind,
   POLICY_SCOPES,
   type PolicyScope,
   policyId,
@@ -60,9 +61,13 @@ export function getForms({ base, variants }: PolicySource): CompiledPolicy[] {
   return [base, ...variants]
 }
 
-/** False for a ValidatingPolicy, which needs nothing but a validating webhook. */
+/** False for a ValidatingPolicy or a MutatingPolicy, which needs a webhook in one phase only. */
 export function checksImages({ base }: PolicySource): boolean {
   return isImagePolicy(base)
+}
+
+export function mutates({ base }: PolicySource): boolean {
+  return isMutatingKind(base.kind)
 }
 
 function hasTwice(variants: readonly CompiledPolicy[]): boolean {

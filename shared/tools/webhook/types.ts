@@ -40,7 +40,7 @@ export interface Webhook {
   timeoutSeconds: number
   admissionReviewVersions: ['v1']
   /** Mutating webhooks only. */
-  reinvocationPolicy?: 'IfNeeded'
+  reinvocationPolicy?: 'IfNeeded' | 'Never'
   matchConditions?: WebhookCondition[]
 }
 

@@ -19,6 +19,6 @@ export async function createUrlSegments(
   }
 }
 
-async function digest(text: string): Promise<string> {
+export async function digest(text: string): Promise<string> {
   return toHex(await sha256(utf8(text))).slice(0, URL_HASH_CHARS)
 }

@@ -4,7 +4,7 @@ import { POLICY_SCOPES, type PolicyScope } from '../../policy/types.ts'
 import type { WebhookPhase } from './types.ts'
 
 /** Matches the end of a Countersign webhook URL; the endpoint may add a path prefix. */
-const ROUTE = /\/v1\/([^/]+)\/([^/]+)\/(n?i?vpol)\/(mutate|validate)(?:\/.*)?$/
+const ROUTE = /\/v1\/([^/]+)\/([^/]+)\/(n?(?:i?v|m)pol)\/(mutate|validate)(?:\/.*)?$/
 
 /** What the URL or Service path of one of our webhooks says. */
 export interface WebhookUrl {

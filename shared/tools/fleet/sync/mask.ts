@@ -1,5 +1,5 @@
 /** The token segment of any webhook URL. */
-const IN_URL = /(\/v1\/[^/\s]+\/)([^/\s]+)(?=\/n?i?vpol\/)/g
+const IN_URL = /(\/v1\/[^/\s]+\/)([^/\s]+)(?=\/n?(?:i?v|m)pol\/)/g
 
 /** Shorter texts are no generated tokens, and replacing them everywhere would garble a message. */
 const MIN_TOKEN_CHARS = 16

@@ -3,6 +3,7 @@ import { loadRegex } from '../../../cel/regex/load.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../../seal/annotation.ts'
 import { webhookEnvironment } from '../conditions.ts'
 import { keepsDigestsOnly } from '../keep-digests.ts'
+import { appliesMutations } from '../mutating.ts'
 import { failedOpenName, withStaticSuffix } from '../names.ts'
 import { NOT_API_SERVER } from '../own-requests.ts'
 import { HAS_CONTROLLER, NOT_OWNED } from '../owned.ts'
@@ -49,7 +50,10 @@ export async function generateCompanionPolicies(
   mutating: WebhookConfiguration,
   options: WebhookOptions,
 ): Promise<Companion> {
-  const webhooks = mutating.webhooks.filter((each) => !keepsDigestsOnly(each))
+  // The webhooks of MutatingPolicies write neither annotation.
+  const webhooks = mutating.webhooks.filter(
+    (each) => !keepsDigestsOnly(each) && !appliesMutations(each),
+  )
   const updates = findUncoveredUpdates(webhooks)
   const guards = await Promise.all(updates.map((each) => annotationGuard(each, options)))
   const ignoring = webhooks.filter(({ failurePolicy }) => failurePolicy === 'Ignore')

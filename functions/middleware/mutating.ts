@@ -1,0 +1,66 @@
+import { denied } from '#shared/admission/response.ts'
+import { toHex, utf8 } from '#shared/bytes.ts'
+import { decideUnfinished } from '#shared/engine/mutating/decision.ts'
+import type { Engine, StaleWebhook } from '#shared/engine/types.ts'
+import type { AdmissionError } from '#shared/errors.ts'
+import { describeNames, parseUrlRange } from '#shared/policy/mutation/url-range.ts'
+import { POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
+import {
+  denyUnchecked,
+  evaluate,
+  parseWebhookPath,
+  type ReviewContext,
+  type ReviewOptions,
+  reportStaleWebhook,
+  respondWithReview,
+} from './review.ts'
+
+/** Answers the routes of MutatingPolicies. A function that is never called there does not load this. */
+export async function answerMutating(
+  c: ReviewContext,
+  mutate: Engine['mutate'],
+  options: ReviewOptions,
+): Promise<Response> {
+  const call = c.get('call')
+  call.stale &&= readShare(c, call.stale, options)
+  const { decision, error } = await evaluate(c, mutate, (thrown) =>
+    followFailurePolicy(thrown, c, options),
+  )
+  return respondWithReview(c, await reportStaleWebhook(c, decision, denied), error)
+}
+
+/** Without valid policies, it is not known whether they say `Ignore`. */
+export function followFailurePolicy(
+  error: AdmissionError,
+  c: ReviewContext,
+  { deployment }: ReviewOptions,
+) {
+  return c.env.refused ? denyUnchecked(error) : decideUnfinished(error, c.var, deployment.policies)
+}
+
+/** Undefined for a URL without a range, which runs the policies that it names, as under `deny`. */
+function readShare(
+  c: ReviewContext,
+  { selector }: StaleWebhook,
+  { deployment, hash }: ReviewOptions,
+): StaleWebhook | undefined {
+  const { scope, policies: named, granted } = c.get('call')
+  const range = parseUrlRange(parseWebhookPath(c.req.path).hashes ?? '')
+  if (range === undefined) return undefined
+  const { isFirst, next, isReinvoked } = range
+  const from = isFirst ? '' : (named[0] ?? '')
+  const includes = (name: string) => name >= from && (next === undefined || name < next)
+  const { namespace } = c.get('request')
+  const names = deployment.policies
+    .filter(
+      (each) =>
+        POLICY_SCOPES[each.kind] === scope &&
+        (each.namespace ?? namespace) === namespace &&
+        granted?.has(policyKey(each)),
+    )
+    .map(({ name }) => name)
+  const others = toHex(hash.sha256(utf8(describeNames(names.filter((name) => !includes(name))))))
+  const mayHaveLost =
+    named.some((name) => !names.includes(name)) && !others.startsWith(range.others)
+  return { selector, hasOtherSelectors: false, share: { includes, isReinvoked, mayHaveLost } }
+}

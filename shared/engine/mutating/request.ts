@@ -1,0 +1,123 @@
+import { createPatch } from '../../admission/diff.ts'
+import { isControllerOwned } from '../../admission/owner.ts'
+import { isPatchableIfUnowned } from '../../admission/patchable.ts'
+import type { AdmissionRequest } from '../../admission/types.ts'
+import { toAdmissionError } from '../../errors.ts'
+import { hasPodTemplate } from '../../image/extract.ts'
+import { fieldAt } from '../../json/fields.ts'
+import type { JsonObject } from '../../json.ts'
+import { failsOpen } from '../../policy/decide.ts'
+import { keepStored, runsAsStored, withValue } from '../../policy/mutation/stored.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
+import { changesAtMostFinalizers } from '../../policy/update/validating.ts'
+import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
+import { type Finding, finding } from '../evaluation.ts'
+import type { EngineRun, InstanceState } from '../instance.ts'
+import type { EngineCall, EngineDecision, WebhookShare } from '../types.ts'
+import { decideUnfinished, type Mutation, toMutationDecision } from './decision.ts'
+import { runPolicy } from './policy.ts'
+
+/** Answers a call with the scope `mpol` or `nmpol`. It never throws: a fault follows `failurePolicy`. */
+export async function applyMutatingPolicies(
+  request: AdmissionRequest,
+  call: EngineCall,
+  instance: InstanceState,
+): Promise<EngineDecision> {
+  try {
+    const run = { call, instance, resolver: instance.createResolver(call, request) }
+    return toMutationDecision(await mutateObject(createView(request), run), request, run)
+  } catch (thrown) {
+    return decideUnfinished(
+      toAdmissionError(thrown, 'mutating'),
+      { call, request },
+      instance.options.policies,
+    )
+  }
+}
+
+/** Runs the MutatingPolicies of a call by name, each on the result of the one before it. */
+export async function mutateObject(view: RequestView, run: EngineRun): Promise<Mutation> {
+  const { request } = view
+  const { policies, findings } = takeShare(
+    await selectPolicies(request, run),
+    run.call.stale?.share,
+  )
+  let mutated = request.object ?? {}
+  for (const prepared of policies) {
+    const result = await runPolicy(prepared, mutated, view, run)
+    mutated = result.object
+    if (result.finding) findings.push(result.finding)
+  }
+  mutated = keepOwnAnnotations(request, mutated)
+  const object = run.call.judgesEveryUpdate ? mutated : keepStored(request, mutated)
+  return {
+    object,
+    dropped: createPatch(object, mutated).map(({ path }) => path),
+    findings: await excuseErrors(findings, object, view, run),
+  }
+}
+
+async function selectPolicies(
+  request: AdmissionRequest,
+  { call, instance }: EngineRun,
+): Promise<PreparedPolicy[]> {
+  if (request.object === null || !isPatchableIfUnowned(request)) return []
+  if (call.judgesEveryUpdate) return instance.select(request, call)
+  // An owner compares its workload with what it has written. The workload's Pods are mutated.
+  if ((hasPodTemplate(request) && isControllerOwned(request)) || changesAtMostFinalizers(request))
+    return []
+  const selected = await instance.select(request, call)
+  return runsAsStored(request, request.object)
+    ? selected.filter(({ policy }) => !policy.autogen)
+    : selected
+}
+
+/** The policies that a stale webhook runs, and an error for each that might run twice or not at all. */
+function takeShare(
+  selected: PreparedPolicy[],
+  share: WebhookShare | undefined,
+): { policies: PreparedPolicy[]; findings: Finding[] } {
+  if (share === undefined) return { policies: selected, findings: [] }
+  const unsafe = selected.filter(({ policy }) =>
+    share.includes(policy.name) ? share.isReinvoked && !policy.isReinvoked : share.mayHaveLost,
+  )
+  const message =
+    'the webhooks were generated from other policies, so it might not run exactly once: an operator has to finish the deployment, or run `countersign sync`'
+  return {
+    policies: selected.filter((each) => share.includes(each.policy.name) && !unsafe.includes(each)),
+    findings: unsafe.map((each) => finding(each, 'error', message)),
+  }
+}
+
+/** Only the webhook that pins may write the seal and the outcomes. */
+function keepOwnAnnotations({ object: sent }: AdmissionRequest, mutated: JsonObject): JsonObject {
+  return [SEAL_ANNOTATION, OUTCOMES_ANNOTATION]
+    .map((key) => ['metadata', 'annotations', key])
+    .reduce((object, path) => withValue(object, path, fieldAt(sent, ...path)), mutated)
+}
+
+/** Applies `failurePolicy: Ignore`, and lets a Pod or workload that is older than a policy be labelled and scaled. */
+function excuseErrors(
+  findings: Finding[],
+  object: JsonObject,
+  view: RequestView,
+  run: EngineRun,
+): Promise<Finding[]> {
+  const excuse = async (found: Finding): Promise<Finding> => {
+    if (found.status !== 'error') return found
+    if (failsOpen(found.prepared.policy)) return { ...found, status: 'pass', failedOpen: true }
+    const stored = view.update?.unchanged
+    // An outage fails the stored object too, and says nothing about it.
+    if (
+      !stored ||
+      run.call.judgesEveryUpdate ||
+      run.resolver.isInconclusive ||
+      !runsAsStored(view.request, object)
+    )
+      return found
+    const before = await runPolicy(found.prepared, stored.request.object ?? {}, stored, run)
+    return before.finding?.message === found.message ? { ...found, excuse: 'preexisting' } : found
+  }
+  return Promise.all(findings.map(excuse))
+}

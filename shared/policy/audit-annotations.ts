@@ -1,0 +1,34 @@
+import type { Activation } from '../cel/run/frame.ts'
+import type { Budget, Host } from '../cel/types.ts'
+import { CEL_POLICY_COST } from '../limits/cel.ts'
+import type { PreparedPolicy } from './prepare.ts'
+import type { EvaluationError } from './types.ts'
+
+/** Audit annotations are computed whether the policy passed or failed; empty text and null are left out. */
+export function evaluateAnnotations(
+  prepared: PreparedPolicy,
+  activation: Activation,
+  host: Host,
+): { status: 'pending' } | EvaluationError | { status: 'done'; values: Record<string, string> } {
+  const budget: Budget = { limit: CEL_POLICY_COST, spent: 0 }
+  const values: Record<string, string> = {}
+  for (const { key, program } of prepared.auditAnnotations) {
+    const result = program.evaluate(activation, { host, budget })
+    if (result.kind === 'error') {
+      if (result.code === 'pending') return { status: 'pending' }
+      return {
+        status: 'error',
+        message: `failed to evaluate auditAnnotation '${key}': ${result.message}`,
+        stage: 'auditAnnotations',
+        fault: result.fault,
+      }
+    }
+    if (typeof result.value === 'string') {
+      if (result.value !== '') values[key] = result.value
+    } else if (result.value !== null) {
+      const message = `failed to convert auditAnnotation '${key}' expression: the value is not a string`
+      return { status: 'error', message, stage: 'auditAnnotations' }
+    }
+  }
+  return { status: 'done', values }
+}
