@@ -8,7 +8,7 @@ export const METRICS_NAMESPACE = 'Countersign'
 /** The environment variable that holds the deployment's stage. */
 export const STAGE_VARIABLE = 'COUNTERSIGN_STAGE'
 
-/** The inputs of the metrics. Only `calls`, `seal` and `staleWebhook` of the decision's record are read. */
+/** The inputs of the metrics. Only `calls`, `seal`, `staleWebhook` and `patched` of the decision's record are read. */
 interface Measured {
   decision?: EngineDecision
   error?: AdmissionError | undefined
@@ -30,11 +30,12 @@ const DEFINITION = [
   },
 ]
 
-/** Only a stale webhook's review has this metric, so that others are not billed for it. */
-const STALE_DEFINITION = DEFINITION.map((each) => ({
-  ...each,
-  Metrics: [...each.Metrics, { Name: 'staleWebhooks', Unit: 'Count' }],
-}))
+/** Only the reviews that count in a further metric have it, so that others are not billed for it. */
+function define(further: readonly string[]) {
+  if (further.length === 0) return DEFINITION
+  const added = further.map((Name) => ({ Name, Unit: 'Count' }))
+  return DEFINITION.map((each) => ({ ...each, Metrics: [...each.Metrics, ...added] }))
+}
 
 /**
  * The fields that add metrics, in CloudWatch's embedded metric format, to a decision's log record.
@@ -46,17 +47,21 @@ export function embeddedMetrics(
   { decision, error }: Measured,
   time: number,
 ): Record<string, unknown> {
-  const { calls, seal, staleWebhook } = decision?.record ?? {}
+  const { calls, seal, staleWebhook, patched } = decision?.record ?? {}
   // The engine writes numbers; a decision that it did not make has no calls.
   const { registry = 0, kms = 0 } = (calls ?? {}) as { registry?: number; kms?: number }
+  const further = {
+    ...(staleWebhook === true && { staleWebhooks: 1 }),
+    ...(Boolean(patched) && { mutations: 1 }),
+  }
   return {
     reviews: 1,
     registryCalls: registry,
     kmsCalls: kms,
     sealUsed: seal === 'open' ? 1 : 0,
     faults: error === undefined ? 0 : 1,
-    ...(staleWebhook === true && { staleWebhooks: 1 }),
-    _aws: { Timestamp: time, CloudWatchMetrics: staleWebhook ? STALE_DEFINITION : DEFINITION },
+    ...further,
+    _aws: { Timestamp: time, CloudWatchMetrics: define(Object.keys(further)) },
   }
 }
 

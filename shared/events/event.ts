@@ -9,7 +9,7 @@ import {
   MAX_RECORDED,
   MAX_RECORDED_CHARS,
 } from '../limits/events.ts'
-import { isImagePolicy } from '../policy/types.ts'
+import { isMutatingKind, POLICY_SCOPES, toClusterScope } from '../policy/types.ts'
 import { truncate } from '../truncate.ts'
 
 /**
@@ -76,11 +76,13 @@ export interface PolicyEvent {
   category?: string | undefined
   severity?: string | undefined
   status: EventStatus
-  /** The action that this policy caused. The mutate phase denies nothing. */
+  /** The action that this policy caused. In the mutate phase, only a MutatingPolicy denies. */
   action: 'deny' | 'warn' | 'audit' | 'allow'
   message?: string | undefined
   /** The position of the validation that ended a ValidatingPolicy. */
   validationIndex?: number | undefined
+  /** A MutatingPolicy has changed the object, or would have outside audit mode. */
+  mutated?: true | undefined
   /** The policy's own audit annotations. */
   properties?: Record<string, string> | undefined
   images: EventImage[]
@@ -178,7 +180,8 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
   const { phase, mode } = common
   const { policy, autogen, status, message, images, exceptions } = applied
   // A stale webhook gets both an image policy and a ValidatingPolicy of one name.
-  const variant = `${autogen === undefined ? '' : `:${autogen}`}${isImagePolicy(applied) ? '' : ':vpol'}`
+  const scope = toClusterScope(POLICY_SCOPES[applied.kind])
+  const variant = `${autogen === undefined ? '' : `:${autogen}`}${scope === 'ivpol' ? '' : `:${scope}`}`
   const omitted = new Set(images).size - MAX_RECORDED
   const reasons = status === 'pass' || status === 'skip' ? undefined : applied.reasons
   const reasonsOmitted = (reasons?.length ?? 0) - MAX_EVENT_REASONS
@@ -204,6 +207,7 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
     action: getAction(applied, phase, mode),
     message: status === 'pass' && !applied.isExempt ? undefined : cut(message),
     validationIndex: applied.validationIndex,
+    mutated: applied.mutated,
     properties: boundedProperties(applied.auditAnnotations),
     images: getImages(applied),
     imagesOmitted: omitted > 0 ? omitted : undefined,
@@ -219,14 +223,19 @@ function getEvent(common: Common, applied: AppliedPolicy): PolicyEvent {
   }
 }
 
+/** False for an image policy's result in the mutate phase, which validate gives again. */
+export function isFinal({ phase, policyKind }: Pick<PolicyEvent, 'phase' | 'policyKind'>): boolean {
+  return phase !== 'mutate' || isMutatingKind(policyKind)
+}
+
 function getAction(
-  { status, validationActions }: AppliedPolicy,
+  { status, validationActions, kind }: AppliedPolicy,
   phase: ReviewPhase,
   mode: 'audit' | undefined,
 ) {
   if (status === 'warn') return 'warn'
   if (status !== 'fail' && status !== 'error') return 'allow'
-  if (phase !== 'mutate' && validationActions.includes('Deny')) {
+  if (isFinal({ phase, policyKind: kind }) && validationActions.includes('Deny')) {
     return mode === 'audit' ? 'audit' : 'deny'
   }
   if (validationActions.includes('Warn')) return 'warn'

@@ -178,7 +178,7 @@ function parseSince(text: string, now: number): number {
 }
 
 const HELP = `
-A report has the last decision of each policy about each resource. Dry runs, the mutate phase and
+A report has the last decision of each policy about each resource. Dry runs, pinning and
 deletions are left out. Report names are derived from the cluster and the resource, so applying
 them again replaces them. -f and --format mean the same as -o.
 

@@ -8,8 +8,7 @@ import {
   VALIDATION_INDEX,
   writePolicyReport,
 } from '#shared/events/policy-report.ts'
-import { isValidatingKind } from '#shared/policy/types.ts'
-import { getResourceName, type Result } from './fold.ts'
+import { getKindPrefix, getResourceName, type Result } from './fold.ts'
 import { formatReasons } from './reasons.ts'
 
 /** `source` of results, as Kyverno writes it for image policies. */
@@ -56,8 +55,8 @@ function buildReport(identity: string, results: readonly Result[]): PolicyReport
       'countersign.dev/cluster': LABEL_VALUE.test(first.cluster) ? first.cluster : undefined,
     },
     owner: getOwner(results, scope),
-    source: results.every(({ policyKind }) => isValidatingKind(policyKind))
-      ? VALIDATING_SOURCE
+    source: results.every((each) => getSource(each) === getSource(first))
+      ? getSource(first)
       : SOURCE,
     scope,
     results: results.map(getResult),
@@ -93,10 +92,16 @@ function getOwner(
   return isThere && uid !== undefined && name !== '' ? { apiVersion, kind, name, uid } : undefined
 }
 
+function getSource(result: Result): string {
+  return { '': SOURCE, 'vpol/': VALIDATING_SOURCE, 'mpol/': 'KyvernoMutatingPolicy' }[
+    getKindPrefix(result)
+  ]
+}
+
 function getResult(result: Result): PolicyReportResult {
   return {
     policy: result.policy,
-    source: isValidatingKind(result.policyKind) ? VALIDATING_SOURCE : SOURCE,
+    source: getSource(result),
     rule: result.rule,
     result: result.status,
     message: getMessage(result),

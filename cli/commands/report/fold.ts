@@ -1,6 +1,7 @@
 import { AdmissionError } from '#shared/errors.ts'
 import type { EventStatus, PolicyEvent } from '#shared/events/event.ts'
-import { isValidatingKind } from '#shared/policy/types.ts'
+import { isFinal } from '#shared/events/event.ts'
+import { isMutatingKind, isValidatingKind } from '#shared/policy/types.ts'
 
 /** The most results in one report. Each takes about three kilobytes of memory. */
 const MAX_REPORT_RESULTS = 200_000
@@ -33,7 +34,7 @@ export interface Omissions {
 /**
  * Reduces events to the current state. The latest decision per policy, resource and cluster wins,
  * whatever its images, so a replaced image drops out of the report. As in Kyverno's reports, dry
- * runs, the mutate phase and deletions produce no results; an admitted deletion clears the
+ * runs, pinning and deletions produce no results; an admitted deletion clears the
  * resource's results.
  */
 export class Fold {
@@ -145,9 +146,10 @@ export function getResourceName(event: PolicyEvent): string {
   return generateName && (verdict === 'deny' || name === '') ? `${generateName}*` : name
 }
 
-function getOmission({ dryRun, phase, operation, policy }: PolicyEvent) {
+function getOmission(event: PolicyEvent) {
+  const { dryRun, operation, policy, verdict } = event
   if (dryRun) return 'dryRun'
-  if (phase === 'mutate') return 'mutate'
+  if (!isFinal(event) && verdict === 'allow') return 'mutate'
   if (operation === 'DELETE') return 'delete'
   return policy === undefined ? 'withoutPolicy' : undefined
 }
@@ -156,11 +158,17 @@ function imagesIn({ images }: PolicyEvent): string[] {
   return [...new Set(images.map(({ image }) => image))].sort()
 }
 
+/** Policies of different kinds may have the same name. That of an image policy gets no prefix. */
+export function getKindPrefix({ policyKind }: PolicyEvent): '' | 'vpol/' | 'mpol/' {
+  if (isMutatingKind(policyKind)) return 'mpol/'
+  return isValidatingKind(policyKind) ? 'vpol/' : ''
+}
+
 function getKey(result: Result, name: string): string {
   const { cluster, resource, policy, autogen, phase } = result
   const { group, kind, namespace, subresource } = resource
   const at = phase === 'image-review' ? imagesIn(result) : name
-  const which = [policy, autogen, isValidatingKind(result.policyKind)]
+  const which = [policy, autogen, getKindPrefix(result)]
   return JSON.stringify([cluster, group, kind, namespace, at, subresource, ...which])
 }
 

@@ -1,10 +1,9 @@
 import { packageVersion } from '#cli/common/package.ts'
 import { wellFormed } from '#shared/bytes.ts'
-import { isValidatingKind } from '#shared/policy/types.ts'
 import { withLineEnds } from '#shared/tools/reports/chunks.ts'
 import { type SarifResult, sarifMessage, writeSarif } from '#shared/tools/reports/sarif.ts'
 import { getMessage } from './documents.ts'
-import { getResourceName, isFinding, type Result } from './fold.ts'
+import { getKindPrefix, getResourceName, isFinding, type Result } from './fold.ts'
 import { formatReasons } from './reasons.ts'
 import { formatResource } from './text.ts'
 
@@ -13,15 +12,14 @@ export function renderSarif(all: readonly Result[]): Iterable<string> {
   const policies = new Map(all.map((result) => [getRuleId(result), result]))
   const tool = { name: 'countersign', version: packageVersion() }
   const rules = [...policies].map(([id, { policy, policyKind }]) => {
-    const text = `${isValidatingKind(policyKind) ? policyKind : 'Image policy'} ${policy}`
+    const text = `${id === policy ? 'Image policy' : policyKind} ${policy}`
     return { id, shortDescription: { text } }
   })
   return withLineEnds(writeSarif({ tool, rules, results: listFindings(all) }))
 }
 
-/** An image policy and a ValidatingPolicy may have the same name. */
-function getRuleId({ policy, policyKind }: Result): string {
-  return isValidatingKind(policyKind) ? `vpol/${policy}` : policy
+function getRuleId(result: Result): string {
+  return getKindPrefix(result) + result.policy
 }
 
 /** GitHub does not read a result's `kind`, and would open an alert for each pass. */

@@ -21,6 +21,7 @@ interface Decided {
   ms: number
   seal?: string
   staleWebhook?: boolean
+  patched?: number
   calls?: { registry?: number; kms?: number }
   policies?: readonly { policy: string; status: string }[]
 }
@@ -57,6 +58,11 @@ export class WorkerMetrics {
   readonly #staleWebhooks = this.#all.counter(
     'stale_webhooks_total',
     'Reviews from webhooks that were generated from other policies.',
+    PHASE,
+  )
+  readonly #mutations = this.#all.counter(
+    'mutations_total',
+    'Reviews in which MutatingPolicies changed the object.',
     PHASE,
   )
   readonly #registryCalls = this.#all.counter('registry_calls_total', 'Calls to registries.', PHASE)
@@ -155,6 +161,7 @@ export class WorkerMetrics {
     ms,
     seal,
     staleWebhook,
+    patched,
     calls,
     policies = [],
   }: Decided): void {
@@ -166,6 +173,7 @@ export class WorkerMetrics {
     // The clock may be set back during a review.
     this.#duration.observe({ cluster, phase }, Math.max(0, ms) / 1000)
     if (staleWebhook) this.#staleWebhooks.inc({ cluster, phase })
+    if (patched) this.#mutations.inc({ cluster, phase })
     if (calls?.registry) this.#registryCalls.inc({ cluster, phase }, calls.registry)
     if (calls?.kms) this.#kmsCalls.inc({ cluster, phase }, calls.kms)
   }

@@ -52,7 +52,7 @@ function renderSections(tally: Tally, drillDown: Markup | undefined): Markup {
     ${renderCounts('Policy', 'The results of each policy for the reviews that it matched.', tally.policies)}
     ${renderCounts('Cluster', 'The verdicts in each cluster.', tally.clusters)}
     ${renderRegistries(tally)}
-    <p class="muted">A review is one call of a validating webhook, or one image review. A finding is one policy's result for an object or for one of its images, with its last message; the workload may have been fixed since. A signed sidecar is not listed with its denied Pod. Dry runs are left out, and the mutate phase is used only for registry times. Results that events.include leaves out of the log are missing.</p>`
+    <p class="muted">A review is one call of a validating webhook or of MutatingPolicies, or one image review. A finding is one policy's result for an object or for one of its images, with its last message; the workload may have been fixed since. A signed sidecar is not listed with its denied Pod. Dry runs are left out, and the mutate phase is used only for registry times. Results that events.include leaves out of the log are missing.</p>`
 }
 
 function renderTotals({ total }: Tally): Markup {

@@ -1,4 +1,5 @@
 import type { PolicyEvent } from '#shared/events/event.ts'
+import { isFinal } from '#shared/events/event.ts'
 import { isRecord } from '#shared/json.ts'
 import { REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
 import { type FoldOptions, matchesFilters } from '../fold.ts'
@@ -58,7 +59,7 @@ export class Tally {
       this.registries.verified.add(key, images, event.ms)
     }
     // Mutate denies nothing, and validate evaluates the same object again.
-    if (phase === 'mutate') return
+    if (!isFinal(event)) return
     const review = this.#reviews.get(key) ?? this.#begin(key, event, time)
     const variant = `${event.policyKind} ${event.policy} ${event.autogen}`
     if (review.policies.includes(variant)) return
