@@ -5,11 +5,11 @@ import { celReport, printCel } from './cel.ts'
 import { growthError, growthRows } from './growth.ts'
 import { print } from './measure.ts'
 import { benchPeers } from './peers/peers.ts'
+import { printPolicies } from './policies.ts'
 import { printRegex, regexReport } from './regex.ts'
 import { printScan } from './scan.ts'
 import { signatureError, signatureRows } from './signature.ts'
 import { printStatus } from './status.ts'
-import { printValidating } from './validating.ts'
 
 // Speed as ratios within one run; absolute figures depend on the machine and on what else it does. Exit 1 when a target is missed.
 console.log(`Node ${process.versions.node}`)
@@ -18,7 +18,8 @@ if (args.includes('--peers')) process.exitCode = await benchPeers(args)
 else if (args[0] === '--beside') process.exitCode = await benchBeside(args[1])
 else if (args[0] === '--audit') process.exitCode = (await printAudit()) ? 0 : 1
 else if (args[0] === '--status') process.exitCode = (await printStatus()) ? 0 : 1
-else if (args[0] === '--validating') process.exitCode = (await printValidating()) ? 0 : 1
+else if (args[0] === '--validating') process.exitCode = (await printPolicies('validating')) ? 0 : 1
+else if (args[0] === '--mutating') process.exitCode = (await printPolicies('mutating')) ? 0 : 1
 else await benchAlone()
 
 async function benchAlone(): Promise<void> {
@@ -32,7 +33,8 @@ async function benchAlone(): Promise<void> {
     console.log(`  missed: ${error}`)
     process.exitCode = 1
   }
-  if (!(await printValidating())) process.exitCode = 1
+  if (!(await printPolicies('validating'))) process.exitCode = 1
+  if (!(await printPolicies('mutating'))) process.exitCode = 1
   if (!printCel(await celReport())) process.exitCode = 1
   if (!printRegex(regexReport())) process.exitCode = 1
   if (!printScan()) process.exitCode = 1

@@ -15,8 +15,6 @@ import { type Bench, measure, print } from './measure.ts'
 
 const TOKEN = 'a'.repeat(32)
 const COUNTS = [10, 50, 250]
-/** How many sealed validates a Pod may cost under this many policies. */
-const TARGET = { policies: 50, ratio: 10 }
 /** The slowdown allowed for five times the policies: linear, with half as much again for noise. */
 const MAX_GROWTH = 7.5
 
@@ -37,17 +35,61 @@ const CHECKS = [
   '!has(object.spec.hostNetwork) && !has(object.spec.hostPID) && !has(object.spec.hostIPC)',
 ]
 
-function validatingText(index: number): string {
+const configure = (fields: string) => ({
+  patchType: 'ApplyConfiguration',
+  applyConfiguration: { expression: `Object{${fields}}` },
+})
+const inContainers = (fields: string) =>
+  configure(
+    `spec: Object.spec{containers: object.spec.containers.map(c, Object.spec.containers{name: c.name, ${fields}})}`,
+  )
+const add = (path: string, value: string) => ({
+  patchType: 'JSONPatch',
+  jsonPatch: { expression: `[JSONPatch{op: 'add', path: '${path}', value: ${value}}]` },
+})
+
+/** The usual forms of mutations. Each changes the Pod, which does not grow with their number. */
+const MUTATIONS = [
+  (n: number) => inContainers(`image: 'cache${n}.example.com/' + c.image.split('/')[1]`),
+  (n: number) => inContainers(`env: [Object.spec.containers.env{name: 'REGION', value: 'r${n}'}]`),
+  (n: number) =>
+    inContainers(`resources: Object.spec.containers.resources{requests: {'cpu': '${n}m'}}`),
+  (n: number) => configure(`metadata: Object.metadata{labels: {'team': 't${n}'}}`),
+  (n: number) =>
+    configure(`spec: Object.spec{securityContext: Object.spec.securityContext{fsGroup: ${n}}}`),
+  (n: number) => add('/spec/imagePullSecrets', `[{'name': 's${n}'}]`),
+  (n: number) => add('/spec/tolerations', `[{'key': 'k${n}', 'operator': 'Exists'}]`),
+  (n: number) => add('/spec/nodeSelector', `{'pool': 'p${n}'}`),
+  (n: number) => add('/spec/terminationGracePeriodSeconds', `${n}`),
+  (n: number) => add('/metadata/annotations', `{'owner': 'o${n}'}`),
+]
+
+/** `target` says how many sealed validates a Pod may cost under how many policies. */
+const KINDS = {
+  validating: {
+    kind: 'ValidatingPolicy',
+    route: 'vpol/validate',
+    target: { policies: 50, ratio: 10 },
+    getSpec: (n: number) => ({
+      variables: [{ name: 'containers', expression: CONTAINERS }],
+      validations: [{ expression: CHECKS[n % CHECKS.length] }],
+    }),
+  },
+  mutating: {
+    kind: 'MutatingPolicy',
+    route: 'mpol/mutate',
+    target: { policies: 10, ratio: 5 },
+    getSpec: (n: number) => ({ mutations: [MUTATIONS[n % MUTATIONS.length]!(n)] }),
+  },
+}
+
+function toText(kind: string, index: number, spec: object): string {
   const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
   return JSON.stringify({
     apiVersion: 'policies.kyverno.io/v1',
-    kind: 'ValidatingPolicy',
+    kind,
     metadata: { name: `check-${index}` },
-    spec: {
-      matchConstraints: { resourceRules: [rule] },
-      variables: [{ name: 'containers', expression: CONTAINERS }],
-      validations: [{ expression: CHECKS[index % CHECKS.length] }],
-    },
+    spec: { matchConstraints: { resourceRules: [rule] }, ...spec },
   })
 }
 
@@ -98,8 +140,10 @@ async function startFunction(texts: readonly string[], registry: string) {
   }
 }
 
-/** Prints what a warm function spends on a Pod under ValidatingPolicies. False if a target is missed. */
-export async function printValidating(): Promise<boolean> {
+/** Prints what a warm function spends on a Pod under policies of a kind. False if a target is missed. */
+export async function printPolicies(which: keyof typeof KINDS): Promise<boolean> {
+  const { kind, route, target, getSpec } = KINDS[which]
+  const title = kind.replace(/y$/, 'ies')
   const world = await createWorld()
   try {
     const { host } = world.registry
@@ -108,22 +152,22 @@ export async function printValidating(): Promise<boolean> {
     const signed = await startFunction([policyText(world.keys)], host)
     const benches: Bench[] = []
     for (const count of COUNTS) {
-      const texts = Array.from({ length: count }, (_, i) => validatingText(i))
+      const texts = Array.from({ length: count }, (_, i) => toText(kind, i, getSpec(i)))
       const names = texts.map((_, i) => `check-${i}`).join('/')
-      const run = (await startFunction(texts, host))(`vpol/validate/${names}`, pod)
-      benches.push({ name: `${count} ValidatingPolicies`, run, runs: 10_000 / count })
+      const run = (await startFunction(texts, host))(`${route}/${names}`, pod)
+      benches.push({ name: `${count} ${title}`, run, runs: 10_000 / count })
     }
     const { response } = JSON.parse(await signed('ivpol/mutate/signed', pod)())
     const sealed = applyPatch(pod, JSON.parse(atob(response.patch)))
     const run = signed('ivpol/validate/signed', sealed)
     const rows = await measure({ name: 'baseline: a sealed validate', run, runs: 1000 }, benches)
-    print('ValidatingPolicies, CPU of the Lambda handler for a Pod of 3 containers', rows)
+    print(`${title}, CPU of the Lambda handler for a Pod of 3 containers`, rows)
     const ratioOf = (count: number) =>
       rows.find(({ name }) => name.startsWith(`${count} `))?.ratio ?? Number.NaN
-    const ratio = ratioOf(TARGET.policies)
-    const isMet = ratio <= TARGET.ratio && ratioOf(5 * TARGET.policies) <= ratio * MAX_GROWTH
+    const ratio = ratioOf(target.policies)
+    const isMet = ratio <= target.ratio && ratioOf(250) <= ratioOf(50) * MAX_GROWTH
     console.log(
-      `  ${isMet ? 'met' : 'missed'}: ${TARGET.policies} policies within ×${TARGET.ratio}, and linear in the policies`,
+      `  ${isMet ? 'met' : 'missed'}: ${target.policies} policies within ×${target.ratio}, and linear in the policies`,
     )
     return isMet
   } finally {
