@@ -52,3 +52,11 @@ test("the README's policy admits what the release workflow signed, and nothing e
   const { code, out } = await simulate('denied.yaml')
   expect([code, out]).toEqual([1, expect.stringContaining('Policy release failed')])
 })
+
+test("the guide on mutations shows the example's policy, and what its commands print", async () => {
+  process.chdir(path.join(ROOT, 'examples/cache'))
+  const [policy, ...blocks] = blocksOf(readPage('docs/guides/mutating.md'))
+  expect(policy?.text).toBe(readPage('examples/cache/policies/use-cache.yaml'))
+  for (const { text, output } of blocks.slice(0, 2))
+    expect((await countersign(text.trim().split(' ').slice(1))).out).toMatch(output!)
+})

@@ -28,14 +28,19 @@ function write(file: string, content: string | Buffer): void {
 }
 
 /** Writes the layout of an example, with the tag `1.0` to admit and the tag `dev` to deny. */
-async function writeLayout(example: string, admitted: PublishOptions, denied: PublishOptions) {
+async function writeLayout(
+  example: string,
+  admitted: PublishOptions,
+  denied: PublishOptions,
+  host = HOST,
+) {
   const registries = createRegistries()
   await publish(registries, `${HOST}/${REPOSITORY}:1.0`, admitted)
   await publish(registries, `${HOST}/${REPOSITORY}:dev`, denied)
   const { manifests, blobs, tags } = (await registries.at(HOST)).repositories.get(REPOSITORY)!
   await registries.close()
 
-  const root = `examples/${example}/images/${HOST}/${REPOSITORY}`
+  const root = `examples/${example}/images/${host}/${REPOSITORY}`
   rmSync(root, { recursive: true, force: true })
   const writeBlob = (digest: string, bytes: Buffer) =>
     write(`${root}/blobs/${digest.replace(':', '/')}`, bytes)
@@ -65,7 +70,12 @@ const publicPem = String(publicKey.export({ type: 'spki', format: 'pem' }))
 const release = localSigner(privateKey)
 
 replacePem('key', publicPem)
-await writeLayout('key', { cosign: [release] }, { cosign: [localSigner(newKey().privateKey)] })
+const stranger = localSigner(newKey().privateKey)
+await writeLayout('key', { cosign: [release] }, { cosign: [stranger] })
+
+// A pull-through cache serves what was pushed and signed under the origin's name.
+replacePem('cache', publicPem)
+await writeLayout('cache', { cosign: [release] }, { cosign: [stranger] }, 'cache.example.com')
 
 const builtBy = (id: string): PublishOptions => {
   const predicate = {
