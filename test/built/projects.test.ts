@@ -1,5 +1,5 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -54,6 +54,8 @@ describe.each([
       alias: 'alias/countersign-seal',
     })
     project = await make(folder, kms)
+    const rewrite = new URL('../../examples/cache/policies/use-cache.yaml', import.meta.url)
+    if (!denies) await cp(rewrite, path.join(folder, 'policies/use-cache.yaml'))
     const config = path.join(folder, 'countersign.yaml')
     expect(await countersign(['build', '--config', config, '--out', folder])).toMatchObject({
       code: 0,
@@ -78,10 +80,13 @@ describe.each([
     })
     afterAll(() => functions.close())
 
-    async function create(image: string, { mutating = true } = {}): Promise<Admission> {
+    async function create(
+      image: string,
+      { mutating = true, scope = 'ivpol' } = {},
+    ): Promise<Admission> {
       const webhook = (phase: Phase) => ({
         name: `${phase}.countersign.dev`,
-        url: `${functions.origins[phase]}/v1/${project.cluster}/${project.token}/ivpol/${phase}`,
+        url: `${functions.origins[phase]}/v1/${project.cluster}/${project.token}/${phase === 'mutate' ? scope : 'ivpol'}/${phase}`,
         timeoutSeconds: 20,
         failurePolicy: 'Fail' as const,
       })
@@ -101,6 +106,16 @@ describe.each([
       const lines = await functions.logged((all) => all.some(isIt))
       return JSON.parse(lines.find(isIt) ?? '{}')
     }
+
+    // Only the projects that audit have a MutatingPolicy.
+    test(`the route of MutatingPolicies ${denies ? 'changes nothing' : 'rewrites an image'}`, async () => {
+      const { pinned } = await newImage(project.signers)
+      const { calls } = await create(pinned, { scope: 'mpol' })
+      const expected = denies ? pinned : pinned.replace('registry.', 'cache.')
+      expect(calls.at(-1)?.request.object).toMatchObject({
+        spec: { containers: [{ image: expected }] },
+      })
+    })
 
     test.each([
       { name: 'pinned, and admitted by its seal', by: 'tagged', mutating: true },

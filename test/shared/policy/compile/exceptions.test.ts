@@ -242,8 +242,8 @@ describe('whom an exception reaches', () => {
     },
     {
       name: 'a kind that is not run',
-      ref: { kind: 'MutatingPolicy', name: 'must-sign' },
-      why: '"MutatingPolicy" is not a kind of policy that Countersign runs',
+      ref: { kind: 'GeneratingPolicy', name: 'must-sign' },
+      why: '"GeneratingPolicy" is not a kind of policy that Countersign runs',
     },
     {
       name: 'a ValidatingPolicy of the same name',

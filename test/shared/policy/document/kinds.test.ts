@@ -4,7 +4,7 @@ import { load, policyDocument, said } from '../documents.ts'
 
 const GROUP = 'policies.kyverno.io'
 const ONLY =
-  'only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy and PolicyException of policies.kyverno.io can be loaded'
+  'only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy, MutatingPolicy, NamespacedMutatingPolicy and PolicyException of policies.kyverno.io can be loaded'
 const ADVICE = '; ignoreOtherKinds: true in the config leaves it out'
 
 async function loaded(about: object, options?: LoadOptions) {
@@ -53,7 +53,8 @@ describe('an object of a folder', () => {
   )
 
   test.each([
-    { kind: 'NamespacedMutatingPolicy', apiVersion: `${GROUP}/v1` },
+    { kind: 'NamespacedDeletingPolicy', apiVersion: `${GROUP}/v1` },
+    { kind: 'RoutingPolicy', apiVersion: 'mesh.test/v1' },
     { kind: 'ImageMutatingPolicy', apiVersion: `${GROUP}/v1` },
     { kind: 'ClusterPolicy', apiVersion: 'kyverno.io/v1' },
     { kind: 'PolicyException', apiVersion: 'kyverno.io/v2' },

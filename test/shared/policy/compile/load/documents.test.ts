@@ -146,7 +146,7 @@ spec:
         code: 'POLICY_UNSUPPORTED',
         path: 'items[3].kind',
         message:
-          'Pod of v1: only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy and PolicyException of policies.kyverno.io can be loaded; ignoreOtherKinds: true in the config leaves it out',
+          'Pod of v1: only ImageValidatingPolicy, NamespacedImageValidatingPolicy, ValidatingPolicy, NamespacedValidatingPolicy, MutatingPolicy, NamespacedMutatingPolicy and PolicyException of policies.kyverno.io can be loaded; ignoreOtherKinds: true in the config leaves it out',
       },
       {
         code: 'POLICY_INVALID',
