@@ -1,4 +1,5 @@
 import type { CheckedExpression } from '../../cel/types.ts'
+import { valueAt } from '../../json/fields.ts'
 import { quote } from '../../truncate.ts'
 import { notaryRevocation, signaturePredicates } from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
@@ -84,6 +85,11 @@ export async function compilePolicy(
       : ''
     addNote(notes, at, `the policy is switched off at admission${more}, so it is left out`)
     return []
+  }
+  if (kind === 'MutatingPolicy' && valueAt(value, 'metadata', 'namespace')) {
+    const message =
+      'this field is ignored, and the policy applies to the whole cluster: remove it, or use the kind NamespacedMutatingPolicy'
+    addNote(notes, [...path, 'metadata', 'namespace'], message)
   }
   const variants = isJsonMode(value) ? [] : variantsOf(own(value, 'spec'), kind)
   if (isImagePolicy(policy)) {

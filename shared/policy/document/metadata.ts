@@ -60,6 +60,9 @@ const forbidden: Shape<undefined> = (value, path, errors) =>
 /** `metadata` of a cluster-scoped object. */
 export const clusterMetadata = object({ ...fields, namespace: optional(forbidden) })
 
+/** The same with a namespace dropped, as the API server drops it. Published MutatingPolicies have one. */
+export const lenientClusterMetadata = object({ ...fields, namespace: optional(() => undefined) })
+
 const namespace = named(isNamespace, 'must be a DNS-1123 label')
 
 /** Parsed `metadata` of a namespaced object. */

@@ -12,7 +12,7 @@ import { type AttestationFields, attestation } from './attestations.ts'
 import { type AttestorFields, attestor } from './attestors.ts'
 import { MISSING_CONSTRAINTS, matchConstraints } from './constraints.ts'
 import { credentials } from './credentials.ts'
-import { clusterMetadata, named, namespacedMetadata } from './metadata.ts'
+import { clusterMetadata, lenientClusterMetadata, named, namespacedMetadata } from './metadata.ts'
 import { MUTATION_FIELDS, MUTATION_SETTINGS } from './mutations.ts'
 import { isIdentifier, isQualifiedName } from './names.ts'
 import type { LoadOptions } from './options.ts'
@@ -265,13 +265,14 @@ export function readPolicy(
   if (isJson && !jsonMode) {
     errors.add([...path, 'spec', 'evaluation', 'mode'], JSON_MODE, 'POLICY_UNSUPPORTED')
   }
+  const unscoped = kind === 'MutatingPolicy' ? lenientClusterMetadata : clusterMetadata
   const metadata: Shape<{
     name: string
     namespace?: string | undefined
     annotations?: Record<string, string> | undefined
   }> = isNamespacedScope(POLICY_SCOPES[kind])
     ? namespacedMetadata(kind, defaultNamespace)
-    : clusterMetadata
+    : unscoped
   const specs = SPECS[toClusterScope(POLICY_SCOPES[kind])]
   const read = documentOf(metadata, isJson && jsonMode ? specs.json : specs.request)(
     value,
