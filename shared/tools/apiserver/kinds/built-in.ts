@@ -6,7 +6,7 @@ import type { ServedKind, ServedResource } from '../catalog.ts'
 import { roundTrips } from './convert/internal.ts'
 import { defaulter } from './defaults/apply.ts'
 import { decodeStruct } from './go/decode.ts'
-import { withSharedLabels } from './strategy/workloads.ts'
+import { withOwnLabels, withSharedLabels } from './strategy/workloads.ts'
 
 /** Subresources that are younger than their kind, with the first minor version to serve them. */
 const LATE_SUBRESOURCES: Readonly<Record<string, number>> = { 'pods/resize': 33 }
@@ -37,7 +37,7 @@ function newKind(apiVersion: string, typeName: string): ServedKind {
       decodeStruct(
         type,
         {
-          ...value,
+          ...(kind === 'Job' ? withOwnLabels(value) : value),
           kind: value.kind || kind,
           apiVersion: value.apiVersion || apiVersion,
         },

@@ -1,5 +1,5 @@
 import { fieldAt, getName, objectAt, stringAt, withMetadata } from '../../../../json/fields.ts'
-import { isJsonEqual, type JsonObject } from '../../../../json.ts'
+import { isJsonEqual, isJsonObject, type JsonObject } from '../../../../json.ts'
 import { type Preparation, withValue } from './edit.ts'
 
 const JOB_UID_LABEL = 'batch.kubernetes.io/controller-uid'
@@ -48,14 +48,22 @@ export const prepareDaemonSet: Preparation = (object, { oldObject }) => {
   return withMetadata(object, { annotations })
 }
 
-/**
- * Sets up the sharing that `createJob` looks for. A patch ends it, since the API server decodes the
- * result anew, while our decoder would hand back the same map.
- */
+/** Sets up the sharing that `createJob` looks for, and keeps it when a Job is defaulted again. */
 export function withSharedLabels(defaulted: JsonObject, written: JsonObject): JsonObject {
-  if (fieldAt(written, 'metadata', 'labels'))
-    return withMetadata(defaulted, { labels: { ...objectAt(defaulted, 'metadata', 'labels') } })
+  if (fieldAt(written, 'metadata', 'labels') && !sharesLabels(written)) return defaulted
   return withMetadata(defaulted, {
     labels: fieldAt(defaulted, 'spec', 'template', 'metadata', 'labels'),
   })
+}
+
+/** The API server decodes a patched Job anew, which ends the sharing. Our decoder keeps the same map. */
+export function withOwnLabels(job: JsonObject): JsonObject {
+  return sharesLabels(job)
+    ? withMetadata(job, { labels: { ...objectAt(job, 'metadata', 'labels') } })
+    : job
+}
+
+function sharesLabels(job: JsonObject): boolean {
+  const labels = fieldAt(job, 'metadata', 'labels')
+  return isJsonObject(labels) && labels === fieldAt(job, 'spec', 'template', 'metadata', 'labels')
 }

@@ -285,3 +285,13 @@ test.each([
   const { object } = await play(mutating(mutations(mutation)), { object: job })
   expect(object).toHaveProperty('metadata.labels', { app: 'shop' })
 })
+
+test('a Job whose template gets its first label from a policy has the generated labels too', async () => {
+  const template = { spec: { ...POD.object.spec, restartPolicy: 'Never' } }
+  const job = { ...POD.object, apiVersion: 'batch/v1', kind: 'Job', spec: { template } }
+  const mutation = add('/spec/template/metadata/labels', "{'team': 'shop'}")
+  const { object } = await play(mutating(mutations(mutation)), { object: job })
+  expect(object).toMatchObject({
+    metadata: { labels: { team: 'shop', 'job-name': expect.any(String) } },
+  })
+})
