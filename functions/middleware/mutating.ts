@@ -5,6 +5,7 @@ import type { Engine, StaleWebhook } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { describeNames, parseUrlRange } from '#shared/policy/mutation/url-range.ts'
 import { POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
+import { EXPLAIN_PARAMETER } from './explanation.ts'
 import {
   denyUnchecked,
   evaluate,
@@ -22,6 +23,7 @@ export async function answerMutating(
   options: ReviewOptions,
 ): Promise<Response> {
   const call = c.get('call')
+  call.triesAgain = c.req.query(EXPLAIN_PARAMETER) !== undefined
   call.stale &&= readShare(c, call.stale, options)
   const { decision, error } = await evaluate(c, mutate, (thrown) =>
     followFailurePolicy(thrown, c, options),

@@ -67,6 +67,10 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   failedOpen?: true
   /** A MutatingPolicy has changed the object. */
   mutated?: true
+  /** It would change its own result too. */
+  mutatesAgain?: true
+  /** With the CRD of the object's kind, a MutatingPolicy would have got further. */
+  needsDefinition?: boolean
   /** Why the failure is reported, but not denied. */
   excuse?: Excuse
 }

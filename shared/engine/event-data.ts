@@ -24,6 +24,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       auditAnnotations: finding.auditAnnotations,
       validationIndex: finding.validationIndex,
       mutated: finding.mutated,
+      mutatesAgain: finding.mutatesAgain,
       isExempt: finding.exempt,
       images: finding.images,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),

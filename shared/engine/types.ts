@@ -42,6 +42,8 @@ export interface EngineCall {
   standsInForMutate?: boolean
   /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
   judgesEveryUpdate?: boolean
+  /** Each MutatingPolicy is also tried on its own result, which sets `mutatesAgain` and nothing else. */
+  triesAgain?: boolean
   /**
    * Set while a Pod template of this custom workload is judged as a Pod. Only then are the autogen
    * variants for custom workloads selected, and no other policies.
@@ -132,6 +134,8 @@ export interface AppliedPolicy {
   validationIndex?: number | undefined
   /** A MutatingPolicy has changed the object, or would have outside audit mode. */
   mutated?: true | undefined
+  /** It would change its own result too. Only a call with `triesAgain` finds that out. */
+  mutatesAgain?: true | undefined
   /** An exception covers the whole policy, so it was not evaluated. */
   isExempt?: true | undefined
   /** The matched images; empty if they could not be extracted. */

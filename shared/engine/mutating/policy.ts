@@ -5,9 +5,8 @@ import { isJsonEqual, type JsonObject } from '../../json.ts'
 import { lazy } from '../../lazy.ts'
 import { MAX_SETTLE_ROUNDS } from '../../limits/cel.ts'
 import { failure } from '../../policy/evaluate.ts'
-import type { PartialExemption } from '../../policy/exemption.ts'
 import type { KindSchema } from '../../policy/mutation/apply.ts'
-import { evaluateMutations } from '../../policy/mutation/evaluate.ts'
+import { evaluateMutations, type MutationOptions } from '../../policy/mutation/evaluate.ts'
 import { getRunningPath, withValue } from '../../policy/mutation/stored.ts'
 import { toPodRequest } from '../../policy/pod-templates.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
@@ -24,6 +23,11 @@ export interface Mutated {
   finding?: Finding | undefined
 }
 
+export interface MutatingRun extends EngineRun {
+  /** Returns the view that expressions get. A scan uses it to notice reads of what it has guessed. */
+  watch?(view: RequestView): RequestView
+}
+
 /** What of a mutated Pod goes back into its template. */
 const TEMPLATE_FIELDS = [['spec'], ['metadata', 'labels'], ['metadata', 'annotations']]
 
@@ -34,33 +38,51 @@ export function runPolicy(
   prepared: PreparedPolicy,
   object: JsonObject,
   sent: RequestView,
-  run: EngineRun,
+  run: MutatingRun,
 ): Promise<Mutated> {
   return (prepared.policy.autogen ? runOnTemplate : runOnObject)(prepared, object, sent, run)
 }
 
+/** As `runPolicy`, and marks a policy that would change its result if that were sent in turn. */
+export async function runPolicyTwice(
+  prepared: PreparedPolicy,
+  object: JsonObject,
+  sent: RequestView,
+  run: MutatingRun,
+): Promise<Mutated> {
+  const first = await runPolicy(prepared, object, sent, run)
+  if (!first.finding?.mutated) return first
+  const resent = createView({ ...sent.request, object: first.object }, sent)
+  const second = await runPolicy(prepared, first.object, resent, run)
+  return isJsonEqual(first.object, second.object)
+    ? first
+    : { ...first, finding: { ...first.finding, mutatesAgain: true } }
+}
+
 /** `request.object` stays as it was sent. */
-function withObject(sent: RequestView, object: JsonObject): RequestView {
-  return {
+function withObject(sent: RequestView, object: JsonObject, { watch }: MutatingRun): RequestView {
+  const view = {
     ...sent,
     request: { ...sent.request, object },
     activation: { ...sent.activation, object },
   }
+  return watch?.(view) ?? view
 }
 
 async function runOnObject(
   prepared: PreparedPolicy,
   object: JsonObject,
   sent: RequestView,
-  run: EngineRun,
+  run: MutatingRun,
 ): Promise<Mutated> {
-  const view = withObject(sent, object)
+  const view = withObject(sent, object, run)
   if (!matchesObject(prepared.policy.matchConstraints.objectSelector, view.request))
     return { object }
   const { policies, exemptions, findings } = await applyPolicies([prepared], view, run)
   if (policies.length === 0) return { object, finding: findings[0] }
   const exemption = exemptions.get(prepared)
-  const result = await evaluate(prepared, view, exemption, run)
+  const toVariable = (next: JsonObject) => withObject(sent, next, run).activation.object
+  const result = await evaluate(prepared, view, { exemption, toVariable }, run)
   if (result.status === 'error') return { object, finding: errorFinding(prepared, result) }
   const passed = {
     ...finding(prepared, 'pass', 'success'),
@@ -76,8 +98,8 @@ async function runOnObject(
 async function evaluate(
   prepared: PreparedPolicy,
   view: RequestView,
-  exemption: PartialExemption | undefined,
-  run: EngineRun,
+  { exemption, toVariable }: Pick<MutationOptions, 'exemption' | 'toVariable'>,
+  run: MutatingRun,
 ) {
   const { policy, mutations } = prepared
   const schemas = mutations.some(({ patchType }) => patchType === 'ApplyConfiguration')
@@ -85,7 +107,7 @@ async function evaluate(
     : undefined
   const attempt = (kind: KindSchema | undefined) =>
     withLookups(run, (lookups) =>
-      evaluateMutations(prepared, view, { host: lookups(policy), exemption, kind }),
+      evaluateMutations(prepared, view, { host: lookups(policy), exemption, kind, toVariable }),
     )
   let result = await attempt(schemas?.findSchema(policy, view.request))
   if (result.status === 'error' && result.needsDefinition)
@@ -100,9 +122,9 @@ async function runOnTemplate(
   prepared: PreparedPolicy,
   object: JsonObject,
   sent: RequestView,
-  run: EngineRun,
+  run: MutatingRun,
 ): Promise<Mutated> {
-  const workload = withObject(sent, object)
+  const workload = withObject(sent, object, run)
   const path = getRunningPath(sent.request)
   const pod = asPodRequest(workload.request).object
   if (path === undefined || pod === null) return { object }

@@ -16,7 +16,7 @@ import { type Finding, finding } from '../evaluation.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
 import type { EngineCall, EngineDecision, WebhookShare } from '../types.ts'
 import { decideUnfinished, type Mutation, toMutationDecision } from './decision.ts'
-import { runPolicy } from './policy.ts'
+import { runPolicy, runPolicyTwice } from './policy.ts'
 
 /** Answers a call with the scope `mpol` or `nmpol`. It never throws: a fault follows `failurePolicy`. */
 export async function applyMutatingPolicies(
@@ -37,7 +37,11 @@ export async function applyMutatingPolicies(
 }
 
 /** Runs the MutatingPolicies of a call by name, each on the result of the one before it. */
-export async function mutateObject(view: RequestView, run: EngineRun): Promise<Mutation> {
+export async function mutateObject(
+  view: RequestView,
+  run: EngineRun,
+  apply = run.call.triesAgain ? runPolicyTwice : runPolicy,
+): Promise<Mutation> {
   const { request } = view
   const { policies, findings } = takeShare(
     await selectPolicies(request, run),
@@ -45,7 +49,7 @@ export async function mutateObject(view: RequestView, run: EngineRun): Promise<M
   )
   let mutated = request.object ?? {}
   for (const prepared of policies) {
-    const result = await runPolicy(prepared, mutated, view, run)
+    const result = await apply(prepared, mutated, view, run)
     mutated = result.object
     if (result.finding) findings.push(result.finding)
   }

@@ -1,4 +1,5 @@
 import { applyPatch, PatchFailure } from '../../admission/patch.ts'
+import { readTargets } from '../../admission/patch-reads.ts'
 import { patchInvalid } from '../../admission/pointer.ts'
 import { type CelValue, getElements } from '../../cel/values.ts'
 import { AdmissionError } from '../../errors.ts'
@@ -22,9 +23,11 @@ export interface KindSchema {
 /** A list whose merge depends on a CRD that is not at hand. */
 export class UnknownListError extends AdmissionError {}
 
-export function withJsonPatch(object: JsonObject, value: CelValue): JsonObject {
+/** `shown` is the object as expressions see it, which a scan watches. */
+export function withJsonPatch(object: JsonObject, value: CelValue, shown = object): JsonObject {
   const operations = objectsAt(getJson(value))
   for (const item of getElements(value) ?? [value]) checkedOperation(item)
+  if (shown !== object) for (const each of operations) readTargets(each, shown)
   try {
     return applyPatch(object, operations)
   } catch (thrown) {

@@ -22,6 +22,8 @@ export interface MutationOptions {
   exemption: PartialExemption | undefined
   /** Only apply configurations need it. */
   kind: KindSchema | undefined
+  /** Gives the variable `object` for the result of a mutation. */
+  toVariable(object: JsonObject): RequestView['activation'][string]
 }
 
 /**
@@ -31,7 +33,7 @@ export interface MutationOptions {
 export function evaluateMutations(
   prepared: PreparedPolicy,
   view: RequestView,
-  { host, exemption, kind }: MutationOptions,
+  { host, exemption, kind, toVariable }: MutationOptions,
 ): MutationResult {
   let activation = activationOf(prepared, view, {}, exemption)
   let object = view.request.object ?? {}
@@ -41,7 +43,8 @@ export function evaluateMutations(
   /** Returns why the value cannot be applied, if it cannot. */
   function apply(patchType: PatchType, value: CelValue): string | undefined {
     try {
-      if (patchType === 'JSONPatch') object = withJsonPatch(object, value)
+      if (patchType === 'JSONPatch')
+        object = withJsonPatch(object, value, Object(activation.object))
       else if (kind === undefined) throw new TypeError('an apply configuration needs a schema')
       else object = withConfiguration(object, value, kind, prepared.policy.replacesAtomic)
       return undefined
@@ -69,7 +72,7 @@ export function evaluateMutations(
       return result.code === 'pending'
         ? { status: 'pending' }
         : { ...failure(result), needsDefinition }
-    activation = { ...activation, object }
+    activation = { ...activation, object: toVariable(object) }
   }
   const annotations = evaluateAnnotations(prepared, activation, host)
   if (annotations.status === 'done')

@@ -1,10 +1,10 @@
 import { PatchFailure } from '../../../admission/patch.ts'
-import { patchInvalid, unescapePointer } from '../../../admission/pointer.ts'
+import { readTargets } from '../../../admission/patch-reads.ts'
+import { patchInvalid } from '../../../admission/pointer.ts'
 import type { Faulted } from '../../../cel/fault.ts'
 import { CelError, type CelValue } from '../../../cel/values.ts'
 import { AdmissionError } from '../../../errors.ts'
-import { fieldAt, stringAt } from '../../../json/fields.ts'
-import { copyJson, type JsonObject } from '../../../json.ts'
+import type { JsonObject } from '../../../json.ts'
 import { CEL_POLICY_COST } from '../../../limits/cel.ts'
 import { atomicPaths, mergeMembers } from '../../../schema/merge.ts'
 import { schemaMismatch } from '../../../schema/mismatch.ts'
@@ -109,18 +109,6 @@ function withJsonPatch(
     if (kind === 'not-an-object') throw internalError(message)
     throw patchInvalid(`JSON Patch: ${message}`, thrown)
   }
-}
-
-/** Reads the fields that an operation depends on, so that an observer records them. */
-function readTargets(operation: JsonObject, shown: JsonObject | null): void {
-  const { op } = operation
-  const stepsOf = (member: string) =>
-    stringAt(operation, member).split('/').slice(1).map(unescapePointer)
-  const path = stepsOf('path')
-  if (op === 'copy' || op === 'move') copyJson(fieldAt(shown, ...stepsOf('from')) ?? null)
-  if (op === 'test') copyJson(fieldAt(shown, ...path) ?? null)
-  // These need their target to exist. The others need only its parent.
-  else fieldAt(shown, ...(op === 'replace' || op === 'remove' ? path : path.slice(0, -1)))
 }
 
 function withConfiguration(value: CelValue, input: ExpressionInput): Patched {
