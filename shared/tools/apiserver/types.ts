@@ -2,6 +2,7 @@ import type { GroupVersionResource, Operation, UserInfo } from '../../admission/
 import type { JsonObject, JsonValue } from '../../json.ts'
 import type { LabelSelector } from '../../policy/types.ts'
 import type { AdmissionPlugin, ClusterState, RequestAttributes } from './context.ts'
+import type { Reinvocation } from './reinvocation.ts'
 import type { InputError, InputObject } from './source.ts'
 import type { FieldError, ServerStatus } from './status.ts'
 import type { TraceStage, TraceStep } from './trace.ts'
@@ -51,6 +52,10 @@ export interface ChainRequest {
 export interface ChainObserver {
   /** The request that the expressions of a mutating policy are to read in place of this one. */
   mutating(request: RequestAttributes): RequestAttributes
+  /** Stands in for one round of mutating webhooks, and returns the object that they leave. */
+  mutate?:
+    | ((request: RequestAttributes, reinvocation: Reinvocation) => Promise<JsonObject | null>)
+    | undefined
   /** The object is valid, and this is the request that validating admission gets. */
   validating(request: RequestAttributes): void
   /** True for an error of validation that the request is to go on with. */

@@ -1,6 +1,7 @@
 import type { Faulted } from '../../cel/fault.ts'
 import type { JsonObject } from '../../json.ts'
 import type { ChainContext, RequestAttributes } from '../apiserver/context.ts'
+import type { Reinvocation } from '../apiserver/reinvocation.ts'
 import type { InputError, InputObject } from '../apiserver/source.ts'
 import type { FailingField, ScanFinding, ScanNotice, ScanPolicy, SkippedPolicy } from './report.ts'
 
@@ -32,21 +33,33 @@ export interface JudgedRequest {
   asks(policy: string): boolean
 }
 
+/** What the MutatingPolicies make of a request in one round. */
+export interface ScanMutation {
+  object: JsonObject | null
+  judgements: PolicyJudgement[]
+  /** Says which policy may change the object in a way that the scan cannot know. */
+  unknownReason?: string | undefined
+}
+
 /** Countersign's own webhooks. */
 export interface ImageJudge {
   policies: readonly ScanPolicy[]
   errors: readonly InputError[]
   notices: readonly ScanNotice[]
+  /** Absent without MutatingPolicies. Throws `StatusError` if the API server refuses a patch. */
+  mutate?: ((asked: JudgedRequest, reinvocation: Reinvocation) => Promise<ScanMutation>) | undefined
   /** `pinned` is the object with the digests that mutate adds, if it adds any. Calls may overlap. */
   judge(asked: JudgedRequest): Promise<{ judgements: PolicyJudgement[]; pinned?: JsonObject }>
 }
 
-/** What the rest of the scan means for its ValidatingPolicies. */
+/** What the rest of the scan means for its ValidatingPolicies and MutatingPolicies. */
 export interface PolicyChoice {
   /** The names of the ValidatingAdmissionPolicies. */
   takenNames: readonly string[]
   /** False for a policy that the user leaves out. It is not compiled, so it may have errors. */
   isChosen(policy: ScanPolicy): boolean
+  /** True if `--skip` names it. `--only` leaves mutations on, since the chosen policies judge their result. */
+  isSkipped(policy: ScanPolicy): boolean
 }
 
 /** What a scan needs from outside. */
@@ -54,7 +67,7 @@ export interface ScanPorts {
   /** Epoch milliseconds. */
   now: number
   /**
-   * Called once, with the input's image policies, ValidatingPolicies and PolicyExceptions, if any.
+   * Called once, with the input's Kyverno policies and PolicyExceptions, if any.
    * `namespace` is for those that name none. Returns undefined if there is no policy. The default
    * calls no registry.
    */

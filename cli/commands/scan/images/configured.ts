@@ -8,8 +8,9 @@ import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { getName } from '#shared/json/fields.ts'
+import { findMissingOptIn } from '#shared/policy/document/kinds.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
-import { isValidatingKind } from '#shared/policy/types.ts'
 import { imagePolicyKey, isException } from '#shared/tools/apiserver/input/image-policies.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import { getKind } from '#shared/tools/scan/cluster/kinds.ts'
@@ -17,7 +18,7 @@ import { createImageJudge } from '#shared/tools/scan/images/judge.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import type { OpenedImages, ScanImageOptions } from '../options.ts'
 
-/** Loads the image policies and ValidatingPolicies of a scan that has a config, registries or both. */
+/** Loads the Kyverno policies of a scan that has a config, registries or both. */
 export async function loadConfiguredImages(
   io: Io,
   options: ScanImageOptions,
@@ -45,16 +46,19 @@ export async function loadConfiguredImages(
     async images(given, namespace = 'default', choice) {
       const isOwn = ({ locate }: InputObject) => ownFiles.has(locate?.('kind').file ?? '')
       // The config decides only about its own folder. What the command line names is evaluated.
-      const ignored = given.filter(
-        (each) => load.ignoreValidatingPolicies && isValidatingKind(getKind(each)) && isOwn(each),
-      )
+      const ignored = given.filter((each) => findMissingOptIn(getKind(each), load) && isOwn(each))
       const documents = given.filter((each) => !ignored.includes(each))
       const own = documents.filter(isOwn)
       if (project === undefined && documents.every(isException)) return undefined
       const ownNames = new Set(own.map((each) => nameIn(each, namespace)))
       const added = documents.filter((each) => !ownNames.has(nameIn(each, namespace)))
       const judge = await createImageJudge(documents, {
-        load: { ...load, defaultNamespace: namespace, ignoreValidatingPolicies: false },
+        load: {
+          ...load,
+          defaultNamespace: namespace,
+          ignoreValidatingPolicies: false,
+          ignoreMutatingPolicies: false,
+        },
         choice,
         now: Date.now(),
         cluster: withGrants(added, cluster, namespace),
@@ -62,7 +66,7 @@ export async function loadConfiguredImages(
       })
       return {
         ...judge,
-        notices: [...judge.notices, ...ignored.map(describeIgnored)],
+        notices: [...judge.notices, ...ignored.map((each) => describeIgnored(each, load))],
         errors: [...judge.errors, ...findAbsentPolicies(cluster, documents, namespace)],
       }
     },
@@ -80,8 +84,8 @@ export async function loadConfiguredImages(
   }
 }
 
-function describeIgnored(input: InputObject): ScanNotice {
-  const message = `${getKind(input)} ${getName(input.object)} is not evaluated because of ignoreOtherKinds; set validatingPolicies: true in the config`
+function describeIgnored(input: InputObject, load: LoadOptions): ScanNotice {
+  const message = `${getKind(input)} ${getName(input.object)} is not evaluated because of ignoreOtherKinds; set ${findMissingOptIn(getKind(input), load)}: true in the config`
   return { type: 'unsupported-policy', message, place: input.locate?.('kind') }
 }
 

@@ -1,8 +1,9 @@
 import { getName, stringAt } from '../../../json/fields.ts'
 import { stringifyJson } from '../../../json.ts'
 import { loadPolicies } from '../../../policy/compile/load.ts'
+import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
-import type { CompiledPolicy } from '../../../policy/types.ts'
+import { type CompiledPolicy, isNamespacedScope, POLICY_SCOPES } from '../../../policy/types.ts'
 import type { InputError, InputObject } from '../source.ts'
 
 export function isException({ object }: InputObject): boolean {
@@ -11,8 +12,8 @@ export function isException({ object }: InputObject): boolean {
 
 /** How a config names a policy or an exception: `name` or `namespace/name`. */
 export function imagePolicyKey({ object }: InputObject, namespace = 'default'): string {
-  if (object.kind === 'ImageValidatingPolicy' || object.kind === 'ValidatingPolicy')
-    return getName(object)
+  const kind = stringAt(object, 'kind')
+  if (isPolicyKind(kind) && !isNamespacedScope(POLICY_SCOPES[kind])) return getName(object)
   return `${stringAt(object, 'metadata', 'namespace') || namespace}/${getName(object)}`
 }
 

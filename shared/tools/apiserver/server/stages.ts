@@ -46,9 +46,13 @@ export async function runMutation(
     const patched = stages.mutatingPolicies(current(), run, policies)
     if (patched !== run.object) webhooks.hasFractionalTime = false
     run.object = patched
-    await webhooks.run(current(), (object) => {
-      run.object = object
-    })
+    if (run.observer?.mutate) {
+      run.begin('mutating-webhook', 'mutation')
+      run.object = await run.observer.mutate(current(), webhooks.reinvocation)
+    } else
+      await webhooks.run(current(), (object) => {
+        run.object = object
+      })
     if (!policies.isRequested && !webhooks.reinvocation.isRequested) break
   }
   run.round = 0

@@ -1,6 +1,6 @@
 import { getName, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { isValidatingKind } from '../../../policy/types.ts'
+import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
 import { parseGroupVersion } from '../../apiserver/api-version.ts'
 import { placed } from '../../apiserver/input/cluster.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
@@ -87,6 +87,7 @@ export async function loadCluster(
   const images = await getImageJudge(documents, ports, namespace, {
     takenNames,
     isChosen: (policy) => isChosen(policy, input),
+    isSkipped: (policy) => isNamed(policy, input.skip ?? []),
   })
   diagnostics.take(images ?? {})
   const knownPolicies = [...admissionPolicies, ...(images?.policies ?? [])]
@@ -167,10 +168,11 @@ function checkKinds(
   }
 }
 
-/** Detects and reports a ValidatingPolicy that `skipKinds` leaves out. */
+/** Detects and reports a ValidatingPolicy or MutatingPolicy that `skipKinds` leaves out. */
 function isSkippedKind(each: GivenObject, input: ScanInput, diagnostics: ScanDiagnostics): boolean {
   const kind = getKind(each)
-  if (!isValidatingKind(kind) || !isOfKinds(each, input.skipKinds)) return false
+  if (!(isValidatingKind(kind) || isMutatingKind(kind)) || !isOfKinds(each, input.skipKinds))
+    return false
   diagnostics.notice('info', `no ${kind} is evaluated, because of --skip-kind`)
   return true
 }

@@ -203,7 +203,7 @@ export function getOutcome(
 }
 
 /** One condition that is certainly false overrides any unknown ones. */
-async function falseCondition(
+export async function falseCondition(
   prepared: PreparedPolicy,
   exam: Examination,
 ): Promise<string | undefined> {

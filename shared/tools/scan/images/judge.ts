@@ -3,6 +3,7 @@ import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
+  isMutatingKind,
   isValidatingKind,
   policyKey,
   policyKeys,
@@ -23,61 +24,85 @@ const JSON_MODE =
   'evaluation.mode is JSON, so it applies to no admission request; countersign test runs it'
 const UNMATCHED = 'its matchConstraints do not cover the request'
 
-/** The kinds that share webhooks and a set of names, and how a request gets through them. */
+/** The kinds that share webhooks and a set of names. */
 interface PolicyFamily {
   isOwnKind(kind: string): boolean
-  admit(asked: JudgedRequest, deployment: ImageDeployment): Promise<RequestOutcomes>
-  /** A policy's name in the report. */
-  getName(key: string): string
+  /** Goes before a name in the report that a policy of another kind has taken. */
+  prefix: string
+  isLeftOut(policy: ScanPolicy): boolean
 }
+
+type LoadedFamily = Awaited<ReturnType<typeof loadFamily>>
 
 /** Evaluates requests as the functions would if deployed with these policies and exceptions. */
 export async function createImageJudge(
   documents: readonly InputObject[],
   settings: ImageSettings,
 ): Promise<ImageJudge> {
-  const images = await createFamilyJudge(documents, settings, {
+  const { choice } = settings
+  const families: LoadedFamily[] = []
+  async function add(family: PolicyFamily): Promise<LoadedFamily> {
+    const names = families.flatMap(({ policies }) => policies.map(({ name }) => name))
+    const taken = new Set([...(choice?.takenNames ?? []), ...names])
+    const loaded = await loadFamily(documents, settings, family, taken)
+    families.push(loaded)
+    return loaded
+  }
+  const addIfGiven = (family: PolicyFamily) =>
+    documents.some(({ object }) => family.isOwnKind(String(object.kind))) ? add(family) : undefined
+  const images = await add({
     isOwnKind: (kind) => isPolicyKind(kind) && isImagePolicy({ kind }),
-    admit: admitImages,
-    getName: (key) => key,
+    prefix: '',
+    isLeftOut: () => false,
   })
-  if (!documents.some(({ object }) => isValidatingKind(String(object.kind)))) return images
-  const { choice, load } = settings
-  const taken = new Set([...(choice?.takenNames ?? []), ...images.policies.map(({ name }) => name)])
-  const getName = (key: string) => (taken.has(key) ? `vpol:${key}` : key)
-  const leftOut = new Map<string, ScanPolicy>()
-  const chosen = documents.filter((input) => {
-    const name = getName(imagePolicyKey(input, load.defaultNamespace))
-    const policy = { ...describePolicy(input), name }
-    if (!isValidatingKind(policy.kind) || choice?.isChosen(policy) !== false) return true
-    leftOut.set(name, policy)
-    return false
-  })
-  const others = await createFamilyJudge(chosen, settings, {
+  const validating = await addIfGiven({
     isOwnKind: isValidatingKind,
-    admit: (await import('./validating.ts')).admitValidating,
-    getName,
+    prefix: 'vpol:',
+    isLeftOut: (policy) => choice?.isChosen(policy) === false,
   })
+  const mutating = await addIfGiven({
+    isOwnKind: isMutatingKind,
+    prefix: 'mpol:',
+    isLeftOut: (policy) => choice?.isSkipped(policy) === true,
+  })
+  const judgeImages = createJudge(images, admitImages)
+  const judgeOthers =
+    validating && createJudge(validating, (await import('./validating.ts')).admitValidating)
   return {
-    policies: [...images.policies, ...others.policies, ...leftOut.values()],
-    errors: [...images.errors, ...others.errors],
-    notices: [...images.notices, ...others.notices],
+    policies: families.flatMap(({ policies }) => policies),
+    errors: families.flatMap(({ errors }) => errors),
+    notices: families.flatMap(({ notices }) => notices),
+    mutate: mutating && (await createMutator(mutating)),
     async judge(asked) {
-      const first = await images.judge(asked)
+      const first = await judgeImages(asked)
+      if (judgeOthers === undefined) return first
       // Validating webhooks get the object with the digests that mutate adds.
       const request = first.pinned ? { ...asked.request, object: first.pinned } : asked.request
-      const { judgements } = await others.judge({ ...asked, request })
+      const { judgements } = await judgeOthers({ ...asked, request })
       return { ...first, judgements: [...first.judgements, ...judgements] }
     },
   }
 }
 
-async function createFamilyJudge(
+async function loadFamily(
   documents: readonly InputObject[],
   settings: ImageSettings,
-  { isOwnKind, admit, getName }: PolicyFamily,
-): Promise<ImageJudge> {
-  const { policies, written, errors, notices } = await loadDocuments(documents, isOwnKind, settings)
+  { isOwnKind, prefix, isLeftOut }: PolicyFamily,
+  taken: ReadonlySet<string>,
+) {
+  const getName = (key: string) => (taken.has(key) ? `${prefix}${key}` : key)
+  const describe = (input: InputObject): ScanPolicy => ({
+    ...describePolicy(input),
+    name: getName(imagePolicyKey(input, settings.load.defaultNamespace)),
+  })
+  const leftOut = new Map<string, ScanPolicy>()
+  const chosen = documents.filter((input) => {
+    const policy = describe(input)
+    if (!isOwnKind(policy.kind) || !isLeftOut(policy)) return true
+    leftOut.set(policy.name, policy)
+    return false
+  })
+  const { policies, written, errors, notices } = await loadDocuments(chosen, isOwnKind, settings)
   const deployed = policies.filter(({ mode }) => mode !== 'JSON')
   const deployedKeys = new Set(policyKeys(deployed))
   const deployment = {
@@ -88,24 +113,42 @@ async function createFamilyJudge(
   const reporters = [...written].map(([key, input]) =>
     createReporter({ key, name: getName(key), input, isDeployed: deployedKeys.has(key) }, settings),
   )
-  return {
-    policies: [...written].map(([key, input]) => ({
-      ...describePolicy(input),
-      name: getName(key),
-    })),
-    errors,
-    notices,
-    async judge(asked) {
-      const due = reporters.filter(({ name }) => asked.asks(name))
-      if (due.length === 0) return { judgements: [] }
-      const asks = (key: string) => asked.asks(getName(key))
-      const { outcomes, ...pinning } = await admit({ ...asked, asks }, deployment)
-      const byKey = new Map(outcomes.map((each) => [policyKey(each.policy), each]))
-      const judgements: PolicyJudgement[] = []
-      for (const { key, report } of due) judgements.push(...report(byKey.get(key)))
-      return { judgements, ...pinning }
-    },
+  const described = [...[...written.values()].map(describe), ...leftOut.values()]
+  return { policies: described, errors, notices, deployment, reporters, getName }
+}
+
+function createJudge(
+  { deployment, reporters, getName }: LoadedFamily,
+  admit: (asked: JudgedRequest, deployment: ImageDeployment) => Promise<RequestOutcomes>,
+): ImageJudge['judge'] {
+  return async (asked) => {
+    const due = reporters.filter(({ name }) => asked.asks(name))
+    if (due.length === 0) return { judgements: [] }
+    const asks = (key: string) => asked.asks(getName(key))
+    const { outcomes, ...pinning } = await admit({ ...asked, asks }, deployment)
+    return { judgements: reportAll(due, outcomes), ...pinning }
   }
+}
+
+async function createMutator({
+  deployment,
+  reporters,
+}: LoadedFamily): Promise<ImageJudge['mutate']> {
+  const { admitMutating } = await import('./mutating.ts')
+  return async (asked, reinvocation) => {
+    const { outcomes, ...mutation } = await admitMutating(asked, deployment, reinvocation)
+    return { judgements: reportAll(reporters, outcomes), ...mutation }
+  }
+}
+
+function reportAll(
+  reporters: LoadedFamily['reporters'],
+  outcomes: RequestOutcomes['outcomes'],
+): PolicyJudgement[] {
+  const byKey = new Map(outcomes.map((each) => [policyKey(each.policy), each]))
+  const judgements: PolicyJudgement[] = []
+  for (const { key, report } of reporters) judgements.push(...report(byKey.get(key)))
+  return judgements
 }
 
 interface ReportedPolicy {

@@ -15,8 +15,9 @@ import { givenNamespace } from '../../apiserver/server/cluster.ts'
 import { bootstrapCondition } from '../../webhook/bootstrap.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
+import { groupInOrder, isReinvoked } from '../../webhook/mutating.ts'
 import { getSafeSelector } from '../../webhook/selectors.ts'
-import { groupPolicySources } from '../../webhook/sources.ts'
+import { groupPolicySources, mutates } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { findUndecidedSelector } from './examine.ts'
@@ -26,6 +27,8 @@ import type { ImageOutcome, JudgedCluster } from './types.ts'
 export interface ImageWebhook {
   route: Pick<EngineCall, 'scope' | 'granted'>
   keys: readonly string[]
+  /** Its MutatingPolicies say `IfNeeded`. */
+  isReinvoked: boolean
   /** Its rules. The engine applies the selectors and conditions of its policies. */
   criteria: MatchCriteria
   bootstrap: ReturnType<typeof compileConditions> | undefined
@@ -44,11 +47,14 @@ export async function getWebhooks(
   const condition = bootstrapCondition(options)
   const bootstrap =
     condition && compileConditions([{ ...condition }], { minor: TYPES_MINOR, path: '' })
-  return (await groupIntoEntries(prepared)).map(({ identity, sources, rules, matchPolicy }) => {
+  const entries = sources.some(mutates) ? groupInOrder(prepared) : await groupIntoEntries(prepared)
+  return entries.map((entry) => {
+    const { identity, sources, rules, matchPolicy } = entry
     const keys = sources.map(({ key }) => key)
     return {
       route: { scope: identity.route, granted: new Set(keys) },
       keys,
+      isReinvoked: isReinvoked(entry),
       criteria: readCriteria({ rules: rules.map((rule) => ({ ...rule })), matchPolicy }, 'rules'),
       bootstrap: identity.failure === 'fail' ? bootstrap : undefined,
     }

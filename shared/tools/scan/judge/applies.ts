@@ -44,7 +44,13 @@ export class Applies {
     const view = await views.get(name)
     const { cluster } = view.chain
     const ledger = new QuotaLedger(() => cluster, this.#stored)
-    const server = new ScanServer(view, ledger, this.#settings.now, this.#diagnostics)
+    const server = new ScanServer(
+      view,
+      ledger,
+      this.#settings.now,
+      this.#diagnostics,
+      images?.mutate,
+    )
     const apply = {
       catalog: cluster.catalog,
       server,

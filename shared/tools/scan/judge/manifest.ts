@@ -91,7 +91,7 @@ export class ManifestJudge {
     const hear: Hear = (judgement, via) => verdicts.add(judgement, via)
     const asked = await this.#ask(served, (policy) => this.#names.has(policy), hear)
     if (asked === undefined) {
-      const reason = 'the object is refused before the policies run'
+      const reason = `the object ${describeStop(served)}`
       for (const policy of this.#names) hear({ verdict: 'skip', policy, reason })
       return { verdicts, asked }
     }
@@ -164,6 +164,7 @@ export class ManifestJudge {
   ): Promise<JudgedRequest | undefined> {
     const { seen, written, isUserKnown, isOldKnown, placeholders } = served
     for (const finding of served.findings) hear(finding)
+    for (const each of served.mutations) if (asks(each.policy)) hear(each)
     if (seen === undefined) return undefined
     const { chain, images, flux } = this.#cluster
     const context = createTrackingContext(
@@ -250,12 +251,18 @@ export class ManifestJudge {
         ? await this.#follow(asked.request.object, served, following, passOn)
         : {
             path: [],
-            message: `no policy was evaluated for this workload's ${kind}: it is refused before the policies run`,
+            message: `no policy was evaluated for this workload's ${kind}: it ${describeStop(served)}`,
           }
       if (inner) deadEnd = { ...inner, path: inTemplate(inner, template, owner).path }
     }
     return deadEnd
   }
+}
+
+function describeStop({ isMutationUnknown }: ServedRequest): string {
+  return isMutationUnknown
+    ? 'may be mutated in a way that is not known'
+    : 'is refused before the policies run'
 }
 
 function idleAt(workload: JsonObject): DeadEnd | undefined {

@@ -22,9 +22,20 @@ import type {
 } from '../../apiserver/types.ts'
 import type { ClusterView } from '../cluster/views.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
-import type { UnplacedFinding } from '../ports.ts'
+import type {
+  ImageJudge,
+  JudgedRequest,
+  PolicyJudgement,
+  ScanMutation,
+  UnplacedFinding,
+} from '../ports.ts'
 import type { Placeholder } from '../read/placeholders.ts'
-import { createFinding, describeAssumption, SERVER_LABEL } from './context.ts'
+import {
+  createFinding,
+  createTrackingContext,
+  describeAssumption,
+  SERVER_LABEL,
+} from './context.ts'
 import { withWatches } from './guesses.ts'
 import type { Placeholders } from './placeholders.ts'
 
@@ -48,6 +59,10 @@ export interface ServedRequest extends ScanRequest {
   /** Undefined if the request never reaches the policies. */
   seen: RequestAttributes | undefined
   findings: UnplacedFinding[]
+  /** The results of the MutatingPolicies. */
+  mutations: PolicyJudgement[]
+  /** The request did not reach the policies because it is not known what mutation makes of it. */
+  isMutationUnknown?: true
 }
 
 /** The API server's own part in a scan: decoding, defaults, mutation, validation, in-tree plugins. */
@@ -58,11 +73,19 @@ export class ScanServer {
   readonly #chain: AdmissionChain
   readonly #now: number
   readonly #diagnostics: ScanDiagnostics
+  readonly #mutate: ImageJudge['mutate']
   readonly #answer = createScriptedClient({})
   /** The apply's Services that hold node ports, by storage key. */
   readonly #services = new Map<string, JsonObject>()
 
-  constructor(view: ClusterView, ledger: QuotaLedger, now: number, diagnostics: ScanDiagnostics) {
+  constructor(
+    view: ClusterView,
+    ledger: QuotaLedger,
+    now: number,
+    diagnostics: ScanDiagnostics,
+    mutate?: ImageJudge['mutate'],
+  ) {
+    this.#mutate = mutate
     this.ledger = ledger
     this.#view = view
     this.#chain = view.chain
@@ -82,11 +105,14 @@ export class ScanServer {
       isOldKnown,
       seen: undefined,
       findings: [],
+      mutations: [],
     }
     const unknownReasons = new Set<string>()
     const unchecked: string[] = []
     const excused: Placeholder[] = []
+    const rounds: ScanMutation[] = []
     const observer: ChainObserver = {
+      mutate: this.#createMutator(served, rounds),
       mutating: (request) =>
         withWatches(request, served, {
           cluster: this.#chain.cluster,
@@ -117,17 +143,19 @@ export class ScanServer {
     const result = await this.#chain.admit(sent, ports, withCatalog(this.#without(sent), assumed))
     this.#assumeNamespace(sent)
     const [unknownReason] = unknownReasons
-    if (
-      unknownReason !== undefined &&
-      result.steps.some(({ stage }) => stage === 'mutating-policy')
-    ) {
-      const message = `a MutatingAdmissionPolicy may change the object: ${unknownReason}`
+    const message =
+      unknownReason !== undefined && result.steps.some(({ stage }) => stage === 'mutating-policy')
+        ? `a MutatingAdmissionPolicy may change the object: ${unknownReason}`
+        : rounds.find((each) => each.unknownReason)?.unknownReason
+    if (message !== undefined) {
       return {
         ...served,
         seen: undefined,
+        isMutationUnknown: true,
         findings: [createFinding(SERVER_LABEL, 'unknown', 'mutation', message)],
       }
     }
+    for (const { judgements } of rounds) served.mutations.push(...judgements)
     if (served.findings.length === 0) served.findings = findObjections(result)
     if (placeholders) served.findings = placeholders.reviseServer(served.findings, excused)
     if (result.verdict === 'admitted' && this.#chain.cluster.isComplete)
@@ -150,6 +178,23 @@ export class ScanServer {
     if (name === 'services' && stringAt(object, 'spec', 'type') !== 'ClusterIP')
       this.#services.set(getStorageKey(object), object)
     if (this.ledger.hasQuota(namespace)) this.ledger.chargeWrite(name, object, oldObject)
+  }
+
+  /** Applies the MutatingPolicies where a cluster calls their webhooks, and adds the results to `rounds`. */
+  #createMutator(served: ScanRequest, rounds: ScanMutation[]): ChainObserver['mutate'] {
+    const mutate = this.#mutate
+    if (mutate === undefined) return undefined
+    const { cluster } = this.#chain
+    const { assumed, isUserKnown, isOldKnown } = served
+    const context = createTrackingContext(withCatalog(cluster, assumed), this.#now)
+    const watch: JudgedRequest['watch'] = (request, markUnknown) =>
+      withWatches(request, served, { cluster, markUnknown })
+    return async (request, reinvocation) => {
+      const asked = { request, context, isUserKnown, isOldKnown, watch, asks: () => true }
+      const round = await mutate(asked, reinvocation)
+      rounds.push(round)
+      return round.object
+    }
   }
 
   #assumeNamespace({ namespace }: ChainRequest): void {

@@ -6,7 +6,7 @@ import { rendered } from './reports/samples.ts'
 import { about, policy, scanned, yamlOf } from './scanned.ts'
 
 const KINDS = [
-  ['policies.kyverno.io', 'MutatingPolicy'],
+  ['policies.kyverno.io', 'GeneratingPolicy'],
   ['policies.kyverno.io', 'NamespacedGeneratingPolicy'],
   ['policies.kyverno.io', 'DeletingPolicy'],
   ['kyverno.io', 'ClusterPolicy'],
