@@ -34,6 +34,7 @@ import {
   type Shape,
   text,
 } from '#shared/policy/document/shape.ts'
+import { anyCaseObject } from './any-case.ts'
 import { CommandError } from './errors.ts'
 
 export const TEST_FILE = 'kyverno-test.yaml'
@@ -57,7 +58,6 @@ const names = listOf(nonBlank)
 export const OTHER_FLAGS = [
   'isValidatingAdmissionPolicy',
   'isMutatingAdmissionPolicy',
-  'isMutatingPolicy',
   'isGeneratingPolicy',
   'isDeletingPolicy',
 ] as const
@@ -67,7 +67,7 @@ const otherFlags = Object.fromEntries(OTHER_FLAGS.map((name) => [name, optional(
   ReturnType<typeof optional<boolean>>
 >
 
-const resourceSpec = object({
+const resourceSpec = anyCaseObject({
   group: optional(text),
   version: optional(text),
   resource: optional(text),
@@ -82,6 +82,7 @@ const resultFields = {
   ...otherFlags,
   isImageValidatingPolicy: optional(flag),
   isValidatingPolicy: optional(flag),
+  isMutatingPolicy: optional(flag),
   operation: optional(oneOf(...OPERATIONS)),
   kind: optional(text),
   resources: optional(names),
@@ -92,15 +93,15 @@ const resultFields = {
   resource: optional(text),
   namespace: optional(text),
   // Used by mutating and generating policies.
-  patchedResource: optional(anything),
-  patchedResources: optional(anything),
+  patchedResource: optional(text),
+  patchedResources: optional(text),
   generatedResource: optional(anything),
   generatedResources: optional(anything),
   failOnMissingResources: optional(flag),
   cloneSourceResource: optional(anything),
 }
 
-const result = object(resultFields, (fields, at, errors) => {
+const result = anyCaseObject(resultFields, (fields, at, errors) => {
   if (own(fields, 'result') === undefined && own(fields, 'status') === undefined) {
     errors.add([...at, 'result'], 'Required value')
   }
@@ -109,7 +110,7 @@ const result = object(resultFields, (fields, at, errors) => {
 /** An entry of `results`: the status that a policy should give these resources. */
 export type ExpectedResult = ObjectOf<typeof resultFields>
 
-const namespaceLabels = object({ name: required(nonBlank), labels: optional(mapOf(text)) })
+const namespaceLabels = anyCaseObject({ name: required(nonBlank), labels: optional(mapOf(text)) })
 
 /** The Kyverno CLI's `Values`. As there, only the namespaces and the operation have an effect. */
 export const valuesFields = {
@@ -121,12 +122,14 @@ export const valuesFields = {
   variables: optional(anything),
 }
 
-const apiCallResponse = object({
+const apiCallResponse = anyCaseObject({
   url: optional(text),
   // Used by ClusterPolicies.
   urlPath: optional(text),
   method: optional(oneOf('GET', 'POST', '')),
-  response: required(object({ statusCode: optional(integer(100, 599)), body: optional(anything) })),
+  response: required(
+    anyCaseObject({ statusCode: optional(integer(100, 599)), body: optional(anything) }),
+  ),
 })
 
 const testFields = {
@@ -141,7 +144,7 @@ const testFields = {
   apiCallResponses: optional(listOf(apiCallResponse)),
   exceptions: optional(names),
   variables: optional(nonBlank),
-  values: optional(object(valuesFields)),
+  values: optional(anyCaseObject(valuesFields)),
   userinfo: optional(nonBlank),
   clusterResources: optional(names),
   context: optional(nonBlank),
@@ -159,7 +162,7 @@ const testFields = {
   ),
 }
 
-const testShape = object(testFields)
+const testShape = anyCaseObject(testFields)
 
 const sideFields = {
   apiVersion: required(oneOf('countersign.dev/v1')),

@@ -4,7 +4,7 @@ import { runChain } from './chain.ts'
 import { runDefaults, runFields } from './kinds.ts'
 import { runKyvernoChainsaw } from './kyverno.ts'
 import { runKyvernoCli } from './kyverno-cli.ts'
-import { runKyvernoValidating } from './kyverno-validating.ts'
+import { runKyvernoLibrary } from './kyverno-library.ts'
 import { runNotation } from './notation.ts'
 import { runScanDefaults } from './scan-defaults.ts'
 import { runScanFields } from './scan-fields.ts'
@@ -40,7 +40,8 @@ const PUBLIC_SUITES: Suites = {
   'signatures/notation': runNotation,
   'kyverno/chainsaw': runKyvernoChainsaw,
   'kyverno/cli': runKyvernoCli,
-  'kyverno-validating': runKyvernoValidating,
+  'kyverno-validating': (cases) => runKyvernoLibrary(cases, 'kyverno-validating'),
+  'kyverno-mutating': (cases) => runKyvernoLibrary(cases, 'kyverno-mutating'),
   'kyverno/webhooks': runWebhooks,
   'vap/live/library.jsonl': runPolicyLibrary,
   'vap/live/library-all.jsonl': runWholePolicyLibrary,

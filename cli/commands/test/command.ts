@@ -136,7 +136,7 @@ function render(io: Io, output: TestOptions['output'], tests: readonly TestRun[]
 const HELP = `
 Every folder below the paths that holds a kyverno-test.yaml is one test: its policies and exceptions
 are evaluated on its resources as the validating webhook would, and each of its results is compared
-with the actual one. Image policies and ValidatingPolicies are run; other results are left out.
+with the actual one. Image, validating and mutating policies are run; other results are left out.
 
 Tags are not pinned without --pin, so a policy with verifyDigest denies them. A result also fails if
 it names a policy or resource that the test lacks, and a test fails if it has no result for its

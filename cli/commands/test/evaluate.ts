@@ -23,8 +23,10 @@ export type TestEngineOptions = Omit<EngineOptions, 'policies' | 'outcomes'>
 
 interface JudgeOptions {
   operation: TestOperation
-  /** The policies are ValidatingPolicies, not image policies. */
-  isValidating: boolean
+  /** The kind of the policies. */
+  scope: 'ivpol' | 'vpol' | 'mpol'
+  /** The test's MutatingPolicies. As in a cluster, the other kinds judge their result. */
+  mutating: readonly CompiledPolicy[]
   options: TestEngineOptions
   /** Images are pinned first, as the mutating webhook does it. */
   pin: boolean
@@ -38,17 +40,26 @@ interface JudgeOptions {
 export async function judgeAll(
   policies: readonly CompiledPolicy[],
   inputs: Inputs,
-  { operation, isValidating, options, pin, signal }: JudgeOptions,
+  { operation, scope, mutating, options, pin, signal }: JudgeOptions,
 ): Promise<JudgedResource[]> {
+  const isValidating = scope === 'vpol'
+  const mutations = new TestEngine(mutating, options, signal)
   const forRequests = policies.filter(({ mode }) => mode !== 'JSON')
   const forJson = policies.filter(({ mode }) => mode === 'JSON').map(matchingEverything)
   const requests = new TestEngine(forRequests, options, signal)
   const payloads = new TestEngine(forJson, options, signal)
   // Kyverno's CLI sends an empty user. Tests of image policies have always had an administrator.
-  const userInfo = inputs.userInfo ?? (isValidating ? {} : undefined)
+  const userInfo = inputs.userInfo ?? (scope === 'ivpol' ? undefined : {})
   const judged: JudgedResource[] = []
   for (const object of inputs.resources) {
-    const request = toTestRequest(object, operation, userInfo)
+    const sent = toTestRequest(object, operation, userInfo)
+    const { request, decisions } = await mutations.mutate(sent)
+    if (scope === 'mpol') {
+      const applied = decisions.flatMap(appliedIn)
+      const verdicts = [...applied, ...listSkipped(policies, applied, sent, inputs)]
+      judged.push({ object, verdicts, mutated: request.object ?? object })
+      continue
+    }
     const verdicts = [...(await requests.evaluate(request, { pin: pin && !isValidating }))]
     if (isValidating) {
       verdicts.push(...listSkipped(forRequests, verdicts, request, inputs))
@@ -117,31 +128,34 @@ class TestEngine {
 
   /** Runs the validate phase; with `pin`, runs mutate first, as a cluster does. */
   async evaluate(request: AdmissionRequest, { pin } = { pin: false }): Promise<Verdicts> {
-    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(TIMEOUT_MS)])
-    const calls = this.#scopes.map(
-      (scope): EngineCall => ({
-        cluster: CLUSTER,
-        scope,
-        policies: [],
-        judgesEveryUpdate: true,
-        signal,
-      }),
-    )
-    const final = pin ? await this.#pinned(request, calls) : request
+    const calls = this.#createCalls()
+    const final = pin ? (await this.mutate(request, calls)).request : request
     const decisions = await Promise.all(calls.map((call) => this.#engine.validate(final, call)))
     return decisions.flatMap(appliedIn)
   }
 
-  async #pinned(
-    request: AdmissionRequest,
-    calls: readonly EngineCall[],
-  ): Promise<AdmissionRequest> {
+  /** Runs the mutate phase, and returns the request with the patched object. */
+  async mutate(request: AdmissionRequest, calls = this.#createCalls()) {
     let { object } = request
+    const decisions: EngineDecision[] = []
     for (const call of calls) {
-      const { patch } = await this.#engine.mutate({ ...request, object }, call)
-      if (object !== null) object = applyPatch(object, patch)
+      const decision = await this.#engine.mutate({ ...request, object }, call)
+      decisions.push(decision)
+      if (object !== null) object = applyPatch(object, decision.patch)
     }
-    return { ...request, object }
+    return { request: { ...request, object }, decisions }
+  }
+
+  #createCalls(): EngineCall[] {
+    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(TIMEOUT_MS)])
+    return this.#scopes.map((scope) => ({
+      cluster: CLUSTER,
+      scope,
+      policies: [],
+      judgesEveryUpdate: true,
+      triesAgain: true,
+      signal,
+    }))
   }
 }
 

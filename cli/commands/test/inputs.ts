@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { anyCaseObject } from '#cli/common/any-case.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import {
   OPERATIONS,
@@ -13,15 +14,7 @@ import { resolveFrom } from '#cli/files/resolve.ts'
 import type { UserInfo } from '#shared/admission/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, isJsonObject, isRecord, type JsonObject, type JsonValue } from '#shared/json.ts'
-import {
-  anything,
-  listOf,
-  mapOf,
-  object,
-  optional,
-  required,
-  text,
-} from '#shared/policy/document/shape.ts'
+import { anything, listOf, mapOf, optional, required, text } from '#shared/policy/document/shape.ts'
 import { parseJsonOrYaml } from '#shared/yaml.ts'
 
 export interface Inputs {
@@ -48,13 +41,17 @@ type Warn = (note: string) => void
 
 const meta = { apiVersion: optional(text), kind: optional(text), metadata: optional(anything) }
 /** Kyverno has the fields beside `metadata`. They are also read under `spec`. */
-const valuesFile = object({ ...meta, ...valuesFields, spec: optional(object(valuesFields)) })
-const userInfoFile = object({
+const valuesFile = anyCaseObject({
+  ...meta,
+  ...valuesFields,
+  spec: optional(anyCaseObject(valuesFields)),
+})
+const userInfoFile = anyCaseObject({
   ...meta,
   roles: optional(listOf(text)),
   clusterRoles: optional(listOf(text)),
   userInfo: required(
-    object({
+    anyCaseObject({
       username: optional(text),
       uid: optional(text),
       groups: optional(listOf(text)),
@@ -62,7 +59,7 @@ const userInfoFile = object({
     }),
   ),
 })
-const imageData = object({
+const imageData = anyCaseObject({
   image: required(text),
   resolvedImage: optional(text),
   registry: optional(text),
@@ -73,10 +70,10 @@ const imageData = object({
   manifest: optional(anything),
   config: optional(anything),
 })
-const clusterFile = object({
+const clusterFile = anyCaseObject({
   ...meta,
   spec: required(
-    object({
+    anyCaseObject({
       resources: optional(listOf(anything)),
       crds: optional(anything),
       images: optional(listOf(imageData)),
@@ -140,7 +137,7 @@ function getOperation({ globalValues }: NonNullable<TestDocument['values']>) {
 }
 
 /** The objects of a file or of the files of a folder. */
-async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
+export async function readObjects(where: string, warn: Warn): Promise<JsonObject[]> {
   const files = await readPolicyFiles(where, ({ file }) =>
     warn(`${file} has no resources: it is empty, or its name does not end in .yaml, .yml or .json`),
   )

@@ -3,18 +3,22 @@ import type { ExpectedResult, ExpectedStatus } from '#cli/common/test-file.ts'
 import type { AppliedPolicy } from '#shared/engine/types.ts'
 import { objectAt, textAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { describeDifferences, findExpected, type PatchedFile } from './patched.ts'
 import { pluralize } from './requests.ts'
 
 /** The result of each policy that applies to an object. */
-export type Verdicts = readonly Pick<AppliedPolicy, 'policy' | 'status' | 'message'>[]
+export type Verdicts = readonly Pick<
+  AppliedPolicy,
+  'policy' | 'status' | 'message' | 'mutatesAgain'
+>[]
 
 export interface Row {
   policy: string
   /** `kind/name`, or `kind/namespace/name`. */
   resource: string
   expected: ExpectedStatus
-  /** `excluded`: the policy does not match the resource. */
-  got: ExpectedStatus | 'excluded' | 'missing'
+  /** `excluded`: the policy does not match the resource. `different`: the mutated object is not the expected one. */
+  got: ExpectedStatus | 'different' | 'excluded' | 'missing'
   ok: boolean
   /** The policy's message, or why there is nothing to compare. */
   message: string
@@ -25,6 +29,8 @@ export interface JudgedResource {
   /** The file name, for a JSON payload. */
   name?: string
   verdicts: Verdicts
+  /** What the test's MutatingPolicies make of the object. */
+  mutated?: JsonObject
 }
 
 /** A test's policies and actual results, against which its expectations are compared. */
@@ -38,9 +44,12 @@ export interface TestEvaluation {
   judged: readonly JudgedResource[]
   /** A resource that the policy does not match satisfies neither `pass` nor `skip`. */
   strict: boolean
+  /** Set if the result is about a MutatingPolicy and names such a file. */
+  patched: PatchedFile | undefined
+  warn: (note: string) => void
 }
 
-/** Compares one expected result. Returns at least one row, so that an unknown name fails. */
+/** Compares one expected result. An unknown name gives a row that fails. */
 export function compareResult(result: ExpectedResult, evaluation: TestEvaluation): Row[] {
   const expected = result.result ?? result.status ?? 'pass'
   const nothing = (message: string, resource = '-'): Row => ({
@@ -52,7 +61,7 @@ export function compareResult(result: ExpectedResult, evaluation: TestEvaluation
     message,
   })
   const unsupported = (['patchedResource', 'patchedResources', 'generatedResource'] as const).find(
-    (field) => result[field] !== undefined,
+    (field) => result[field] && (field === 'generatedResource' || !evaluation.patched),
   )
   if (unsupported !== undefined)
     return [nothing(`${unsupported} is not supported: the policy changes no resource`)]
@@ -65,12 +74,36 @@ export function compareResult(result: ExpectedResult, evaluation: TestEvaluation
     ]
   }
   const selectors = getSelectors(result)
-  const rows = selectors.flatMap(({ text, matches }) => {
+  return selectors.flatMap(({ text, matches }) => {
     const found = evaluation.judged.filter(matches)
     if (found.length === 0) return [nothing(`the test has no resource ${text}`, text)]
-    return keys.flatMap((key) => found.map((each) => toRow(key, each, expected, evaluation)))
+    return keys.flatMap((key) =>
+      found.flatMap((each) =>
+        comparePatched(toRow(key, each, expected, evaluation), each, result, evaluation),
+      ),
+    )
   })
-  return rows.length > 0 ? rows : [nothing('the test has no resources')]
+}
+
+/** Kyverno's CLI passes over a resource that the patched file lacks, and published tests rely on that. */
+function comparePatched(
+  row: Row,
+  { object, mutated = object }: JudgedResource,
+  { failOnMissingResources }: ExpectedResult,
+  { patched, strict, warn }: TestEvaluation,
+): Row[] {
+  if (patched === undefined || row.got === 'error') return [row]
+  const expected = findExpected(patched, mutated)
+  if (expected === undefined) {
+    const message = `${patched.file} has no ${row.resource}`
+    if (strict || failOnMissingResources) return [{ ...row, got: 'missing', ok: false, message }]
+    warn(`${message}, so its result for ${row.policy} is not checked; add the object to that file`)
+    return []
+  }
+  const differences = describeDifferences(expected, mutated)
+  if (differences === undefined) return [row]
+  const message = row.got === 'pass' ? differences : `${row.message}: ${differences}`
+  return [{ ...row, got: 'different', ok: false, message }]
 }
 
 function toRow(

@@ -8,6 +8,7 @@ import {
 } from '#cli/common/test-file.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import { countErrors } from '#cli/files/read.ts'
+import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
@@ -15,10 +16,17 @@ import { isPolicyKind, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { listObjects, readDocuments } from '#shared/policy/document/read.ts'
 import { Diagnostics, own } from '#shared/policy/document/shape.ts'
-import { type CompiledPolicy, isImagePolicy, policyKeys } from '#shared/policy/types.ts'
+import {
+  type CompiledPolicy,
+  isMutatingKind,
+  POLICY_SCOPES,
+  policyKeys,
+  toClusterScope,
+} from '#shared/policy/types.ts'
 import { judgeAll, type TestEngineOptions } from './evaluate.ts'
 import { type Inputs, readInputs } from './inputs.ts'
 import { compareResult, type JudgedResource, keysNamed, type Row } from './judge.ts'
+import { readPatched } from './patched.ts'
 import { withRecordedAnswers } from './recorded.ts'
 
 export interface TestRun {
@@ -41,7 +49,7 @@ export interface RunOptions {
   pin: boolean
   strict: boolean
   signal: AbortSignal
-  /** Gets a line for each file of a test that is left out. */
+  /** Gets a line for each file or result that is left out, and for a mutation that repeats. */
   warn: (note: string) => void
 }
 
@@ -74,39 +82,49 @@ export async function runTest(file: string, options: RunOptions): Promise<TestRu
 
 /** The kinds of policy that a test runs. They may share a name, so each is evaluated alone. */
 const FAMILIES = [
-  { flag: 'isImageValidatingPolicy', noun: 'image policy', isValidating: false },
-  { flag: 'isValidatingPolicy', noun: 'ValidatingPolicy', isValidating: true },
+  { flag: 'isImageValidatingPolicy', noun: 'image policy', scope: 'ivpol' },
+  { flag: 'isValidatingPolicy', noun: 'ValidatingPolicy', scope: 'vpol' },
+  { flag: 'isMutatingPolicy', noun: 'MutatingPolicy', scope: 'mpol' },
 ] as const
+
+const NOT_OPTED_IN =
+  'MutatingPolicies are not run because of ignoreOtherKinds; set mutatingPolicies: true in the config'
 
 async function evaluateTest(
   test: TestDocument,
   { load, engine, pin, strict, signal, warn }: RunOptions,
 ): Promise<Pick<TestRun, 'rows' | 'others' | 'error'>> {
   const inputs = await readInputs(test, warn)
-  const found = classifyPolicies(inputs)
+  const found = classifyPolicies(inputs, load)
   const options = withRecordedAnswers(await engine(test, inputs), test, inputs)
   const all = await loadTestPolicies(inputs, { ...load, now: options.now() })
   const families = FAMILIES.map((family) => {
-    const policies = all.filter((each) => isImagePolicy(each) !== family.isValidating)
+    const policies = all.filter(({ kind }) => toClusterScope(POLICY_SCOPES[kind]) === family.scope)
     const keys = policyKeys(policies)
     const judged = new Map<TestOperation, JudgedResource[]>()
     return { ...family, policies, keys, judged }
   })
+  const mutating = all.filter(({ kind }) => isMutatingKind(kind))
   const rows: Row[] = []
   let others = 0
   for (const result of test.results ?? []) {
-    const meant = selectFamilies(result, families, found.others)
+    const isIgnored = load.ignoreMutatingPolicies && result.isMutatingPolicy
+    if (isIgnored) warn(NOT_OPTED_IN)
+    const meant = isIgnored ? [] : selectFamilies(result, families, found.others)
     if (meant.length === 0) others++
-    for (const { policies, keys, noun, isValidating, judged: known } of meant) {
+    for (const { policies, keys, noun, scope, judged: known } of meant) {
       const operation =
-        result.operation ?? (isValidating ? inputs.operation : undefined) ?? 'CREATE'
-      const how = { operation, isValidating, options, pin, signal }
+        result.operation ?? (scope === 'ivpol' ? undefined : inputs.operation) ?? 'CREATE'
+      const how = { operation, scope, mutating, options, pin, signal }
       const judged = known.get(operation) ?? (await judgeAll(policies, inputs, how))
       known.set(operation, judged)
-      const unscored = found.unscored[isValidating ? 'validating' : 'image']
-      rows.push(...compareResult(result, { keys, noun, unscored, judged, strict }))
+      const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']
+      const patched = scope === 'mpol' ? await readPatched(result, test, warn) : undefined
+      rows.push(...compareResult(result, { keys, noun, unscored, judged, strict, patched, warn }))
     }
   }
+  const resources = families.flatMap(({ judged }) => [...judged.values()].flat())
+  for (const note of describeRepeats(resources.flatMap(({ verdicts }) => verdicts))) warn(note)
   if (rows.length > 0 || (others > 0 && all.length === 0)) return { rows, others }
   const error = 'the test has no expected result for its policies, so it could never fail'
   return { rows, others, error }
@@ -146,7 +164,7 @@ async function loadTestPolicies(
 }
 
 /** Keys of unscored policies and of those of other kinds, which compiled policies do not record. */
-function classifyPolicies({ policies }: Inputs) {
+function classifyPolicies({ policies }: Inputs, load: LoadOptions) {
   const unscored = { image: new Set<string>(), validating: new Set<string>() }
   const others = new Set<string>()
   for (const { text } of policies) {
@@ -155,8 +173,10 @@ function classifyPolicies({ policies }: Inputs) {
         const key = getKey(value)
         if (key === undefined) continue
         const isImage = String(own(value, 'kind')).endsWith('ImageValidatingPolicy')
-        if (!isOurs(value)) others.add(key)
-        else if (!isScored(value)) unscored[isImage ? 'image' : 'validating'].add(key)
+        const isMutating = isMutatingKind(String(own(value, 'kind')))
+        if (!isOurs(value) || (isMutating && load.ignoreMutatingPolicies)) others.add(key)
+        else if (!isMutating && !isScored(value))
+          unscored[isImage ? 'image' : 'validating'].add(key)
       }
     }
   }

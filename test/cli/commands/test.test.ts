@@ -117,9 +117,9 @@ describe('countersign test', () => {
 
   test('results of other kinds of policies are left out', async () => {
     const other =
-      '  - { policy: labels, isMutatingPolicy: true, kind: Pod, resources: [good], result: fail }\n'
+      '  - { policy: labels, isGeneratingPolicy: true, kind: Pod, resources: [good], result: fail }\n'
     const more = {
-      'policy.yaml': `${policy()}---\napiVersion: policies.kyverno.io/v1\nkind: MutatingPolicy\nmetadata: { name: labels }\nspec: {}\n`,
+      'policy.yaml': `${policy()}---\napiVersion: policies.kyverno.io/v1\nkind: GeneratingPolicy\nmetadata: { name: labels }\nspec: {}\n`,
     }
     const { code, out } = await run({
       ...USUAL(),

@@ -5,9 +5,9 @@ import { createTestClients, NO_FETCH } from '#cli/common/local/clients.ts'
 import { findTests, TEST_FILE } from '#cli/common/test-file.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 
-/** Runs the tests of the ValidatingPolicies in Kyverno's library as `countersign test` does. */
-export async function runKyvernoValidating(casesDir: string): Promise<SuiteResult> {
-  const root = path.join(casesDir, 'kyverno-validating')
+/** Runs a folder of tests from Kyverno's library as `countersign test` does. */
+export async function runKyvernoLibrary(casesDir: string, folder: string): Promise<SuiteResult> {
+  const root = path.join(casesDir, folder)
   const tally = new Tally(new Map())
   const now = Date.now
   const offline = { fetch: NO_FETCH, env: {}, plainHttp: [], offline: true, now }
