@@ -2,9 +2,9 @@ import {
   createImageClient,
   isImageCall,
   loadImagePolicies,
+  type PolicyContext,
 } from '#cli/pages/playground/engine/image-policies.ts'
 import { resemblesImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
-import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
@@ -14,12 +14,12 @@ const OFFLINE = 'a policy needs a registry or a cluster; countersign simulate ru
 /** Countersign's webhooks for the Kyverno policies of some files. Other calls go to `otherwise`. */
 export async function createImageWebhooks(
   files: readonly (ScanFile & { objects: InputObject[] })[],
-  settings: Pick<SimulationInput, 'minor' | 'namespace'>,
+  settings: PolicyContext,
   otherwise: WebhookClient,
 ) {
   const documents = files.flatMap(({ objects }) => objects.filter(resemblesImagePolicy))
   const { policies, cluster, errors, notes } = await loadImagePolicies(files, documents, settings)
-  const engine = createImageClient(policies, Date.now())
+  const engine = createImageClient(policies, Date.now(), OFFLINE)
   const answer: WebhookClient = async (call) =>
     isImageCall(call) ? { ...(await engine.answer(call)), by: 'Countersign' } : otherwise(call)
   return {
@@ -27,6 +27,6 @@ export async function createImageWebhooks(
     errors,
     answer,
     startRequest: engine.startRequest,
-    notes: () => [...notes.map(({ message }) => message), ...engine.notes().map(() => OFFLINE)],
+    notes: () => [...notes, ...engine.notes()].map(({ message }) => message),
   }
 }

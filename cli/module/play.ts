@@ -32,9 +32,14 @@ export async function play(
   if (errors.length > 0) return buildReport([], errors)
 
   const others = answers.get('*') ?? unanswered
+  const definitions = [...input.cluster, ...input.manifests]
+    .map(({ object }) => object)
+    .filter(({ kind }) => kind === 'CustomResourceDefinition')
   const images =
     imageFiles[0] &&
-    (await (await import('./images.ts')).createImageWebhooks(imageFiles, settings, others))
+    (await (
+      await import('./images.ts')
+    ).createImageWebhooks(imageFiles, { ...settings, definitions }, others))
   if (images?.errors.length) return buildReport([], images.errors)
   const cluster = [...input.cluster, ...(images?.configurations ?? [])]
   checkWebhookNames(answers.keys(), [...cluster, ...input.old, ...input.manifests])

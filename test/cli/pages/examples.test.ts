@@ -5,7 +5,7 @@ import type { PlaygroundField, PlaygroundState } from '#cli/pages/playground/sta
 import { objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 
 async function played(state: PlaygroundState) {
-  const { simulations, errors } = await evaluateState(state, 0)
+  const { simulations, errors, notes } = await evaluateState(state, 0)
   expect(errors).toEqual([])
   const { verdict, status, steps, object, ms } = simulations[0]!.result
   return {
@@ -16,6 +16,8 @@ async function played(state: PlaygroundState) {
       .flatMap(({ call, name, round }) => (call ? `${name.split('.')[0]}:${round}` : []))
       .join(' '),
     labels: objectAt(object, 'metadata', 'labels'),
+    notes: notes.map(({ message }) => message).join(),
+    images: objectsAt(object, 'spec', 'containers').map((each) => stringAt(each, 'image')),
     limits: objectsAt(object, 'spec', 'containers').map((each) =>
       stringAt(each, 'resources', 'limits', 'cpu'),
     ),
@@ -72,6 +74,15 @@ const CLAIMS: Record<string, [Claim, Edit?]> = {
   'An update depends on who sends it': [
     refused('only the platform team'),
     ['groups', 'developers', 'platform', admitted()],
+  ],
+  'A MutatingPolicy rewrites the registry': [
+    admitted({ images: [expect.stringMatching(/^cache/)], notes: '' }),
+    [
+      'cluster',
+      '.filter(',
+      '// ',
+      admitted({ notes: expect.stringContaining('its own result again') }),
+    ],
   ],
   'An image policy, as far as it works offline': [
     refused('name a version'),

@@ -18,6 +18,7 @@ import { createApp } from '#functions/app.ts'
 import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
+import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { stringifyJson } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
@@ -61,7 +62,7 @@ export async function startFunctions(
     : startBundles(bundles, deployment, ports))
   const by = bundles === undefined ? 'in process' : 'bundle'
   const base = `/v1/${project.cluster.name}/${project.hasForeignToken ? 'foreign' : LOCAL_TOKEN}`
-  const answer = createWebhookClient(apps, base, by)
+  const answer = noteRepeats(createWebhookClient(apps, base, by), session)
   return { answer: offline ? markOfflineUndecided(answer) : answer, lookups, close: apps.close }
 }
 
@@ -116,6 +117,16 @@ function createWebhookClient(apps: PhaseApps, base: string, by: string): Webhook
     const request = { method: 'POST', url: new URL(path, 'https://functions').href, headers }
     const reply = await apps[phase].fetch(request, { body: stringifyJson(review) })
     return { by, type: 'response', ...reply, ms: performance.now() - started }
+  }
+}
+
+/** A cluster gives no such warning, so it is a note and no part of the response. */
+function noteRepeats(answer: WebhookClient, { notes }: SimulateSession): WebhookClient {
+  return async (call) => {
+    const reply = await answer(call)
+    if (reply.type !== 'response' || call.phase !== 'mutate') return reply
+    for (const note of describeRepeats(readExplanation(reply.body)?.policies ?? [])) notes.add(note)
+    return reply
   }
 }
 

@@ -1,7 +1,8 @@
 import { badInput, throwIfErrors } from '#cli/common/errors.ts'
 import type { TextFile } from '#cli/files/read.ts'
+import { isDefinition } from '#shared/policy/compile/definitions.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
-import { type CompiledPolicy, isImagePolicy as checksImages } from '#shared/policy/types.ts'
+import { type CompiledPolicy, POLICY_SCOPES, toClusterScope } from '#shared/policy/types.ts'
 import { getIdentity } from '#shared/tools/apiserver/input/cluster.ts'
 import { compileImagePolicies } from '#shared/tools/apiserver/input/image-policies.ts'
 import { isImagePolicy, readObjects } from '#shared/tools/apiserver/input/objects.ts'
@@ -26,11 +27,14 @@ export async function compileTogether(
   given: readonly InputObject[],
   options: LoadOptions,
 ): Promise<readonly CompiledPolicy[]> {
-  const own = files
-    .flatMap(({ file, text }) => readObjects(file, text).objects)
-    .filter(isImagePolicy)
+  const objects = files.flatMap(({ file, text }) => readObjects(file, text).objects)
+  const own = objects.filter(isImagePolicy)
+  const definitions = objects.map(({ object }) => object).filter(isDefinition)
   const byIdentity = new Map([...own, ...given].map((each) => [getIdentity(each.object), each]))
-  const { policies, errors } = await compileImagePolicies([...byIdentity.values()], options)
+  const { policies, errors } = await compileImagePolicies([...byIdentity.values()], {
+    ...options,
+    definitions,
+  })
   throwIfErrors(errors)
   return policies
 }
@@ -46,11 +50,13 @@ export function withPolicyPlaces(
   )
   const steps = result.steps.map((step) => {
     if (step.place !== undefined || !step.stage.endsWith('webhook')) return step
-    const isForImages = !/(^|\.)n?vpol[-.]/.test(step.name)
+    const [, scope = 'ivpol'] = /(?:^|\.)n?([vm]pol)[-.]/.exec(step.name) ?? []
     const policy = inScope
-      .filter((each) => checksImages(each) === isForImages)
+      .filter(({ kind }) => toClusterScope(POLICY_SCOPES[kind]) === scope)
       .find(
-        ({ name }) => step.reason.includes(`Policy ${name} `) || step.name.startsWith(`${name}.`),
+        ({ name }) =>
+          [' ', ':'].some((end) => step.reason.includes(`Policy ${name}${end}`)) ||
+          step.name.startsWith(`${name}.`),
       )
     const [, file, line] = /^(.+):(\d+)$/.exec(policy?.source ?? '') ?? []
     return file === undefined ? step : { ...step, place: { file, line: Number(line), column: 1 } }

@@ -1,9 +1,11 @@
 import { toReview } from '#shared/admission/response.ts'
 import { parseReview } from '#shared/admission/review.ts'
 import { createEngine } from '#shared/engine/engine.ts'
+import { describeRepeats } from '#shared/engine/messages/repeats.ts'
 import type { EngineCall } from '#shared/engine/types.ts'
 import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
 import { isImagePolicy, resemblesImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
@@ -15,6 +17,9 @@ import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import { toScope } from '#shared/tools/webhook/url.ts'
 
 const BASE_URL = 'https://countersign.invalid'
+
+export type PolicyContext = Pick<SimulationInput, 'minor' | 'namespace'> &
+  Pick<LoadOptions, 'definitions'>
 
 interface ImagePolicies {
   policies: readonly CompiledPolicy[]
@@ -28,11 +33,16 @@ interface ImagePolicies {
 export async function loadImagePolicies(
   files: readonly { name: string; text: string }[],
   objects: readonly InputObject[],
-  { minor = TYPES_MINOR, namespace = 'default' }: Pick<SimulationInput, 'minor' | 'namespace'>,
+  { minor = TYPES_MINOR, namespace = 'default', definitions = [] }: PolicyContext,
 ): Promise<ImagePolicies> {
   if (!objects.some(resemblesImagePolicy))
     return { policies: [], cluster: objects, errors: [], notes: [] }
-  const options = { ...STAND_IN_SETTINGS, ignoreOtherKinds: true, defaultNamespace: namespace }
+  const options = {
+    ...STAND_IN_SETTINGS,
+    ignoreOtherKinds: true,
+    defaultNamespace: namespace,
+    definitions,
+  }
   const { policies, errors, warnings } = await loadPolicies(files, options)
   const generated = await generateWebhooks(policies, {
     target: { kind: 'url', base: BASE_URL },
@@ -79,22 +89,23 @@ interface ImageWebhookClient {
 export function createImageClient(
   policies: readonly CompiledPolicy[],
   now: number,
+  offlineNote = OFFLINE,
 ): ImageWebhookClient {
-  let wasOffline = false
+  const notes = new Set<string>()
   // Validate would refuse the tags that mutate could not pin, which a cluster would not see.
   let isUnpinned = false
   return {
     async answer(call) {
-      const reply = isUnpinned ? undefined : await offlineReply(call, policies, now)
+      const reply = isUnpinned ? undefined : await offlineReply(call, policies, now, notes)
       if (reply !== undefined) return reply
-      wasOffline = true
+      notes.add(offlineNote)
       isUnpinned ||= call.phase === 'mutate'
       return { by: BY, type: 'unknown', reason: 'its policies need a registry or a cluster' }
     },
     startRequest() {
       isUnpinned = false
     },
-    notes: () => (wasOffline ? [{ message: OFFLINE }] : []),
+    notes: () => [...notes].map((message) => ({ message })),
   }
 }
 
@@ -102,6 +113,7 @@ async function offlineReply(
   call: HookCall,
   policies: readonly CompiledPolicy[],
   now: number,
+  notes: Set<string>,
 ): Promise<HookReply | undefined> {
   let hasReachedOut = false
   const outside = async (): Promise<never> => {
@@ -118,6 +130,7 @@ async function offlineReply(
   const request = parseReview(call.review ?? null)
   const decision = await engine[call.phase](request, getRoute(call))
   if (hasReachedOut) return undefined
+  for (const note of describeRepeats(decision.applied?.() ?? [])) notes.add(note)
   const body = JSON.stringify(toReview(request.uid, decision, call.phase))
   const headers = { 'content-type': 'application/json' }
   return { by: BY, type: 'response', status: 200, headers, body, ms: 0 }
@@ -127,5 +140,11 @@ async function offlineReply(
 function getRoute({ url }: HookCall): EngineCall {
   const [, scope, , ...policies] = new URL(url).pathname.split('/')
   const { signal } = new AbortController()
-  return { cluster: 'playground', scope: toScope(scope) ?? 'ivpol', policies, signal }
+  return {
+    cluster: 'playground',
+    scope: toScope(scope) ?? 'ivpol',
+    policies,
+    triesAgain: true,
+    signal,
+  }
 }

@@ -52,6 +52,22 @@ spec:
     resourceRules:
     - ${POD_RULE}`
 
+const MUTATING_POLICY = `apiVersion: policies.kyverno.io/v1
+kind: MutatingPolicy
+metadata: {name: use-cache}
+spec:
+  mutations:
+    - patchType: ApplyConfiguration
+      applyConfiguration:
+        expression: >-
+          Object{spec: Object.spec{containers: object.spec.containers
+            .filter(c, !c.image.startsWith("cache.example.com/"))
+            .map(c, Object.spec.containers{
+              name: c.name, image: "cache.example.com/" + c.image})}}
+  matchConstraints:
+    resourceRules:
+    - ${POD_RULE.replace('CREATE', 'CREATE, UPDATE')}`
+
 export const POLICY_EXAMPLES: PlaygroundExample[] = [
   {
     title: 'A policy refuses what a webhook added',
@@ -88,6 +104,12 @@ export const POLICY_EXAMPLES: PlaygroundExample[] = [
       user: 'dana',
       groups: 'developers',
     },
+  },
+  {
+    title: 'A MutatingPolicy rewrites the registry',
+    lesson:
+      'The trace shows what the policy changes. Remove the line with the filter, and the page warns that the policy changes its own result again.',
+    state: { object: POD, cluster: joinDocuments(MUTATING_POLICY) },
   },
   {
     title: 'An image policy, as far as it works offline',
