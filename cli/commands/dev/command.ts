@@ -24,6 +24,7 @@ import { toBase64, utf8 } from '#shared/bytes.ts'
 import {
   type CompiledPolicy,
   isImageScope,
+  isMutatingScope,
   POLICY_SCOPES,
   type PolicyScope,
   policyKey,
@@ -187,8 +188,10 @@ function formatBanner(
       (policy) => policies?.includes(policyKey(policy)) ?? true,
     )
     const lines = listScopes(granted).flatMap((scope) => [
-      ...(isImageScope(scope) ? [`  mutate    ${base}/${scope}/mutate`] : []),
-      `  validate  ${base}/${scope}/validate`,
+      ...(isImageScope(scope) || isMutatingScope(scope)
+        ? [`  mutate    ${base}/${scope}/mutate`]
+        : []),
+      ...(isMutatingScope(scope) ? [] : [`  validate  ${base}/${scope}/validate`]),
     ])
     const reviews = imageReview === undefined ? [] : [`  images    ${base}/image-review`]
     return [bold(`cluster ${name}`), ...lines, ...reviews]
@@ -204,7 +207,7 @@ function formatBanner(
   ].join('\n')
 }
 
-/** The scopes of these policies. `ivpol` is left out only if all of them are ValidatingPolicies. */
+/** The scopes of these policies. `ivpol` is left out only if all of them are of other kinds. */
 function listScopes(policies: readonly CompiledPolicy[]): PolicyScope[] {
   const used = new Set(policies.map(({ kind }) => POLICY_SCOPES[kind]))
   if (used.size === 0 || used.has('nivpol')) used.add('ivpol')

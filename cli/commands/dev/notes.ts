@@ -2,11 +2,18 @@ import type { MutateErrors } from '#cli/common/explanation.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { PolicyRecord, RecordedError } from '#shared/engine/messages/policy-record.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
-import { policyKey, policyKeys } from '#shared/policy/types.ts'
+import {
+  isMutatingScope,
+  POLICY_SCOPES,
+  type PolicyScope,
+  policyKey,
+  policyKeys,
+} from '#shared/policy/types.ts'
 
 /** The fields of a `decision` log record that the notes use. */
 interface DecisionRecord {
   phase: ReviewPhase
+  scope?: PolicyScope
   policies?: readonly PolicyRecord[]
 }
 
@@ -25,24 +32,31 @@ export function listAuditNotes({ config, policies }: Deployment): string[] {
   ]
 }
 
-/** Lists the failures that were admitted, and settings that would fix a registry error. */
+/** Lists mutations, the failures that were admitted, and settings that would fix a registry error. */
 export function listDecisionNotes(
   record: object,
   deployment: Deployment,
   mutateErrors: MutateErrors,
 ): string[] {
   // The log middleware and the engine write these members.
-  const { phase, policies = [] } = record as DecisionRecord
-  const results = mutateErrors.follow(phase, policies)
-  // Mutate never denies, and validate reports the same failures.
-  if (phase === 'mutate') return []
+  const { phase, scope, policies = [] } = record as DecisionRecord
+  const isMutation = scope !== undefined && isMutatingScope(scope)
+  const results = isMutation ? policies : mutateErrors.follow(phase, policies)
+  // Pinning never denies, and validate reports the same failures.
+  if (phase === 'mutate' && !isMutation) return []
   const hints = results.flatMap(({ errors = [] }) => errors.flatMap(getRegistryHint))
-  return [...listAdmittedFailures(results, deployment), ...new Set(hints)]
+  const own = deployment.policies.filter(
+    ({ kind }) => isMutatingScope(POLICY_SCOPES[kind]) === isMutation,
+  )
+  const changes = results.flatMap(({ policy, mutated }) =>
+    mutated ? `Policy ${policy} has a change for this object` : [],
+  )
+  return [...changes, ...listAdmittedFailures(results, own), ...new Set(hints)]
 }
 
 function listAdmittedFailures(
   results: readonly PolicyRecord[],
-  { policies }: Deployment,
+  policies: Deployment['policies'],
 ): string[] {
   return results.flatMap(({ policy, status, message }) => {
     if (status === 'failed-open') {

@@ -10,7 +10,7 @@ import { isToolFile } from '#cli/files/tool-files.ts'
 import { listFiles } from '#cli/files/walk.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
-import { isTypo } from '#shared/policy/document/kinds.ts'
+import { isTypo, POLICY_GROUP } from '#shared/policy/document/kinds.ts'
 import { readDocuments } from '#shared/policy/document/read.ts'
 import { own } from '#shared/policy/document/shape.ts'
 import {
@@ -198,7 +198,8 @@ function holdsPolicy(text: string): boolean {
   const hasGroup = /apiVersion["']?\s*:\s*["']?policies\.kyverno\.io/.test(text)
   return [...text.matchAll(KIND)].some(
     ({ 1: kind = '', index }) =>
-      (hasGroup || (text[index - 1] ?? '\n') === '\n') && isTypo(kind, undefined),
+      (hasGroup || (text[index - 1] ?? '\n') === '\n') &&
+      isTypo(kind, hasGroup ? POLICY_GROUP : undefined),
   )
 }
 

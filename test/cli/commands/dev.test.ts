@@ -8,6 +8,8 @@ import { createApiServer } from '#cli/emulators/apiserver/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { closeServer, listenLocally } from '#cli/http/loopback.ts'
 import { run } from '#cli/program.ts'
+import { BROKEN_PATCH, mutatingPolicy, setTeam } from '#test/shared/tools/scan/mutations.ts'
+import { validatingPolicy, yamlOf } from '#test/shared/tools/scan/scanned.ts'
 import { countersign, recorder } from '../harness.ts'
 
 const CONFIG = `policies: policies
@@ -109,6 +111,20 @@ const denial = (name: string) =>
   `admission webhook "validate.countersign.dev" denied the request: Policy names failed: the name ${name} is taken`
 
 describe('dev', () => {
+  test('prints where MutatingPolicies answer, and what each of them did', async () => {
+    const policies = [
+      mutatingPolicy('add', setTeam()),
+      mutatingPolicy('broken', BROKEN_PATCH, { failurePolicy: 'Ignore' }),
+      validatingPolicy('any', 'has(object.metadata.labels)'),
+    ]
+    await writeFile(path.join(folder, 'policies/names.yaml'), yamlOf(...policies))
+    await start()
+    expect(output.match(/\/\w+pol\/\w+$/gm)).toEqual(['/vpol/validate', '/mpol/mutate'])
+    expect(await submit('web')).toBe('')
+    expect(output).toContain('Policy add has a change for this object')
+    expect(output).toContain('admitted by failurePolicy: Ignore: Policy broken')
+  })
+
   test('prints where a ValidatingPolicy answers, and no mutate URL for it', async () => {
     const validating = policy('alpha')
       .replace('kind: Image', 'kind: ')

@@ -22,7 +22,12 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   const { value } = root.object
   const listed = valueAt(value, 'spec', 'rules')
   if (Array.isArray(listed) && !listed.some(verifiesImages)) {
-    root.at('kind').report('note', 'no rule has verifyImages: this policy stays with Kyverno')
+    root
+      .at('kind')
+      .report(
+        'note',
+        `no rule has verifyImages: this policy stays with Kyverno${adviseOnMutation(listed)}`,
+      )
     return []
   }
   const spec = root.at('spec').read(specShape, valueAt(value, 'spec') ?? {})
@@ -45,7 +50,12 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   const rules = spec.rules.flatMap((written, index) => {
     const at = root.at('spec', 'rules', index)
     if (!verifiesImages(written)) {
-      return at.report('omitted', 'this rule verifies no images: keep it in Kyverno') ?? []
+      return (
+        at.report(
+          'omitted',
+          `this rule verifies no images: keep it in Kyverno${adviseOnMutation([written])}`,
+        ) ?? []
+      )
     }
     const rule = at.read(ruleShape, written)
     return rule !== undefined && isTranslatable(rule, at) ? [{ rule, at }] : []
@@ -55,6 +65,17 @@ export function planKyverno(root: Origin, settings: MigrationSettings): PolicyPl
   return rules.flatMap(({ rule, at }) =>
     rulePlans(rule, isAlone ? name : `${name}-${rule.name}`, parent, at),
   )
+}
+
+/** A rule with targets changes existing objects, which Countersign does not do. */
+function adviseOnMutation(rules: readonly unknown[]): string {
+  const mutatesRequests = (rule: unknown) =>
+    ['patchStrategicMerge', 'patchesJson6902', 'foreach'].some((key) =>
+      valueAt(rule, 'mutate', key),
+    ) && !valueAt(rule, 'mutate', 'targets')
+  return rules.some(mutatesRequests)
+    ? '; a mutate rule can be rewritten by hand as a MutatingPolicy, which Countersign applies before it verifies images'
+    : ''
 }
 
 function verifiesImages(rule: unknown): boolean {
