@@ -1,0 +1,83 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import { scratch } from '#test/cli/commands/simulate/scratch.ts'
+import { isMissing } from '#test/cluster/parts/programs.ts'
+import { Workspace } from '#test/cluster/parts/workspace.ts'
+import {
+  mutatingPolicy,
+  PREPEND_CACHE,
+  setTeam,
+  webDeployment,
+  webPod,
+} from '#test/shared/tools/scan/mutations.ts'
+import { yamlOf } from '#test/shared/tools/scan/scanned.ts'
+
+const inSpec = (fields: string) => `Object{spec: Object.spec{${fields}}}`
+const add = (path: string, value: string) => `JSONPatch{op: "add", path: ${path}, value: ${value}}`
+
+/** Each name is that of a policy, and of the one object that it changes. */
+const MUTATIONS: Record<string, string | string[]> = {
+  'sets-a-label-from-a-variable': setTeam('variables.team'),
+  'rewrites-the-registry': PREPEND_CACHE,
+  'adds-a-pull-secret': inSpec('imagePullSecrets: [Object.spec.imagePullSecrets{name: "cache"}]'),
+  'places-a-sidecar': inSpec('containers: [Object.spec.containers{name: "side", image: "side:1"}]'),
+  'merges-into-a-container': inSpec(
+    'containers: [Object.spec.containers{name: "web", env: [Object.spec.containers.env{name: "A", value: "1"}]}]',
+  ),
+  'keeps-zero-values': inSpec('enableServiceLinks: false, terminationGracePeriodSeconds: 0'),
+  'fills-a-map-that-it-has-added': [
+    `[${add('"/metadata/annotations"', '{}')}]`,
+    `[${add('"/metadata/annotations/" + jsonpatch.escapeKey("example.com/a")', '"b"')}]`,
+  ],
+  'drops-a-patch-whose-test-fails': [
+    `[JSONPatch{op: "test", path: "/kind", value: "Job"}, ${add('"/spec/hostname"', '"a"')}]`,
+    setTeam(),
+  ],
+  'reads-its-earlier-mutation': [inSpec('hostname: "first"'), setTeam('object.spec.hostname')],
+  'changes-a-template': PREPEND_CACHE,
+}
+
+test.skipIf(isMissing('kyverno'))(
+  "MutatingPolicies give the objects that Kyverno's CLI gives",
+  async () => {
+    const workspace = new Workspace()
+    onTestFinished(() => workspace.close())
+    const names = Object.keys(MUTATIONS)
+    const policies = Object.entries(MUTATIONS).map(([name, expressions]) =>
+      mutatingPolicy(name, expressions, {
+        matchConditions: [{ name: 'own', expression: `object.metadata.name == "${name}"` }],
+        variables: [{ name: 'team', expression: '"shop"' }],
+      }),
+    )
+    const resources = names.map((name) =>
+      name.endsWith('template') ? webDeployment(name) : webPod({ name }),
+    )
+    const files = { 'policies.yaml': yamlOf(...policies), 'resources.yaml': yamlOf(...resources) }
+    const { at, read, write, run } = scratch(files)
+    const { stdout, stderr } = await workspace.run('kyverno', [
+      'apply',
+      at('policies.yaml'),
+      `--resource=${at('resources.yaml')}`,
+      `--output=${at('out')}`,
+    ])
+    expect(stderr, stdout).not.toContain('Error')
+    // The CLI writes an object once for each policy, and the last one has all changes.
+    const readLast = (name: string) =>
+      parseAllDocuments(read(`out/${name}-mutated.yaml`))
+        .flatMap((each) => each.toJS() ?? [])
+        .at(-1)
+    write('patched.yaml', names.map(readLast))
+    const results = names.map((policy) => ({
+      policy,
+      resources: [policy],
+      patchedResources: 'patched.yaml',
+      result: 'pass',
+    }))
+    write('kyverno-test.yaml', [
+      { policies: ['policies.yaml'], resources: ['resources.yaml'], results },
+    ])
+    expect((await run('test @ --strict --offline')).out).toContain(
+      `${names.length} passed, 0 failed`,
+    )
+  },
+)
