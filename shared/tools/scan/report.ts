@@ -184,3 +184,5 @@ export interface ScanReport {
   faults: readonly InputError[]
   notices: readonly ScanNotice[]
 }
+
+export const UNKNOWN_OLD_OBJECT = 'it depends on the stored object; give that with --old'

@@ -4,6 +4,7 @@ import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
 import type { ClusterState, RequestAttributes } from '../../apiserver/context.ts'
 import { bareNamespace } from '../../apiserver/server/cluster.ts'
 import { type GroupResource, resourceText } from '../../apiserver/status.ts'
+import { UNKNOWN_OLD_OBJECT } from '../report.ts'
 import type { Placeholders } from './placeholders.ts'
 import { type GuessedFields, watchReads, withWatchedFields } from './watch.ts'
 
@@ -12,7 +13,6 @@ export const UNKNOWN_CLIENT =
   'it depends on the options that the client sends; countersign simulate sends those of kubectl'
 export const UNKNOWN_REMOVAL =
   'it fails if the update removes stored fields that the manifest lacks (give the previous manifest with --old)'
-export const UNKNOWN_OLD_OBJECT = 'it depends on the stored object; give that with --old'
 
 export function describeUnknownNamespace(name: string): string {
   return `it depends on namespace ${name}; give its Namespace`
