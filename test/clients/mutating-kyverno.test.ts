@@ -19,7 +19,7 @@ const add = (path: string, value: string) => `JSONPatch{op: "add", path: ${path}
 const MUTATIONS: Record<string, string | string[]> = {
   'sets-a-label-from-a-variable': setTeam('variables.team'),
   'rewrites-the-registry': PREPEND_CACHE,
-  'adds-a-pull-secret': inSpec('imagePullSecrets: [Object.spec.imagePullSecrets{name: "cache"}]'),
+  'adds-a-pull-secret': `[${add('"/spec/imagePullSecrets"', '[{"name": "cache"}]')}]`,
   'places-a-sidecar': inSpec('containers: [Object.spec.containers{name: "side", image: "side:1"}]'),
   'merges-into-a-container': inSpec(
     'containers: [Object.spec.containers{name: "web", env: [Object.spec.containers.env{name: "A", value: "1"}]}]',
@@ -46,6 +46,10 @@ test.skipIf(isMissing('kyverno'))(
     const policies = Object.entries(MUTATIONS).map(([name, expressions]) =>
       mutatingPolicy(name, expressions, {
         matchConditions: [{ name: 'own', expression: `object.metadata.name == "${name}"` }],
+        // The CLI compiles every variant anew for each object, which is slow.
+        autogen: {
+          podControllers: { controllers: name.endsWith('template') ? ['deployments'] : [] },
+        },
         variables: [{ name: 'team', expression: '"shop"' }],
       }),
     )
