@@ -9,7 +9,7 @@ const routesOf = (phase, scopes) =>
     ['', '/{proxy+}'].map((rest) => `POST /v1/{cluster}/{token}/${scope}/${phase}${rest}`),
   )
 const ROUTES = {
-  mutate: routesOf('mutate', IMAGE_SCOPES),
+  mutate: routesOf('mutate', [...IMAGE_SCOPES, 'mpol', 'nmpol']),
   validate: [
     ...routesOf('validate', [...IMAGE_SCOPES, 'vpol', 'nvpol']),
     'GET /livez',

@@ -296,7 +296,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
       RouteKey,
       Target['Fn::Join'][1][1].Ref.replace('HttpApiIntegration', ''),
     ])
-    const under = (phase: string, name: string, scopes = ['ivpol', 'nivpol']) =>
+    const under = (phase: string, name: string, scopes: string[]) =>
       scopes.flatMap((scope) =>
         ['', '/{proxy+}'].map((rest) => [
           `POST /v1/{cluster}/{token}/${scope}/${phase}${rest}`,
@@ -304,7 +304,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml'), () => {
         ]),
       )
     expect(targets).toEqual([
-      ...under('mutate', 'Mutate'),
+      ...under('mutate', 'Mutate', ['ivpol', 'nivpol', 'mpol', 'nmpol']),
       ...under('validate', 'Validate', ['ivpol', 'nivpol', 'vpol', 'nvpol']),
       ['GET /livez', 'Validate'],
       ['GET /readyz', 'Validate'],

@@ -15,6 +15,10 @@ locals {
       "POST /v1/{cluster}/{token}/${route[0]}/${route[1]}${route[2]}" => route[1]
     },
     {
+      for route in setproduct(["mpol", "nmpol"], ["", "/{proxy+}"]) :
+      "POST /v1/{cluster}/{token}/${route[0]}/mutate${route[1]}" => "mutate"
+    },
+    {
       for route in setproduct(["vpol", "nvpol"], ["", "/{proxy+}"]) :
       "POST /v1/{cluster}/{token}/${route[0]}/validate${route[1]}" => "validate"
     },
