@@ -23,3 +23,7 @@ export function findBuiltInSchema({
   const name = TYPE_NAMES.get(`${group && `${group}/`}${version} ${kind}`)
   return name === undefined ? undefined : schemaOfType(builtInType(name))
 }
+
+export function isBuiltInGroup(group: string): boolean {
+  return group === '' || [...TYPE_NAMES.keys()].some((key) => key.startsWith(`${group}/`))
+}

@@ -1,6 +1,11 @@
 import { ruleMismatch } from '../../admission/rule.ts'
 import { POD_CREATION } from '../../policy/match.ts'
-import { type CompiledPolicy, isImagePolicy, type ResourceRule } from '../../policy/types.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  isValidatingKind,
+  type ResourceRule,
+} from '../../policy/types.ts'
 
 /** One entry of `resources` in a rule of a ValidatingPolicy. */
 export interface ResourceNeed {
@@ -17,7 +22,7 @@ export function listNeeds(
   operations: readonly string[] = ['CREATE'],
 ): ResourceNeed[] {
   return policies.flatMap((policy) =>
-    (isImagePolicy(policy) ? [] : policy.matchConstraints.resourceRules)
+    (isValidatingKind(policy.kind) ? policy.matchConstraints.resourceRules : [])
       .filter((rule) => rule.operations.some((each) => each === '*' || operations.includes(each)))
       .flatMap((rule) =>
         rule.resources.flatMap((entry) => {

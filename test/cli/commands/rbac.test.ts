@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
+import { applying } from '#test/fakes/pod-mutations.ts'
 import { having, minimal } from '../config/parse-setup.ts'
 import { countersign } from '../harness.ts'
 
@@ -13,6 +14,7 @@ const eks = { cluster: 'prod', region: 'eu-west-1' }
 const folder = await mkdtemp(path.join(tmpdir(), 'countersign-rbac-'))
 afterAll(() => rm(folder, { recursive: true }))
 
+/** `spec` is that of a ValidatingPolicy, or a whole policy. */
 async function rbac(cluster: object, flags = '', spec: object = {}, namespace?: string) {
   const file = path.join(folder, 'countersign.yaml')
   const rule = { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }
@@ -27,7 +29,10 @@ async function rbac(cluster: object, flags = '', spec: object = {}, namespace?: 
     },
   }
   await mkdir(path.join(folder, 'policies'), { recursive: true })
-  await writeFile(path.join(folder, 'policies/p.json'), JSON.stringify(policy))
+  await writeFile(
+    path.join(folder, 'policies/p.json'),
+    JSON.stringify('kind' in spec ? spec : policy),
+  )
   await writeFile(
     file,
     JSON.stringify({
@@ -204,5 +209,33 @@ describe('rbac --for api', () => {
     ],
   ])('grants nothing for %s, and says why', async (call, why) => {
     expect(await listRights(call)).toEqual({ rights: [], err: expect.stringContaining(why) })
+  })
+})
+
+describe('rbac with a MutatingPolicy', () => {
+  const on = (group: string, resource: string) =>
+    applying('p', 'Object{}', {}, { apiGroups: [group], resources: [resource] })
+  const get = {
+    apiGroups: ['apiextensions.k8s.io'],
+    resources: ['customresourcedefinitions'],
+    verbs: ['get'],
+  }
+
+  test.each([
+    ['a built-in kind needs no CRD', on('apps', 'deployments'), []],
+    [
+      'a custom kind needs its CRD',
+      on('example.com', 'widgets'),
+      [{ ...get, resourceNames: ['widgets.example.com'] }],
+    ],
+    ['a wildcard may need any CRD', on('example.com', '*'), [get]],
+  ])('%s', async (_, policy, rules) => {
+    const { roles } = await rbac({ api: LOGIN }, '--for api', policy)
+    expect(roles.map((role) => role.rules)).toEqual([rules])
+  })
+
+  test('an audit gets no right on what it matches', async () => {
+    const { code, out } = await rbac({}, '--for audit', on('example.com', 'widgets'))
+    expect([code, out.includes('widgets')]).toEqual([0, false])
   })
 })

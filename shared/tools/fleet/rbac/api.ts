@@ -1,6 +1,7 @@
 import { type Lookup, listLookups } from '../../../policy/analysis/lookups.ts'
 import { outsideNeeds } from '../../../policy/outside.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
+import { isBuiltInGroup } from '../../../schema/built-in.ts'
 import { grouped } from '../../grouped.ts'
 import { toPlural } from '../../plural.ts'
 import { OWN_NAMESPACE, type Rights, type Rule } from './account.ts'
@@ -25,6 +26,7 @@ export function getApiRights(policies: readonly CompiledPolicy[]): Rights {
     .flatMap(outsideNeeds)
     .some(({ of, what }) => of !== 'http' && what !== 'resource.*')
   if (readsNamespaces) needs.unshift({ namespace: undefined, rule: GET_NAMESPACES })
+  needs.push(...getDefinitionRules(policies).map((rule) => ({ namespace: undefined, rule })))
   if (needs.length === 0 && notes.size === 0)
     notes.add('no policy reads from the cluster, so this login gets no rights')
   const byNamespace = grouped(needs, ({ namespace }) => namespace)
@@ -41,6 +43,28 @@ export function getApiRights(policies: readonly CompiledPolicy[]): Rights {
     ],
     notes: [...notes],
   }
+}
+
+/** An apply configuration merges the lists of a custom resource by its CRD. A wildcard may need any. */
+function getDefinitionRules(policies: readonly CompiledPolicy[]): Rule[] {
+  const names = policies
+    .filter(({ mutations }) =>
+      mutations?.some(({ patchType }) => patchType === 'ApplyConfiguration'),
+    )
+    .flatMap(({ matchConstraints }) => matchConstraints.resourceRules)
+    .flatMap(({ apiGroups, resources }) =>
+      apiGroups
+        .filter((group) => !isBuiltInGroup(group))
+        .flatMap((group) => resources.map((each) => `${each.split('/')[0]}.${group}`)),
+    )
+  if (names.length === 0) return []
+  const rule = {
+    apiGroups: ['apiextensions.k8s.io'],
+    resources: ['customresourcedefinitions'],
+    verbs: ['get'],
+  }
+  const resourceNames = [...new Set(names)].sort()
+  return [names.some((name) => name.includes('*')) ? rule : { ...rule, resourceNames }]
 }
 
 /** The rule that a lookup needs, or why it gets none. */
