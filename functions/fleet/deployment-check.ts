@@ -1,6 +1,8 @@
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/stale-webhook.ts'
-import { POLICY_SCOPES } from '#shared/policy/types.ts'
+import type { Phase } from '#shared/admission/response.ts'
+import { withUrlRange } from '#shared/policy/mutation/url-range.ts'
+import { isMutatingScope, POLICY_SCOPES } from '#shared/policy/types.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 
 /** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
@@ -17,12 +19,23 @@ export function listNamedPolicies(names: ClusterPolicies['names']): NamedPolicie
   return Object.values(POLICY_SCOPES).map((scope) => ({ scope, names: [...names[scope]] }))
 }
 
+/** The function that denies for the policies of a scope, and so tells which of them it lacks. */
+export function getDecidingPhase(scope: NamedPolicies['scope']): Phase {
+  return isMutatingScope(scope) ? 'mutate' : 'validate'
+}
+
+/** Adds the URL's last segment. MutatingPolicies get the range of a webhook that is their only one. */
+export function withHashes(named: NamedPolicies, hashes: string): NamedPolicies {
+  const range = { isFirst: true, next: undefined, isReinvoked: false, others: '0' }
+  return { ...named, hashes: isMutatingScope(named.scope) ? withUrlRange(hashes, range) : hashes }
+}
+
 /**
- * One URL for each scope of ValidatingPolicies that the cluster has. A gateway or a deployment from
- * before that kind lacks these routes, although it answers those of image policies.
+ * One URL for each scope of the cluster's ValidatingPolicies and MutatingPolicies. A gateway or a
+ * deployment from before that kind lacks these routes, although it answers those of image policies.
  */
 export function listRouteProbes(names: ClusterPolicies['names']): NamedPolicies[] {
-  return (['vpol', 'nvpol'] as const)
+  return (['vpol', 'nvpol', 'mpol', 'nmpol'] as const)
     .map((scope) => ({ scope, names: [...names[scope]].slice(0, 1) }))
     .filter((named) => named.names.length > 0)
 }
@@ -31,9 +44,10 @@ export function describeMissingRoute(
   scope: NamedPolicies['scope'],
   reason: string,
 ): { found: string; fix: string } {
+  const phase = getDecidingPhase(scope)
   return {
-    found: `/${scope}/validate is not served (${reason}), so every call of its webhooks would fail`,
-    fix: `deploy this version, and have a gateway route POST /v1/{cluster}/{token}/${scope}/validate and all below it to the validate function (docs/reference/formats.md#routes)`,
+    found: `/${scope}/${phase} is not served (${reason}), so every call of its webhooks would fail`,
+    fix: `deploy this version, and have a gateway route POST /v1/{cluster}/{token}/${scope}/${phase} and all below it to the ${phase} function (docs/reference/formats.md#routes)`,
   }
 }
 
@@ -55,7 +69,7 @@ export function getWebhookPath(
 }
 
 /**
- * The policy names that the validate function lacks, or undefined if that cannot be determined. The
+ * The policy names that the deciding function lacks, or undefined if that cannot be determined. The
  * function only signals that some name is missing, so failing groups are bisected. `validate` sends
  * a review to the URL with these names, and gives undefined for an unusable response.
  */

@@ -3,7 +3,7 @@ import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import { listUncovered } from '#shared/tools/fleet/status/namespaces.ts'
 import { notePlatform } from '#shared/tools/fleet/status/platform.ts'
 import { formatProblem } from '#shared/tools/fleet/status/report.ts'
-import { listValidatingWebhooks } from '#shared/tools/fleet/sync/objects.ts'
+import { listDenyingWebhooks } from '#shared/tools/fleet/sync/objects.ts'
 import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
 import type { SyncRun } from './sync-types.ts'
 
@@ -36,5 +36,5 @@ export async function warnOfUncovered(
 }
 
 function listSelectors(objects: readonly JsonObject[]): string[] {
-  return listValidatingWebhooks(objects).map((each) => canonicalJson(each.namespaceSelector ?? {}))
+  return listDenyingWebhooks(objects).map((each) => canonicalJson(each.namespaceSelector ?? {}))
 }

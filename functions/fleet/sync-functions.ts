@@ -10,6 +10,7 @@ import {
   judgeReports,
 } from '#shared/tools/fleet/status/functions.ts'
 import { formatProblem, type Problem } from '#shared/tools/fleet/status/report.ts'
+import { runsMutations } from '#shared/tools/fleet/sync/objects.ts'
 import { listReports, probeGroups } from '#shared/tools/fleet/sync/probe.ts'
 import { groupWebhooks } from '#shared/tools/fleet/sync/probe-groups.ts'
 import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
@@ -53,7 +54,7 @@ export async function askDirectly(
   }
 }
 
-/** Asks functions that cannot be called from here by a dry-run Pod. Empty unless validate reports. */
+/** Asks functions that cannot be called from here by a dry-run Pod. Empty if validate has webhooks and does not report. */
 export async function askThroughCluster(
   context: SyncRun,
   stored: readonly JsonObject[],
@@ -76,7 +77,8 @@ export async function askThroughCluster(
     problems.filter((each) => !isRolledOut || isAboutOtherFiles(each)),
   )
   const reports = listReports(outcomes)
-  return reports.some(({ phase }) => phase === 'validate') ? reports : []
+  const onlyMutates = outcomes.every(({ group }) => group.webhooks.every(runsMutations))
+  return onlyMutates || reports.some(({ phase }) => phase === 'validate') ? reports : []
 }
 
 /**

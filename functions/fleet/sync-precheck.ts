@@ -10,6 +10,8 @@ import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { readResponseBody } from '#shared/http/body.ts'
 import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
 import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
+import { isMutatingScope } from '#shared/policy/types.ts'
+import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
 import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import {
@@ -21,11 +23,13 @@ import type { FunctionsState } from '#shared/tools/fleet/status/functions.ts'
 import {
   describeMissingRoute,
   findUndeployed,
+  getDecidingPhase,
   getWebhookPath,
   isEvaluatedAsStale,
   listNamedPolicies,
   listRouteProbes,
   type NamedPolicies,
+  withHashes,
 } from './deployment-check.ts'
 import { type Deployed, describeDeployed, refuseOlderBundle } from './sync-order.ts'
 
@@ -92,7 +96,8 @@ export async function checkDeployment(check: Precheck): Promise<PrecheckResult> 
   try {
     const { names } = getClusterPolicies(check.deployment, check.cluster, check.hash)
     const deployed = [await readDeployed(check, 'validate')]
-    if (names.ivpol.size + names.nivpol.size > 0) deployed.push(await readDeployed(check, 'mutate'))
+    if ([names.ivpol, names.nivpol, names.mpol, names.nmpol].some(({ size }) => size > 0))
+      deployed.push(await readDeployed(check, 'mutate'))
     refuseOlderBundle(check.sequence, deployed)
     return { warnings: await checkPolicies(check, deployed), deployed }
   } catch (thrown) {
@@ -113,7 +118,11 @@ async function checkPolicies(check: Precheck, deployed: readonly Deployed[]): Pr
   // The local config may say `evaluate` while the deployed one still denies.
   let isEvaluated = false
   const lacking = await findUndeployed(listNamedPolicies(names), async (named) => {
-    const response = await review(check, 'validate', named)
+    // Without hashes, a URL of MutatingPolicies is never evaluated as stale.
+    const hasHashes = isMutatingScope(named.scope) && deployment.config.staleWebhooks === 'evaluate'
+    const hashes = formatUrlHashes({ policySet, selector: '0', labelWebhooks: '0' })
+    const asked = hasHashes ? withHashes(named, hashes) : named
+    const response = await review(check, getDecidingPhase(named.scope), asked)
     isEvaluated ||= isEvaluatedAsStale(response)
     return response
   })
@@ -136,7 +145,7 @@ async function checkPolicies(check: Precheck, deployed: readonly Deployed[]): Pr
 /** The endpoint has answered on another route, so it is neither out of reach nor refusing the token. */
 async function checkRoute(check: Precheck, named: NamedPolicies): Promise<void> {
   try {
-    await review(check, 'validate', named)
+    await review(check, getDecidingPhase(named.scope), named)
   } catch (thrown) {
     if (!(thrown instanceof Error && thrown.cause instanceof HttpStatusError)) throw thrown
     const { found, fix } = describeMissingRoute(named.scope, `HTTP ${thrown.cause.status}`)

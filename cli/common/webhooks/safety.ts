@@ -1,6 +1,6 @@
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
-import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
+import { type CompiledPolicy, isMutatingKind, isValidatingKind } from '#shared/policy/types.ts'
 import { listPlatformNotes, PLATFORMS } from '#shared/tools/webhook/platforms.ts'
 import { BREAK_GLASS_LABEL, UNVERIFIED_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { ImagePolicyWebhookSetup } from './image-review.ts'
@@ -28,8 +28,13 @@ export function getSafetyNotes(
         : `images in namespaces labelled ${key}: ${values.join(' or ')}, as ${title}'s own are, are not verified`,
     )
   }
-  if (safeSelectors && !policies.every(isImagePolicy)) {
+  if (safeSelectors && policies.some(({ kind }) => isValidatingKind(kind))) {
     notes.push('ValidatingPolicies are not enforced in those namespaces either')
+  }
+  if (policies.some(({ kind }) => isMutatingKind(kind))) {
+    if (safeSelectors) notes.push('MutatingPolicies change nothing in those namespaces')
+    if (mode === 'audit')
+      notes.push('mode audit: MutatingPolicies only warn of what they would change')
   }
   if (webhooks?.objectSelector !== undefined) {
     notes.push(

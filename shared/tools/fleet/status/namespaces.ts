@@ -3,15 +3,15 @@ import { type Labels, matchesLabels } from '../../../policy/selector.ts'
 import { hasStrayLabel } from '../../webhook/platforms.ts'
 import { readReach } from '../../webhook/reach.ts'
 import { BREAK_GLASS_LABEL } from '../../webhook/selectors.ts'
-import { getContent, getKind, listValidatingWebhooks, MUTATING } from '../sync/objects.ts'
+import { getContent, getKind, listDenyingWebhooks, MUTATING } from '../sync/objects.ts'
 import { type Expected, listAddedTerms } from '../sync/platform.ts'
 import type { Namespace } from '../sync/probe-pods.ts'
 import { fail, note, type Problem } from './report.ts'
 import type { Commands } from './webhooks.ts'
 
-/** Returns a function that counts the validating webhooks that select a namespace with these labels. */
+/** Returns a function that counts the webhooks that may deny, and select a namespace with these labels. */
 function createCounter(objects: readonly JsonObject[]): (labels: Labels) => number {
-  const selectors = listValidatingWebhooks(objects).map(
+  const selectors = listDenyingWebhooks(objects).map(
     (webhook) => readReach(webhook).namespaceSelector,
   )
   return (labels) => selectors.filter((selector) => matchesLabels(selector, labels)).length

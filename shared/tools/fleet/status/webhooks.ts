@@ -4,7 +4,7 @@ import {
   describeObject,
   getKind,
   isPaused,
-  listValidatingWebhooks,
+  listDenyingWebhooks,
   PAUSED_ANNOTATION,
 } from '../sync/objects.ts'
 import type { Change } from '../sync/plan.ts'
@@ -90,11 +90,11 @@ function describePause(object: JsonObject, kubectl: string): Problem {
   )
 }
 
-/** The names of the validating webhooks that fail open against the files. `--force-ignore` gives them other names. */
+/** The names of the webhooks that fail open against the files. `--force-ignore` gives them other names. */
 function findOpened(stored: readonly JsonObject[], wanted: readonly JsonObject[]): string[] {
-  const closed = listValidatingWebhooks(wanted).filter((each) => !failsOpen(each))
-  const areAllClosed = closed.length === listValidatingWebhooks(wanted).length
-  return listValidatingWebhooks(stored)
+  const closed = listDenyingWebhooks(wanted).filter((each) => !failsOpen(each))
+  const areAllClosed = closed.length === listDenyingWebhooks(wanted).length
+  return listDenyingWebhooks(stored)
     .filter(
       (each) => failsOpen(each) && (areAllClosed || closed.some(({ name }) => name === each.name)),
     )

@@ -8,7 +8,7 @@ import {
   getKind,
   getWebhooks,
   isWebhookConfiguration,
-  listValidatingWebhooks,
+  listDenyingWebhooks,
   VALIDATING,
 } from './objects.ts'
 
@@ -56,7 +56,7 @@ export function findUnstatedChoices(
 }
 
 function failsOpen(objects: readonly JsonObject[]): boolean {
-  const webhooks = listValidatingWebhooks(objects)
+  const webhooks = listDenyingWebhooks(objects)
   return webhooks.length > 0 && webhooks.every(({ failurePolicy }) => failurePolicy === 'Ignore')
 }
 

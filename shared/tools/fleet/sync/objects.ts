@@ -1,8 +1,9 @@
 import type { Collection } from '../../../cluster/types.ts'
 import { getName, objectAt, objectsAt, stringAt } from '../../../json/fields.ts'
 import { canonicalJson, type JsonObject } from '../../../json.ts'
-import { compareTexts } from '../../../policy/types.ts'
+import { compareTexts, isMutatingScope } from '../../../policy/types.ts'
 import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../webhook/names.ts'
+import { parseWebhookUrl } from '../../webhook/url.ts'
 import { type Expected, withoutPlatformTerms } from './platform.ts'
 
 const GROUP = 'admissionregistration.k8s.io'
@@ -59,8 +60,17 @@ export function getWebhooks(object: JsonObject | undefined): JsonObject[] {
   return objectsAt(object, 'webhooks')
 }
 
-export function listValidatingWebhooks(objects: readonly JsonObject[]): JsonObject[] {
-  return objects.filter((each) => getKind(each) === VALIDATING).flatMap(getWebhooks)
+/** True for a webhook that calls MutatingPolicies. */
+export function runsMutations(webhook: JsonObject): boolean {
+  const url = parseWebhookUrl(webhook)
+  return url !== undefined && isMutatingScope(url.scope)
+}
+
+/** The validating webhooks and those of MutatingPolicies. The ones that pin never deny. */
+export function listDenyingWebhooks(objects: readonly JsonObject[]): JsonObject[] {
+  return objects.flatMap((each) =>
+    getWebhooks(each).filter((webhook) => getKind(each) === VALIDATING || runsMutations(webhook)),
+  )
 }
 
 /** Any value but `false` pauses, so that it can say who did it and why. */
@@ -98,7 +108,9 @@ function toComparable(content: JsonObject): string {
   const webhooks = getWebhooks(content).toSorted((a, b) =>
     compareTexts(stringAt(a, 'name'), stringAt(b, 'name')),
   )
-  return canonicalJson({ ...content, metadata: { ...metadata, labels }, webhooks })
+  // Only the place of a webhook that runs mutations changes what is stored.
+  const order = getWebhooks(content).map((each) => runsMutations(each) && stringAt(each, 'name'))
+  return canonicalJson({ ...content, metadata: { ...metadata, labels }, webhooks, order })
 }
 
 export function findObject(

@@ -10,6 +10,7 @@ import {
   isSameContent,
   MUTATING,
   POLICY,
+  runsMutations,
   VALIDATING,
 } from './objects.ts'
 
@@ -54,6 +55,9 @@ export function listChanges(
  * Validate denies a tag that mutate has not pinned. So mutate first covers what the old and the new
  * validating webhooks need, then those change, and only then does mutate let go of the old. A
  * companion policy fits one set of mutating webhooks, so it is not bound while they change.
+ *
+ * Two mutating configurations would run a MutatingPolicy twice, or after the other's pin. So under
+ * a new base name, the old one is deleted just before the new one is written.
  */
 export function planWrites(
   applied: readonly JsonObject[],
@@ -76,17 +80,21 @@ export function planWrites(
   const bound = distinct([...applies(BINDING), ...bindingsOfChanged(wanted).map(apply)])
 
   const validating = [...applies(VALIDATING), ...deletes(VALIDATING)]
+  const isReplaced =
+    applies(MUTATING).length > 0 && [...applied, ...wanted].flatMap(getWebhooks).some(runsMutations)
+  const [early, late] = isReplaced ? [deletes(MUTATING), []] : [[], deletes(MUTATING)]
   const mutating = ofKind(MUTATING).flatMap(({ before, after }) => {
     if (after === undefined) return []
-    return [{ before, after, both: validating.length > 0 ? withOldWebhooks(after, before) : after }]
+    const old = before ?? early[0]?.object
+    return [{ before, after, both: validating.length > 0 ? withOldWebhooks(after, old) : after }]
   })
   const widened = mutating.filter(({ before, both }) => !isSameContent(before, both))
   const narrowed = mutating.filter(({ both, after }) => !isSameContent(both, after))
   return [
     [...unbound, ...deletes(POLICY)],
-    widened.map(({ both }) => apply(both)),
+    [...early, ...widened.map(({ both }) => apply(both))],
     validating,
-    [...narrowed.map(({ after }) => apply(after)), ...deletes(MUTATING)],
+    [...narrowed.map(({ after }) => apply(after)), ...late],
     [...applies(POLICY), ...bound],
   ].filter((stage) => stage.length > 0)
 }
@@ -100,8 +108,8 @@ function distinct(writes: readonly Write[]): Write[] {
 
 /** The new mutating configuration, with the old webhooks for which it has no replacement. */
 function withOldWebhooks(after: JsonObject, before: JsonObject | undefined): JsonObject {
-  const webhooks = getWebhooks(after)
-  const old = getWebhooks(before)
+  const webhooks = getWebhooks(after).filter((each) => !runsMutations(each))
+  const old = getWebhooks(before).filter((each) => !runsMutations(each))
   const taken = new Set([...webhooks, ...old].map(({ name }) => name))
   const kept = old
     .filter((webhook) => !webhooks.some((each) => replaces(each, webhook)))
@@ -112,7 +120,20 @@ function withOldWebhooks(after: JsonObject, before: JsonObject | undefined): Jso
       taken.add(getInterimName(number))
       return { ...webhook, name: getInterimName(number) }
     })
-  return { ...after, webhooks: [...webhooks, ...kept] }
+  return { ...after, webhooks: [...chooseMutations(after, before), ...webhooks, ...kept] }
+}
+
+/**
+ * The webhooks of MutatingPolicies divide the policies among them, so old and new ones are never
+ * mixed. If policies are only removed, the old ones stay, since validate may still ask for their work.
+ */
+function chooseMutations(after: JsonObject, before: JsonObject | undefined): JsonObject[] {
+  const wanted = getWebhooks(after).filter(runsMutations)
+  const old = getWebhooks(before).filter(runsMutations)
+  const countNames = (webhooks: JsonObject[]) =>
+    webhooks.flatMap((each) => getRoute(each).slice(2)).length
+  const addsNothing = wanted.every((webhook) => old.some((each) => replaces(each, webhook)))
+  return addsNothing && countNames(wanted) < countNames(old) ? old : wanted
 }
 
 function getInterimName(number: number): string {

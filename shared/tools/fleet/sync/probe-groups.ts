@@ -21,6 +21,7 @@ export interface WebhookGroup extends Pick<WebhookUrl, 'phase'> {
 }
 
 const GROUPS: readonly (Pick<WebhookGroup, 'name' | 'phase'> & { scopes: readonly string[] })[] = [
+  { name: 'MutatingPolicy', phase: 'mutate', scopes: ['mpol', 'nmpol'] },
   { name: 'mutate', phase: 'mutate', scopes: ['ivpol', 'nivpol'] },
   { name: 'validate', phase: 'validate', scopes: ['ivpol', 'nivpol'] },
   { name: 'ValidatingPolicy', phase: 'validate', scopes: ['vpol', 'nvpol'] },

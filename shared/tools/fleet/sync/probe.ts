@@ -201,7 +201,7 @@ interface DryRun {
   refusal?: string
 }
 
-async function createAsDryRun(pod: JsonObject, client: KubeClient): Promise<DryRun> {
+export async function createAsDryRun(pod: JsonObject, client: KubeClient): Promise<DryRun> {
   const namespace = stringAt(pod, 'metadata', 'namespace')
   try {
     return await client.create({ apiVersion: 'v1', resource: 'pods', namespace }, pod, {

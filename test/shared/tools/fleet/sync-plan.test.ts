@@ -52,8 +52,42 @@ function summarize({ action, object }: Write): string {
 const [a, b] = [hook('a'), hook('b')]
 const narrowed = hook('a', 'a', { rules: [{ resources: ['pods'] }] })
 
+const mutation = (name: string, path = name) =>
+  hook(name, path, { clientConfig: { url: `https://host/v1/prod/token/mpol/mutate/${path}` } })
+const [m, n] = [mutation('m'), mutation('n')]
+
+function mutated(webhooks: JsonObject[], base?: string): JsonObject[] {
+  return [
+    pair(webhooks, base)[0]!,
+    pair(
+      webhooks.filter((each) => each === a || each === b),
+      base,
+    )[1]!,
+  ]
+}
+
 describe('the plan of writes', () => {
   test.each<[string, JsonObject[], JsonObject[], string]>([
+    ['mutations in another order are drift', mutated([n, m, a]), mutated([m, n, a]), 'M m n a'],
+    ['a mutation after the pin is drift', mutated([a, m]), mutated([m, a]), 'M m a'],
+    [
+      'a mutation that moves never has two webhooks',
+      mutated([mutation('m', 'm/n'), a]),
+      mutated([m, n, b]),
+      'M m n b a | V b | M m n b',
+    ],
+    [
+      'a removed mutation lasts as long as the old validation',
+      mutated([m, n, a]),
+      mutated([m, b]),
+      'M m n b a | V b | M m b',
+    ],
+    [
+      'mutations never run under two base names',
+      mutated([m, a]),
+      mutated([m, a], 'other.dev'),
+      '-M, M m a | V a, -V',
+    ],
     ['nothing is written if nothing differs', pair([a, b]), pair([b, a]), ''],
     [
       'a first sync starts with mutate',
