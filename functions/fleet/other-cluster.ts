@@ -2,7 +2,9 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { objectsAt } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
 import type { ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
+import { runsMutations } from '#shared/tools/fleet/sync/objects.ts'
 import { listAddedTerms } from '#shared/tools/fleet/sync/platform.ts'
 import type { Term } from '#shared/tools/webhook/platforms.ts'
 import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
@@ -51,15 +53,24 @@ export async function checkWebhooks(
 }
 
 async function listWebhooks(client: KubeClient, { platform }: ClusterConfig) {
+  const read = (configuration: JsonObject) => {
+    const terms = listAddedTerms(configuration, { platform })
+    return objectsAt(configuration, 'webhooks').map((each, index) => ({
+      cluster: parseWebhookUrl(each)?.cluster,
+      added: terms[index] ?? [],
+    }))
+  }
   try {
-    const webhooks = await client.list(WEBHOOKS, (configuration) => {
-      const terms = listAddedTerms(configuration, { platform })
-      return objectsAt(configuration, 'webhooks').map((each, index) => ({
-        cluster: parseWebhookUrl(each)?.cluster,
-        added: terms[index] ?? [],
-      }))
-    })
-    return webhooks.flat()
+    const webhooks = await client.list(WEBHOOKS, read)
+    const validating = webhooks.flat()
+    // With only MutatingPolicies, our validating configuration is empty.
+    if (validating.some(({ cluster }) => cluster) || webhooks.every((each) => each.length > 0))
+      return validating
+    const mutating = { ...WEBHOOKS, resource: 'mutatingwebhookconfigurations' }
+    const found = await client.list(mutating, (configuration) =>
+      objectsAt(configuration, 'webhooks').every(runsMutations) ? read(configuration) : [],
+    )
+    return found.flat()
   } catch (thrown) {
     // Webhook URLs hold tokens, so an auditor need not have the right to read them.
     if (thrown instanceof KubeStatusError && thrown.status === 403) return undefined

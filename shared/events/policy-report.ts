@@ -23,6 +23,7 @@ export const REPORT_APIS = {
 
 /** Kyverno's `source` for the results of ValidatingPolicies, and its property for what failed. */
 export const VALIDATING_SOURCE = 'KyvernoValidatingPolicy'
+export const MUTATING_SOURCE = 'KyvernoMutatingPolicy'
 export const VALIDATION_INDEX = 'cel.validationIndex'
 
 const STATUSES = ['pass', 'fail', 'warn', 'error', 'skip'] as const

@@ -5,6 +5,7 @@ import { AdmissionError } from '../errors.ts'
 import { objectAt, objectsAt } from '../json/fields.ts'
 import { canonicalJson, getOwn, type JsonObject } from '../json.ts'
 import {
+  MUTATING_SOURCE,
   type PolicyReport,
   type PolicyReportResult,
   REPORT_APIS,
@@ -139,7 +140,7 @@ function readResult(result: JsonObject): PolicyReportResult {
   const read = (key: string) => Number(getOwn(timestamp, key)) || 0
   return {
     policy: getText(result, 'policy') ?? '',
-    source: getText(result, 'source') === VALIDATING_SOURCE ? VALIDATING_SOURCE : undefined,
+    source: [VALIDATING_SOURCE, MUTATING_SOURCE].find((each) => each === getText(result, 'source')),
     rule: getText(result, 'rule'),
     result: STATUSES.find((status) => status === getText(result, 'result')) ?? 'error',
     message: getText(result, 'message'),

@@ -2,6 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex, utf8 } from '../bytes.ts'
 import { printable } from '../text.ts'
 import {
+  MUTATING_SOURCE,
   type PolicyReport,
   type PolicyReportResult,
   VALIDATING_SOURCE,
@@ -41,6 +42,7 @@ export interface Outcome
   rule?: string | undefined
   /** The policy is a ValidatingPolicy, which may have the name of an image policy. */
   isValidating?: boolean
+  isMutating?: boolean
   validationIndex?: number | undefined
   /** Those because of which it is admitted. */
   exceptions?: readonly string[] | undefined
@@ -95,6 +97,7 @@ export function buildResult(
     (each) => `${each.image}: attestor ${each.attestor}: ${each.reason}`,
   )
   const sources = outcome.isValidating ? [VALIDATING_SOURCE] : []
+  if (outcome.isMutating) sources.push(MUTATING_SOURCE)
   return {
     policy,
     source: sources[0],

@@ -20,7 +20,14 @@ import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey, policyKeys } from '#shared/policy/types.ts'
+import { matchesPodCreation } from '#shared/policy/match.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  isMutatingKind,
+  policyKey,
+  policyKeys,
+} from '#shared/policy/types.ts'
 import { eachObject } from '#shared/tools/apiserver/input/stream.ts'
 import type { InputError } from '#shared/tools/apiserver/source.ts'
 import { discoverInDump } from '#shared/tools/fleet/audit/discovery.ts'
@@ -156,7 +163,10 @@ function refuseIfNothingToJudge(
   if (dump.some(({ apiVersion, kind }) => apiVersion === 'v1' && kind === 'Pod')) return
   const own = policies.filter((each) => cluster.policies?.includes(policyKey(each)) ?? true)
   const needs = listNeeds(own)
-  if (signers || needs.length === 0 || own.some(isImagePolicy) || needs.some(needsPods))
+  const isForPods = (policy: CompiledPolicy) =>
+    isImagePolicy(policy) ||
+    (isMutatingKind(policy.kind) && matchesPodCreation(policy.matchConstraints))
+  if (signers || needs.length === 0 || own.some(isForPods) || needs.some(needsPods))
     throw badInput(`no Pods in ${filename.join(', ')}: ${MAKE_DUMP}`)
   const { resources } = discoverInDump(dump)
   if (!needs.some((need) => resources.some((api) => matchesResource(need, api))))

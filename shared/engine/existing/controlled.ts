@@ -97,7 +97,9 @@ function matchPods(
 ): Promise<MatchedPod[]> {
   const { request } = workload
   return Promise.all(
-    creatorsOf(request).map((creator) => matchPod(podOf(request, creator), workload, run, filter)),
+    creatorsOf(request.kind.kind).map((creator) =>
+      matchPod(podOf(request, creator), workload, run, filter),
+    ),
   )
 }
 
@@ -138,8 +140,8 @@ const CREATORS: Readonly<Record<string, string>> = {
  * The users that may create a workload's Pods: its controller's service account, or the controller
  * manager itself. Match conditions may treat them differently.
  */
-function creatorsOf({ kind }: AdmissionRequest): UserInfo[] {
-  const account = Object.hasOwn(CREATORS, kind.kind) ? CREATORS[kind.kind] : 'controller'
+export function creatorsOf(kind: string): [UserInfo, UserInfo] {
+  const account = Object.hasOwn(CREATORS, kind) ? CREATORS[kind] : 'controller'
   return [
     {
       username: `system:serviceaccount:kube-system:${account}`,

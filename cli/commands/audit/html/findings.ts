@@ -45,8 +45,7 @@ export function listFindings({ clusters, policies }: AuditReport): WorkloadFindi
       findings.map((finding) => {
         const { type, isNew, isBreakGlass, policy, policyKind, message, images, reasons, pods } =
           finding
-        const { validationActions = [], severity } =
-          findPolicy(policies, policy, policyKind !== undefined) ?? {}
+        const { validationActions = [], severity } = findPolicy(policies, policy, policyKind) ?? {}
         return {
           status: KINDS[type],
           isNew,

@@ -21,6 +21,7 @@ import { type AuditedCluster, refuseIfAllSkipped } from './policies.ts'
 import type { ClusterAudit } from './report.ts'
 import type { ObjectSource } from './resources.ts'
 import type { Template } from './templates/list.ts'
+import { createPodMutator } from './templates/mutations.ts'
 import { mayTellPodsApart } from './templates/owned-plan.ts'
 import { createPodMaker, isShownBySample } from './templates/pods.ts'
 import { addTemplates, type JudgedTemplate } from './templates/workloads.ts'
@@ -50,7 +51,7 @@ export async function auditCluster(
   options: ClusterOptions,
 ): Promise<ClusterAudit> {
   const shared = await options.getPlan(cluster)
-  refuseIfAllSkipped([shared.plan, shared.objects.plan])
+  refuseIfAllSkipped([shared.plan, shared.objects.plan, shared.mutations.plan])
   const onPods = (count: number) => options.onProgress?.('listed', count)
   const contents = await listContents(cluster, source, shared, onPods)
   const run = await startRun(cluster, shared, contents.namespaces, options)
@@ -163,21 +164,29 @@ async function judgeTemplates(
   templates: readonly Template[],
   run: AuditRun,
 ): Promise<JudgedTemplate[]> {
+  const { plan, current } = run.shared.mutations
+  const mutate = createPodMutator(plan, current, run.ports)
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
   const isSampleEnough =
     !mayTellPodsApart(run.shared.owned.plan) && run.shared.objects.plan.routes.length === 0
   const judged = await pLimit(CONCURRENT_TEMPLATES).map(templates, async (template) => {
     const { namespace, sample } = template
-    if (sample && isSampleEnough && isShownBySample(template)) {
+    if (sample && !mutate && isSampleEnough && isShownBySample(template)) {
       // A finding in what runs hides whether the Pod could restart.
       const { verdict } = await judgePod({ ...sample, stored: undefined }, run)
       if (verdict.findings.length === 0) return []
     }
-    const { group, labels, stored, owned } = makePod(template)
+    const exclusion = run.findExclusion(namespace)
+    const isCovered = !exclusion || isJudgedAnyway(exclusion, run.isWhatIf)
+    const { group, labels, stored, owned, mutated } = await makePod(
+      template,
+      isCovered ? mutate : undefined,
+    )
     const isSelected = sample?.isSelected ?? matchesLabels(selector, labels)
     const pod = await judgePod({ namespace, group, isSelected, stored }, run)
     const validated = pod.validated ? [{ kind: 'Pod', verdict: pod.validated }] : []
+    if (mutated && isSelected) validated.unshift({ kind: 'Pod', verdict: mutated })
     if (owned && !isSampleEnough) validated.push(...(await judgeOwned(owned, run)))
     return [{ template, verdict: pod.verdict, validated }]
   })
@@ -226,12 +235,12 @@ function createGroupJudge({ plan, current, share }: SharedPlan, options: Cluster
   const before = current && { plan: current, judge: createPodJudge(current, options) }
   const limit = pLimit(CONCURRENT_PODS)
   const verdicts = new Map<PodGroup, Promise<PodVerdict>>()
-  const judgeOnce = async ({ first, keepsTags }: PodGroup) => {
+  const judgeOnce = async ({ first, current: now = first, keepsTags }: PodGroup) => {
     await options.onProgress?.('judged', 0)
     const verdict = await judge(first, keepsTags)
     for (const each of verdict.evidence) options.tally.add(each)
     if (before === undefined || verdict.findings.length === 0) return verdict
-    const old = await before.judge(first, keepsTags)
+    const old = await before.judge(now, keepsTags)
     return markNew({ plan, verdict }, { plan: before.plan, verdict: old })
   }
   return (group: PodGroup) => {

@@ -6,6 +6,7 @@ import { type ObjectPlan, planObjectAudit, type VariantPlan } from './objects/pl
 import type { RunningPod } from './pod.ts'
 import { type AuditedCluster, type AuditPlan, planAudit } from './policies.ts'
 import { createPodKey } from './reads.ts'
+import { planMutations } from './templates/mutations.ts'
 import { planOwned } from './templates/owned-plan.ts'
 
 /** Verdicts that clusters share, and the longest key of one in characters: at most 40 MB. */
@@ -21,6 +22,8 @@ export interface SharedPlan {
   objects: { plan: ObjectPlan; current: ObjectPlan | undefined }
   /** The image policies again, for the ReplicaSets and Jobs that controllers create. */
   owned: { plan: VariantPlan; current: VariantPlan | undefined }
+  /** The MutatingPolicies, for the Pods that templates would make. */
+  mutations: { plan: AuditPlan; current: AuditPlan | undefined }
   /** Equal for Pods that the policies cannot tell apart. */
   getKey: (pod: RunningPod) => string
   /** The verdict that another cluster has for this key, if it holds here too, or else `judge`'s. */
@@ -45,6 +48,10 @@ export function createPlanner(
           current && cluster.mode === 'audit' ? [] : current,
         ),
         current: current && inMode(planObjectAudit(current, cluster), cluster),
+      },
+      mutations: {
+        plan: planMutations(policies, cluster),
+        current: current && inMode(planMutations(current, cluster), cluster),
       },
       owned: {
         plan: planOwned(policies, plan),
@@ -74,7 +81,7 @@ function inMode<Plan extends AuditPlan>(plan: Plan, { mode }: AuditedCluster): P
 async function sharePlan(
   plan: AuditPlan,
   current: AuditPlan | undefined,
-): Promise<Omit<SharedPlan, 'objects' | 'owned'>> {
+): Promise<Omit<SharedPlan, 'objects' | 'owned' | 'mutations'>> {
   const planned = [...plan.policies.values(), ...(current?.policies.values() ?? [])]
   const policies = planned.map(({ policy }) => policy)
   // Namespace labels and other objects differ between clusters.

@@ -16,6 +16,8 @@ import type { ObjectSource } from './resources.ts'
 export interface PodGroup {
   key: string
   first: RunningPod
+  /** A new Pod as the MutatingPolicies in force make it, if the proposed ones make another. */
+  current?: RunningPod | undefined
   images: readonly RunningImage[]
   keepsTags: boolean
 }

@@ -5,7 +5,12 @@ import type { EngineCall } from '../../../engine/types.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { matchesPodCreation, POD_CREATION } from '../../../policy/match.ts'
 import { everyExpression } from '../../../policy/prepare.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../policy/types.ts'
+import {
+  type CompiledPolicy,
+  isImagePolicy,
+  isMutatingKind,
+  policyKey,
+} from '../../../policy/types.ts'
 import { webhookEnvironment } from '../../webhook/conditions.ts'
 import { groupIntoEntries, preparePolicies } from '../../webhook/entries.ts'
 import type { PlatformName, Term } from '../../webhook/platforms.ts'
@@ -111,6 +116,11 @@ export function planPolicy(written: CompiledPolicy, enabled?: ReadonlySet<string
 /** Why an audit leaves a policy out, if it does. */
 export function whySkipped(policy: CompiledPolicy): string | undefined {
   const { background, matchConstraints } = policy
+  // A new Pod is mutated whatever the policy says about the background.
+  if (isMutatingKind(policy.kind))
+    return matchesPodCreation(matchConstraints)
+      ? undefined
+      : 'it does not match the creation of Pods'
   if (background === false) return 'evaluation.background.enabled is false'
   if (!isImagePolicy(policy))
     return listNeeds([policy]).length > 0 ? undefined : 'it does not match the creation of objects'

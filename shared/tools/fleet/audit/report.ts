@@ -1,4 +1,4 @@
-import { isValidatingKind } from '../../../policy/types.ts'
+import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
 
 /** What `countersign audit -o json` prints. Every other format is written from it. */
 export interface AuditReport {
@@ -82,7 +82,7 @@ export interface AuditFinding {
   type: AuditFindingType
   /** `name` or `namespace/name`. Absent if the finding is about no single policy. */
   policy?: string | undefined
-  /** Only for a ValidatingPolicy or NamespacedValidatingPolicy. */
+  /** Absent for an image policy. */
   policyKind?: string | undefined
   /** The position of the validation that failed such a policy. */
   validationIndex?: number | undefined
@@ -153,13 +153,17 @@ export interface VersionUse {
   alone: number
 }
 
-/** The policy of a finding. An image policy and a ValidatingPolicy may have the same key. */
+/** The policy of a finding. Policies of different kinds may have the same key. */
 export function findPolicy(
   policies: readonly AuditedPolicy[],
   key: string | undefined,
-  isValidating: boolean,
+  kind: AuditFinding['policyKind'],
 ): AuditedPolicy | undefined {
-  return policies.find((each) => each.key === key && isValidatingKind(each.kind) === isValidating)
+  return policies.find(
+    (each) =>
+      each.key === key &&
+      [isValidatingKind, isMutatingKind].every((is) => is(each.kind) === is(kind)),
+  )
 }
 
 /** A sentence for each resource that could not be listed. */

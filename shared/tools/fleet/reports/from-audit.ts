@@ -7,6 +7,7 @@ import {
   type Outcome,
   PROCESSES,
 } from '../../../events/stored-report.ts'
+import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
 import {
   type AuditedWorkload,
   type AuditFindingType,
@@ -36,13 +37,20 @@ export function toWorkloadReport(
   stored: readonly PolicyReportResult[] = [],
 ): PolicyReport | undefined {
   const time = Date.parse(audit.time)
-  const describe = (policy: string, isValidating: boolean) => {
-    const { category, severity } = findPolicy(audit.policies, policy, isValidating) ?? {}
-    return { policy, isValidating, category, severity, time }
+  const describe = (policy: string, kind: string | undefined) => {
+    const { category, severity } = findPolicy(audit.policies, policy, kind) ?? {}
+    return {
+      policy,
+      isValidating: isValidatingKind(kind),
+      isMutating: isMutatingKind(kind),
+      category,
+      severity,
+      time,
+    }
   }
   const outcomes = [
-    ...workload.passed.map((policy) => describe(policy, false)),
-    ...(workload.passedValidating ?? []).map((policy) => describe(policy, true)),
+    ...workload.passed.map((policy) => describe(policy, undefined)),
+    ...(workload.passedValidating ?? []).map((policy) => describe(policy, 'ValidatingPolicy')),
   ].map(
     (described): Outcome => ({
       ...described,
@@ -61,7 +69,7 @@ export function toWorkloadReport(
     )
     const messages = findings.map(({ message }) => message)
     outcomes.push({
-      ...describe(policy ?? NO_POLICY, policyKind !== undefined),
+      ...describe(policy ?? NO_POLICY, policyKind),
       validationIndex,
       ...(findings.every(({ reportResult }) => reportResult) ? { result: 'pass' } : RESULTS[type]),
       exceptions: findings.flatMap(({ exceptions = [] }) => exceptions),
@@ -80,7 +88,7 @@ export function toWorkloadReport(
   const kept = stored.filter(
     ({ policy, source, properties }) =>
       properties?.process === PROCESSES.admission &&
-      findPolicy(audit.policies, policy, source !== undefined)?.skipped !== undefined,
+      findPolicy(audit.policies, policy, source && 'ValidatingPolicy')?.skipped !== undefined,
   )
   const all = [...results, ...kept]
   return all.length === 0 ? undefined : buildReport(workload, 'audit', all)

@@ -20,7 +20,7 @@ import type { VariantPlan } from './plan.ts'
 import type { StoredObject } from './stored.ts'
 
 /** The time for what policies look up about one object, milliseconds: a webhook's longest timeout. */
-const OBJECT_TIMEOUT_MS = 30_000
+export const OBJECT_TIMEOUT_MS = 30_000
 
 /** Objects of one cluster that are judged at once: hides the latency of what policies look up. */
 const CONCURRENT_OBJECTS = 8
@@ -44,7 +44,10 @@ export function createObjectJudge(
       await ports.onTurn()
       const verdict = await judge(object)
       if (before === undefined || verdict.findings.length === 0) return verdict
-      return markNew({ plan, verdict }, { plan: before.plan, verdict: await before.judge(object) })
+      return markNew(
+        { plan, verdict },
+        { plan: before.plan, verdict: await before.judge(object.current ?? object) },
+      )
     })
 }
 

@@ -1,4 +1,4 @@
-import { type CompiledPolicy, isImagePolicy, policyKey } from '../../../../policy/types.ts'
+import { type CompiledPolicy, isValidatingKind, policyKey } from '../../../../policy/types.ts'
 import { grouped } from '../../../grouped.ts'
 import { listNeeds, type ResourceNeed } from '../../needs.ts'
 import { type AuditedCluster, type AuditPlan, planPolicy, whySkipped } from '../policies.ts'
@@ -23,7 +23,8 @@ export function planObjectAudit(
 ): ObjectPlan {
   const exceptions = cluster.exceptions && new Set(cluster.exceptions)
   const own = all.filter(
-    (policy) => !isImagePolicy(policy) && (cluster.policies?.includes(policyKey(policy)) ?? true),
+    (policy) =>
+      isValidatingKind(policy.kind) && (cluster.policies?.includes(policyKey(policy)) ?? true),
   )
   const written = own.filter(({ autogen }) => autogen === undefined)
   const audited = written.filter((policy) => whySkipped(policy) === undefined)

@@ -1,16 +1,18 @@
 import { isReference, parseReference } from '../../../../image/reference.ts'
 import { getName, objectAt, objectsAt, stringAt, withMetadata } from '../../../../json/fields.ts'
-import type { JsonObject } from '../../../../json.ts'
+import { isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { labelsIn } from '../../../../policy/selector.ts'
 import { policyKey } from '../../../../policy/types.ts'
 import { needsPods, type ResourceNeed } from '../../needs.ts'
+import type { PodVerdict } from '../judge.ts'
 import { matchesResource } from '../objects/list.ts'
 import { JOBS, PODS, REPLICA_SETS, readObject, type StoredObject } from '../objects/stored.ts'
 import type { SharedPlan } from '../plans.ts'
-import { readPod } from '../pod.ts'
+import { type Container, type RunningPod, readPod } from '../pod.ts'
 import type { PodGroup } from '../pod-groups.ts'
 import { toRunningImages } from '../replay.ts'
 import { getTemplate, type Template } from './list.ts'
+import type { PodMutator } from './mutations.ts'
 import { createNextPod } from './next-pod.ts'
 
 /** What has to pass before a template runs. */
@@ -18,6 +20,8 @@ export interface NextPod {
   /** For the image policies. */
   group: PodGroup
   labels: ReturnType<typeof labelsIn>
+  /** What the MutatingPolicies have found while they made it. */
+  mutated: PodVerdict | undefined
   /** For the ValidatingPolicies. */
   stored: StoredObject | undefined
   /** The ReplicaSet or Job that the workload's controller has to create first. */
@@ -25,9 +29,11 @@ export interface NextPod {
 }
 
 /** The keys of the policies that judge what templates make. */
-export function listTemplatePolicies({ plan, objects }: SharedPlan): string[] {
+export function listTemplatePolicies({ plan, objects, mutations }: SharedPlan): string[] {
   const needs = objects.plan.needs.filter((need) => needsPods(need) || needsJobs(need))
-  const keys = plan.routes.flatMap(({ granted = [] }) => [...granted])
+  const keys = [...plan.routes, ...mutations.plan.routes].flatMap(({ granted = [] }) => [
+    ...granted,
+  ])
   return [...new Set([...keys, ...needs.map(({ policy }) => policyKey(policy))])].sort()
 }
 
@@ -36,23 +42,29 @@ function needsJobs(need: ResourceNeed): boolean {
 }
 
 /** Returns the function that gives a template's Pod. Those that policies cannot tell apart share a group. */
-export function createPodMaker({ getKey, objects }: SharedPlan): (template: Template) => NextPod {
+export function createPodMaker({ getKey, objects }: SharedPlan) {
   const { needs } = objects.plan
   const hasPodPolicy = needs.some(needsPods)
   const groups = new Map<string, PodGroup>()
-  return ({ object, sample }) => {
-    const { pod, owned } = createNextPod(object)
-    const read = readPod(sample ? withReplacedImages(pod, sample.group) : pod)
-    if (read === undefined) throw new TypeError('a new Pod cannot have finished')
-    const first = { ...read, isTemplate: true }
-    const key = `template${getKey(first)}`
+  return async (template: Template, mutate: PodMutator | undefined): Promise<NextPod> => {
+    const { object, sample, self } = template
+    const { pod: sent, owned } = createNextPod(object)
+    const { pod = sent, current: now = sent, verdict } = (await mutate?.(sent, self.kind)) ?? {}
+    const other = now === pod || isJsonEqual(now, pod) ? undefined : now
+    const shown = sample?.group.first.containers.filter(({ name }) =>
+      [pod, now].every((each) => findImage(each, name) === findImage(sent, name)),
+    )
+    const first = readNewPod(pod, shown)
+    const current = other && readNewPod(other, shown)
+    const key = `template${getKey(first)}${current ? getKey(current) : ''}`
     const images = toRunningImages(first.containers)
-    const group = groups.get(key) ?? { key, first, images, keepsTags: false }
+    const group = groups.get(key) ?? { key, first, current, images, keepsTags: false }
     groups.set(key, group)
     return {
       group,
       labels: labelsIn(pod),
-      stored: hasPodPolicy ? readObject(renew(sample, pod), PODS) : undefined,
+      mutated: verdict,
+      stored: hasPodPolicy ? await chooseValidated(template, { pod, other }, mutate) : undefined,
       owned: owned && {
         ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS),
         // It is new, so the autogen variants judge it although it has a controller.
@@ -60,6 +72,34 @@ export function createPodMaker({ getKey, objects }: SharedPlan): (template: Temp
       },
     }
   }
+}
+
+function readNewPod(pod: JsonObject, shown: readonly Container[] | undefined): RunningPod {
+  const read = readPod(shown ? withReplacedImages(pod, shown) : pod)
+  if (read === undefined) throw new TypeError('a new Pod cannot have finished')
+  return { ...read, isTemplate: true }
+}
+
+function findImage(pod: JsonObject, name: string): string {
+  const containers = ['containers', 'initContainers'].flatMap((list) =>
+    objectsAt(pod, 'spec', list),
+  )
+  return stringAt(
+    containers.find((each) => each.name === name),
+    'image',
+  )
+}
+
+/** A running Pod cannot stand for the next one if that gets other mutations. */
+async function chooseValidated(
+  { sample, self }: Template,
+  { pod, other }: { pod: JsonObject; other: JsonObject | undefined },
+  mutate: PodMutator | undefined,
+): Promise<StoredObject> {
+  if (other) return { ...readObject(pod, PODS), current: readObject(other, PODS) }
+  const renewed = renew(sample, pod)
+  const isOlder = mutate && renewed !== pod && (await mutate(renewed, self.kind)).pod !== renewed
+  return readObject(isOlder ? pod : renewed, PODS)
 }
 
 /**
@@ -87,10 +127,10 @@ export function isShownBySample({ object, sample }: Template): boolean {
 }
 
 /** Another webhook may point an image to a mirror, or fill in a placeholder such as Istio's `auto`. */
-function withReplacedImages(pod: JsonObject, { first }: PodGroup): JsonObject {
+function withReplacedImages(pod: JsonObject, shown: readonly Container[]): JsonObject {
   const replace = (container: JsonObject) => {
     const own = stringAt(container, 'image')
-    const { image = own } = first.containers.find(({ name }) => name === container.name) ?? {}
+    const { image = own } = shown.find(({ name }) => name === container.name) ?? {}
     return getRepository(image) === getRepository(own) ? container : { ...container, image }
   }
   const spec = { ...objectAt(pod, 'spec') }

@@ -1,3 +1,4 @@
+import { isMutatingKind } from '../../../../policy/types.ts'
 import type { PodVerdict } from '../judge.ts'
 import type { AuditedWorkload, AuditFinding, PodFinding } from '../report.ts'
 import { WorkloadIndex } from '../workloads.ts'
@@ -7,7 +8,7 @@ export interface JudgedTemplate {
   template: Pick<Template, 'self' | 'owner' | 'namespace'>
   /** Of the image policies about its Pod. */
   verdict: PodVerdict
-  /** Of the ValidatingPolicies about its Pod, and of all policies about its ReplicaSet or Job. */
+  /** Of the other kinds of policy about its Pod, and of all policies about its ReplicaSet or Job. */
   validated: readonly { kind: string; verdict: PodVerdict }[]
 }
 
@@ -38,7 +39,12 @@ function merge(workload: AuditedWorkload, judged: JudgedTemplate): AuditedWorklo
   const listPassed = (keys: readonly string[], isValidating: boolean) =>
     [...new Set(keys)]
       .filter((key) =>
-        findings.every((each) => each.policy !== key || Boolean(each.policyKind) !== isValidating),
+        findings.every(
+          (each) =>
+            each.policy !== key ||
+            isMutatingKind(each.policyKind) ||
+            Boolean(each.policyKind) !== isValidating,
+        ),
       )
       .sort()
   const { passedValidating = [] } = workload

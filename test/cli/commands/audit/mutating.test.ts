@@ -1,0 +1,100 @@
+import { expect, test } from 'vitest'
+import { applying, labelling, rewriting } from '#test/fakes/pod-mutations.ts'
+import { runningPod, storedMetadata } from '#test/fakes/running.ts'
+import { requireTeam } from '#test/fakes/validating.ts'
+import { type PushedImage, policyText } from '#test/fakes/world.ts'
+import { runs, type Setup, startAudits } from './setup.ts'
+
+const { world, signed, unsigned, audit } = await startAudits()
+
+const job = ({ tagged: image }: PushedImage) => ({
+  apiVersion: 'batch/v1',
+  kind: 'Job',
+  metadata: storedMetadata('web', {}),
+  spec: { template: { spec: { containers: [{ name: 'c0', image }] } } },
+})
+const idle = (image: PushedImage) => [
+  job(image),
+  runningPod('other', [runs(signed)], { labels: { team: 'a' } }),
+]
+const running = (image: PushedImage, labels = {}) => [
+  job(image),
+  runningPod('web-1', [runs(image)], { owner: ['batch/v1', 'Job', 'web'], labels }),
+]
+
+const verify = policyText(world.keys)
+const team = requireTeam('team', ['pods'], {
+  spec: { autogen: { podControllers: { controllers: [] } } },
+})
+const mend = rewriting(unsigned.tagged, signed.tagged)
+const spoil = rewriting(signed.tagged, unsigned.tagged)
+const addTeam = labelling('shop/add', 'team', "'a'")
+const broken = (spec = {}) =>
+  labelling('broken', 'a', "object.metadata.labels.absent.matches('a+')", spec)
+const onServices = applying('services', 'Object{}', {}, { resources: ['services'] })
+
+test.each<[string, object[], Setup, (string | number)[]]>([
+  [
+    'the next Pod is verified under its new name',
+    idle(unsigned),
+    { policies: [verify, mend] },
+    [0],
+  ],
+  [
+    'a running Pod is judged as it runs',
+    running(unsigned),
+    { policies: [verify, mend] },
+    ['web fail', 1],
+  ],
+  [
+    'a proposed rewrite to an unsigned image is new',
+    running(signed),
+    { proposed: [verify, spoil] },
+    ['web cannot-restart new', 1],
+  ],
+  [
+    'the same rewrite in force is not new',
+    running(signed),
+    { policies: [verify, spoil], proposed: [verify, spoil] },
+    ['web cannot-restart', 0],
+  ],
+  [
+    'the next Pod is validated with its new label',
+    idle(signed),
+    { policies: [team, addTeam] },
+    [0],
+  ],
+  [
+    'a running Pod does not hide that its mutation is removed',
+    running(signed, { team: 'a' }),
+    { policies: [team, addTeam], proposed: [team] },
+    ['web cannot-restart new', 1],
+  ],
+  [
+    'an error counts, also without other policies',
+    running(signed),
+    { policies: [broken()] },
+    ['web cannot-restart', 1],
+  ],
+  ['a proposed error is new', idle(signed), { proposed: [verify, broken()] }, ['web fail new', 1]],
+  [
+    'an error under Ignore denies nothing',
+    idle(signed),
+    { policies: [broken({ failurePolicy: 'Ignore' })] },
+    [0],
+  ],
+  [
+    'a lookup that fails is unknown',
+    idle(signed),
+    { policies: [labelling('a', 'a', `image.GetMetadata('${signed.reference}:gone').digest`)] },
+    ['web unknown', 2],
+  ],
+  [
+    'the effect of a proposed policy on other kinds is unknown',
+    idle(signed),
+    { proposed: [verify, onServices] },
+    [2],
+  ],
+])('%s', async (_, objects, setup, expected) => {
+  expect((await audit(objects, setup)).found).toEqual(expected)
+})
