@@ -1,4 +1,5 @@
 import { Hono } from 'hono/tiny'
+import { reportSeenImage } from '#shared/admission/probe-image.ts'
 import { admitted, errorDecision } from '#shared/admission/response.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { createMutate } from '#shared/engine/mutate.ts'
@@ -40,7 +41,10 @@ export function createMutateApp(services: Services, mutate = createMutate(servic
     review(services, 'mutate', denyIfMalformed),
     async (c) => {
       const { decision, error } = await evaluate(c, mutate, allowUnchanged)
-      return respondWithReview(c, await reportStaleWebhook(c, decision), error)
+      const seen = reportSeenImage(c.get('request'), c.req.path, services.hash)
+      const told =
+        seen.length === 0 ? decision : { ...decision, warnings: [...seen, ...decision.warnings] }
+      return respondWithReview(c, await reportStaleWebhook(c, told), error)
     },
   )
   return app

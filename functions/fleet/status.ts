@@ -12,6 +12,7 @@ import {
   listEndingExceptions,
 } from '#shared/tools/fleet/status/files.ts'
 import { describeTooOld, judgeOutcomes } from '#shared/tools/fleet/status/functions.ts'
+import { noteLaterWebhooks } from '#shared/tools/fleet/status/later-webhooks.ts'
 import {
   describeBreakGlass,
   listBreakGlass,
@@ -35,6 +36,7 @@ import {
   type WebhookGroup,
 } from '#shared/tools/fleet/sync/probe-groups.ts'
 import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
+import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
 import manifest from '../../package.json' with { type: 'json' }
 import {
@@ -186,6 +188,10 @@ async function examine(run: Run): Promise<void> {
   const isTooOld =
     chosen && outcomes.some(isUnmarked) && (await areTooOld(run, chosen.token, caBundle))
   recordOutcomes(run, outcomes, isTooOld ? [describeTooOld()] : undefined)
+  if (result.dryRun === 'failed') return
+  const image = pickTestImage(selectPolicies(run.deployment, cluster, run.hash))
+  const search = { ...run, cluster: cluster.name, namespaces, platform, image }
+  result.problems.push(...(await noteLaterWebhooks(applied.all, search)))
 }
 
 function probe(

@@ -4,8 +4,9 @@ import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { parseWebhookPath } from '#functions/middleware/review.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { fieldAt, objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
+import { fieldAt, getName, objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject, JsonValue } from '#shared/json.ts'
+import { compareTexts } from '#shared/policy/types.ts'
 import { validateLabelSelector } from '#shared/tools/apiserver/kinds/validation/selector.ts'
 import { causeText } from '#shared/tools/apiserver/status.ts'
 import { readReach } from '#shared/tools/webhook/reach.ts'
@@ -49,7 +50,11 @@ async function readApplied(
     const items = fieldAt(document, 'items')
     return Array.isArray(items) ? items : [document]
   })
-  const configurations = objects.filter((object) => PHASES.has(stringAt(object, 'kind')))
+  const configurations = objects
+    .map((object) => objectAt(object))
+    .filter((object) => PHASES.has(stringAt(object, 'kind')))
+    // The API server calls them by name.
+    .sort((a, b) => compareTexts(getName(a), getName(b)))
   const isEmptyList = documents.length > 0 && objects.length === 0
   if (configurations.length === 0 && !isEmptyList) {
     const message = `--applied ${file}: expected what \`kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations -o yaml\` prints`
@@ -62,7 +67,7 @@ async function readApplied(
       .map(({ reach, ...call }) => ({ ...call, ...(call.phase === phase && { reach }) }))
   })
   const hasMutating = configurations.some((each) => PHASES.get(stringAt(each, 'kind')) === 'mutate')
-  return { webhooks, hasMutating }
+  return { webhooks, hasMutating, configurations }
 }
 
 function parseDocuments(file: string, text: string): JsonValue[] {

@@ -13,6 +13,7 @@ import { checkImageEvaluated, NO_IMAGE } from './image.ts'
 import { checkImageReview } from './image-review.ts'
 import { checkLogins } from './logins.ts'
 import { checkApplied, checkNames, checkUrlHashes } from './names.ts'
+import { checkOrder } from './order.ts'
 import { createImageReviewBody, createTestPod, getImage } from './pods.ts'
 import type { Probe } from './probe.ts'
 import {
@@ -131,20 +132,23 @@ async function checkFunctions(
   const noMutate = skipRoute('mutate')
   if (!noMutate) {
     const mutated = await checkMutate(probe, pod)
-    diagnoses.push(...mutated.diagnoses)
+    diagnoses.push(...mutated.diagnoses, ...(await checkRoutes(probe, 'mutate')))
     pod = mutated.pod
   } else diagnoses.push(...noMutate)
   const { applied } = probe.target
-  const coverage = applied ? checkCoverage(probe.target, applied) : []
+  const coverage = applied
+    ? [...checkCoverage(probe.target, applied), ...checkOrder(probe.target, applied)]
+    : []
   const noValidate = skipRoute('validate')
   if (!noValidate) {
     diagnoses.push(...(await checkValidate(probe, pod)), ...(await checkUrlHashes(probe)))
-    diagnoses.push(...(await checkRoutes(probe)))
+    diagnoses.push(...(await checkRoutes(probe, 'validate')))
     diagnoses.push(...(await checkLogins(probe, noMutate ? ['validate'] : ['mutate', 'validate'])))
     const isOther = diagnoses.some(({ check, status }) => check === 'policies' && status === 'fail')
-    if (isOther) diagnoses.push(await checkNames(probe))
+    const asking = { ...probe, isMutateUnreachable: Boolean(noMutate) }
+    if (isOther) diagnoses.push(await checkNames(asking))
     else if (!noMutate) diagnoses.push(...(await checkRemainingPolicies(probe, image, pod)))
-    if (applied) diagnoses.push(await checkApplied(probe, applied.webhooks), ...coverage)
+    if (applied) diagnoses.push(await checkApplied(asking, applied.webhooks), ...coverage)
     const { diagnoses: latency, responses } = await checkLatency(probe, pod)
     diagnoses.push(...latency, checkClock(responses, probe.target.now()))
     diagnoses.push(await checkBodyLimit(probe))

@@ -21,9 +21,10 @@ import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { asksLabels, selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/types.ts'
+import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { loadAppliedWebhooks } from './applied.ts'
 import { runChecks } from './checks.ts'
-import { pickTestImage } from './image.ts'
+import { checkLaterWebhooks } from './later-webhooks.ts'
 import { diagnoseLogin } from './logins.ts'
 import { checkMirrors } from './mirrors.ts'
 import { checkPullSecrets } from './pull-secrets.ts'
@@ -84,6 +85,7 @@ async function run(io: Io, options: DoctorOptions): Promise<ExitCode> {
     ...(controller ? [diagnoseLogin(controller)] : []),
     ...(await checkMirrors(config, options.image, io)),
     ...(await runChecks(target, image)),
+    ...(await checkLaterWebhooks(io, options, target, image)),
   ]
   const { name } = target.cluster
   const data = { cluster: name, endpoint, checks: diagnoses }
@@ -107,9 +109,11 @@ async function toProbeTarget(
   const { deployment } = await loadDeployment(options.config, onStderr(io, 'doctor'))
   const { config } = deployment
   const cluster = findCluster(config, options.cluster, options.config)
-  const token =
-    (await readToken(io, options.tokenFile)) ??
-    (await findToken(io, options, { deployment, cluster, hash: nodeHash }))
+  const given = await readToken(io, options.tokenFile)
+  const { token, stored } =
+    given === undefined
+      ? await findToken(io, options, { deployment, cluster, hash: nodeHash })
+      : { token: given, stored: undefined }
   if (token === '') throw refusal(`${options.tokenFile} holds no token`)
   const caPath = getCaFile(options, cluster)
   const ca = caPath && (await readPem(caPath))
@@ -123,6 +127,7 @@ async function toProbeTarget(
     cluster,
     endpoints: expandEndpoint(endpoint),
     token: encodeURIComponent(token),
+    stored,
     env: io.env,
     ...(bearer && { bearer }),
     ...(client && { client }),

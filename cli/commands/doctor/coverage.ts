@@ -1,7 +1,7 @@
 import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
-import { isImageScope } from '#shared/policy/types.ts'
+import { isImageScope, isMutatingScope } from '#shared/policy/types.ts'
 import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/gaps.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import { isPlatformTerm } from '#shared/tools/webhook/platforms.ts'
@@ -29,8 +29,9 @@ export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Di
   const compared = applied.needed.filter(({ phase }) => phase === 'validate' || applied.hasMutating)
   const found = compared.map((need) => {
     const webhooks = findWebhooksFor(need, applied)
-    // A stale webhook evaluates either the image policies or the others.
+    // A stale webhook evaluates either the image policies or the ValidatingPolicies.
     const others = stale
+      .filter(({ scope }) => !isMutatingScope(scope))
       .filter(({ scope }) => isImageScope(scope) === isImageScope(need.source.route))
       .flatMap(({ phase, reach }) => (phase === need.phase && reach) || [])
     const reaches = [...new Set([...webhooks, ...others])].map((each) =>

@@ -9,21 +9,6 @@ import { type CompiledPolicy, isImagePolicy } from '#shared/policy/types.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import { createTestPod, getOutcomes } from './pods.ts'
 
-/** The start of a glob up to its first wildcard, if that has a whole registry host. */
-const WITH_HOST = /^(?:[a-z0-9-]+(?:\.[a-z0-9-]+)+|localhost)(?::\d+)?\/[\w./:@-]*/
-
-/**
- * Picks an image in the first registry that the policies name, so that the functions contact only
- * hosts that the operator chose. If the glob ends in a wildcard, the image need not exist.
- */
-export function pickTestImage(policies: readonly CompiledPolicy[]): string | undefined {
-  const start = policies
-    .flatMap(({ matchImageReferences }) => matchImageReferences)
-    .map((each) => ('glob' in each ? WITH_HOST.exec(each.glob)?.[0] : undefined))
-    .find((found) => found !== undefined)
-  return start?.replace(/(@(sha256:?)?|:)$/, '').replace(/[/._-]$/, '$&countersign-doctor')
-}
-
 /** Reports that registries and keys were not tested, because there was no image. */
 export const NO_IMAGE: Diagnosis = skip(
   'image',

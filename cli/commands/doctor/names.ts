@@ -1,6 +1,7 @@
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import {
   findUndeployed,
+  getDecidingPhase,
   isEvaluatedAsStale,
   listNamedPolicies,
   type NamedPolicies,
@@ -17,7 +18,7 @@ const POLICIES_UNKNOWN = 'the validate function did not report its policies'
 export async function checkUrlHashes(probe: Probe): Promise<Diagnosis[]> {
   if (!probe.target.hasUrlHashes) return []
   const unnamed = await withLocalHashes(probe.target, { scope: 'ivpol', names: [] })
-  const response = await validate(probe, unnamed)
+  const response = await ask(probe, unnamed)
   if (response?.auditAnnotations[AUDIT_NOT_LOADED] === undefined) return []
   return [
     fail(
@@ -54,8 +55,8 @@ export async function checkApplied(
   applied: readonly AppliedWebhook[],
 ): Promise<Diagnosis> {
   const check = 'applied'
-  const validating = applied.filter(({ phase }) => phase === 'validate')
-  const lacking = await askForUndeployed(probe, validating)
+  const deciding = applied.filter(({ phase, scope }) => phase === getDecidingPhase(scope))
+  const lacking = await askForUndeployed(probe, deciding)
   if (lacking !== undefined && lacking.length > 0) {
     return fail(
       check,
@@ -84,12 +85,14 @@ export async function checkApplied(
   }
   if (lacking === undefined) return skip(check, POLICIES_UNKNOWN)
   const uncovered = listNamedPolicies(probe.target.names).flatMap((named) =>
-    findUncovered(named, validating),
+    findUncovered(named, deciding),
   )
   if (uncovered.length === 0) return ok(check, 'the webhooks name all local policies')
+  const { mpol, nmpol } = probe.target.names
+  const kind = uncovered.some((name) => mpol.has(name) || nmpol.has(name)) ? '' : 'validating '
   return warn(
     check,
-    `no validating webhook covers ${formatNames(uncovered)}`,
+    `no ${kind}webhook covers ${formatNames(uncovered)}`,
     'deploy, then run `countersign sync`',
   )
 }
@@ -107,16 +110,18 @@ function findUncovered(
 async function askForUndeployed(probe: Probe, groups: readonly NamedPolicies[]) {
   let isEvaluated = false
   const lacking = await findUndeployed(groups, async (named) => {
-    const response = await validate(probe, named)
+    const response = await ask(probe, named)
     isEvaluated ||= response !== undefined && isEvaluatedAsStale(response)
     return response
   })
   return lacking && isEvaluated ? [] : lacking
 }
 
-async function validate(probe: Probe, named: NamedPolicies) {
+async function ask(probe: Probe, named: NamedPolicies) {
+  const phase = getDecidingPhase(named.scope)
+  if (phase === 'mutate' && probe.isMutateUnreachable) return undefined
   // Without an image, so that no registry is asked.
-  const reviewed = await review(probe, 'validate', createTestPod(), named)
+  const reviewed = await review(probe, phase, createTestPod(), named)
   return reviewed.status === 'answered' ? reviewed.response : undefined
 }
 

@@ -13,6 +13,8 @@ export interface Probe {
   target: ProbeTarget
   endpoints: readonly Endpoint[]
   mutateErrors: MutateErrors
+  /** The endpoint of mutate has failed a check, so it must not be sent the token. */
+  isMutateUnreachable?: boolean
 }
 
 /** A review's response after the API server's validation of it. */

@@ -2,6 +2,7 @@ import { askForExplanation } from '#cli/common/explanation.ts'
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
+import { withHashes } from '#functions/fleet/deployment-check.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { Phase } from '#shared/admission/response.ts'
@@ -34,7 +35,7 @@ export async function withLocalHashes(
     ({ kind, name }) => POLICY_SCOPES[kind] === named.scope && name === named.names[0],
   )
   const getSegment = await createUrlSegments(policySet, policies)
-  return { ...named, hashes: await getSegment(first) }
+  return withHashes(named, await getSegment(first))
 }
 
 /** Sends a dry-run AdmissionReview of an object. Rejects on connection failure. */

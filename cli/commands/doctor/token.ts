@@ -12,6 +12,9 @@ import { chooseToken, rankToken, type Subject } from '#functions/fleet/sync-want
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { listUrls } from '#shared/tools/fleet/sync/installation.ts'
+import type { ProbeTarget } from './types.ts'
+
+type FoundToken = Pick<ProbeTarget, 'token' | 'stored'>
 
 interface Options {
   config: string
@@ -23,7 +26,7 @@ interface Options {
  * The token of the cluster's webhooks, since that is what the cluster calls with, or else its saved
  * one. Throws `CommandError`, with how to give one instead.
  */
-export async function findToken(io: Io, options: Options, subject: Subject): Promise<string> {
+export async function findToken(io: Io, options: Options, subject: Subject): Promise<FoundToken> {
   const { cluster } = subject
   const warn = warnOnStderr(io, 'doctor')
   const files = await readSavedTokens(options.config, cluster.name, warn)
@@ -41,14 +44,14 @@ export async function findToken(io: Io, options: Options, subject: Subject): Pro
     const isOutdated =
       saved === undefined || rankToken(subject, saved) < rankToken(subject, applied.token)
     if (files[0] && isOutdated) warn(describeOutdatedFile(subject, files[0]))
-    return applied.token
+    return applied
   }
   if (saved === undefined) {
     if (files[0]) warn(describeOutdatedFile(subject, files[0]))
     throw refusal(applied.why)
   }
   if (applied.isUnread) warn(`using ${file}, which may not be the cluster's token: ${applied.why}`)
-  return saved
+  return { token: saved }
 }
 
 async function readAppliedToken(
@@ -56,7 +59,7 @@ async function readAppliedToken(
   options: Options,
   subject: Subject,
   isOptional: boolean,
-): Promise<{ token: string } | { why: string; isUnread?: true }> {
+): Promise<FoundToken | { why: string; isUnread?: true }> {
   const { cluster } = subject
   const read = (client: KubeClient) => readApplied(subject, client)
   const found = await (isOptional
@@ -71,7 +74,7 @@ async function readAppliedToken(
     return { why: `its webhooks could not be read: ${found.message}`, isUnread: true }
   if (listUrls(found.own).length === 0) return { why: 'it has no webhooks' }
   const chosen = chooseAppliedToken(subject, found.own)
-  if (chosen !== undefined) return chosen
+  if (chosen !== undefined) return { token: chosen.token, stored: found.all }
   // A saved token would pass every check, while the cluster is locked out.
   throw new CommandError(
     `the token of the webhooks of ${cluster.name} is revoked: its hash is not in the config, so functions with this config refuse the cluster. Update these files if they are outdated, or else run \`${listCommands(cluster, options).sync}\``,

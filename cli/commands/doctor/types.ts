@@ -3,6 +3,7 @@ import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import type { ClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { Endpoints } from '#functions/deployment/endpoints.ts'
 import type { NamedPolicies } from '#functions/fleet/deployment-check.ts'
+import type { JsonObject } from '#shared/json.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import type { NeededWebhook } from '#shared/tools/webhook/generate.ts'
 import type { WebhookReach } from '#shared/tools/webhook/reach.ts'
@@ -19,6 +20,8 @@ export interface AppliedWebhooks {
   webhooks: readonly AppliedWebhook[]
   /** False for a file that says nothing about the mutate phase. */
   hasMutating: boolean
+  /** All in the file, whoever made them. */
+  configurations: readonly JsonObject[]
   needed: readonly NeededWebhook[]
 }
 
@@ -42,6 +45,8 @@ export interface ProbeTarget extends TlsTarget {
   /** Policies that must be called separately. Empty if a URL without names covers them all. */
   groups: readonly NamedPolicies[]
   applied?: AppliedWebhooks
+  /** The cluster's admission objects, if the token was read from them. */
+  stored?: readonly JsonObject[] | undefined
   /** True if `--image` named the image, which is then expected to exist and to pass. */
   isImageNamed: boolean
   /** How many reviews the latency is taken from. */

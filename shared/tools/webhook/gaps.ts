@@ -128,7 +128,7 @@ function weakerIn(applied: WebhookReach, needed: Needed): string[] {
       'failurePolicy is Ignore, so everything is admitted while the functions are down',
     timeoutSeconds < needed.timeoutSeconds &&
       `timeoutSeconds is ${timeoutSeconds}, not ${needed.timeoutSeconds}`,
-    needed.reinvocationPolicy !== undefined &&
+    needed.reinvocationPolicy === 'IfNeeded' &&
       !isReinvoked &&
       'reinvocationPolicy is Never, so images that later webhooks add are not pinned',
   ].filter((each) => each !== false)

@@ -1,6 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import { tracing } from '#test/fakes/pod-mutations.ts'
 import { countersign } from '../harness.ts'
 import { CONFIG, deploy, doctor, folder, POLICY, TOKEN, useDoctorProject } from './doctor-setup.ts'
 
@@ -34,6 +36,41 @@ describe('doctor, while policies change', () => {
     await writeFile(path.join(folder, 'applied'), applied)
     return doctor(endpoint, '--applied', path.join(folder, 'applied'))
   }
+
+  const other = {
+    kind: 'MutatingWebhookConfiguration',
+    metadata: { name: 'swapper' },
+    webhooks: [
+      {
+        name: 'swap.example.com',
+        rules: [
+          { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+        ],
+      },
+    ],
+  }
+
+  test.each<[string, (webhooks: object[]) => object[], RegExp]>([
+    ['as generated', (all) => all, /^ok/],
+    ['after the pin', (all) => all.toReversed(), /^fail.*after images are pinned.*out of order/],
+    ['twice', (all) => [all[0]!, ...all], /^fail: the webhooks run "b" more than once$/],
+  ])('sees MutatingPolicies run %s', async (_, change, expected) => {
+    const mutations = ['b', 'shop/a', 'lab/a'].map((key) => JSON.stringify(tracing(key)))
+    const pinning = POLICY.replace('mutateDigest: false', 'mutateDigest: true')
+    await writeFile(
+      path.join(folder, 'policies/names.yaml'),
+      [pinning, ...mutations].join('\n---\n'),
+    )
+    const [mutating, validating] = parseAllDocuments(await webhooks()).map((each) => each.toJS())
+    const items = [{ ...mutating, webhooks: change(mutating.webhooks) }, validating, other]
+    const { of } = await doctorWith(await deploy(), JSON.stringify({ items }))
+    expect(`${of('order')?.status}: ${of('order')?.found}`).toMatch(expected)
+    expect(['routes', 'applied', 'coverage'].map(of)).toMatchObject(Array(3).fill({ status: 'ok' }))
+    expect(of('other webhooks')).toMatchObject({
+      status: 'skip',
+      found: expect.stringContaining('swap.example.com of swapper'),
+    })
+  })
 
   const MANY = Array.from({ length: 20 }, (_, index) => `p${index}`).join(' ')
   const APPLICABLE = 'ok: all local policies are deployed: their webhooks can be applied'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { pickTestImage } from '#cli/commands/doctor/image.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 
 test.each<[string[], string | undefined]>([
   [['*', 'registry.test/shop/*'], 'registry.test/shop/countersign-doctor'],

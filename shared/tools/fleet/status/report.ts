@@ -57,6 +57,7 @@ export type ProblemType =
   | 'other-config'
   | 'bundle-not-loaded'
   | 'bundle-ends'
+  | 'later-webhook'
   | 'platform'
   | 'platform-excludes'
   | 'ca-file'

@@ -1,0 +1,49 @@
+import { readClusterBriefly } from '#cli/common/brief-read.ts'
+import type { Io } from '#cli/common/io.ts'
+import { type Diagnosis, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
+import { nodeHash } from '#functions/adapters/hash-node.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import {
+  describeUntested,
+  listLaterWebhooks,
+  noteLaterWebhooks,
+} from '#shared/tools/fleet/status/later-webhooks.ts'
+import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
+import type { ProbeTarget } from './types.ts'
+
+const CHECK = 'other webhooks'
+
+/** Names other people's webhooks that rewrite pinned images. It asks the cluster only if the token came from there. */
+export async function checkLaterWebhooks(
+  io: Io,
+  options: { kubeconfig?: string },
+  { cluster, stored, applied }: ProbeTarget,
+  image: string | undefined,
+): Promise<Diagnosis[]> {
+  const { name, platform } = cluster
+  const later = listLaterWebhooks(stored ?? applied?.configurations ?? [], name)
+  if (later.length === 0) return []
+  const untested = (why: string) => [
+    skip(CHECK, describeUntested(later, why), `run \`countersign status --cluster ${name}\``),
+  ]
+  if (stored === undefined) return untested('a file allows no dry run')
+  try {
+    const problems = await readClusterBriefly(io, cluster, options, async (client) =>
+      noteLaterWebhooks(stored, {
+        client,
+        namespaces: await listNamespaces(client),
+        cluster: name,
+        platform,
+        image,
+        hash: nodeHash,
+        signal: io.signal,
+      }),
+    )
+    return problems.map(({ type, message, fix = '' }) =>
+      type === 'later-webhook' ? warn(CHECK, message, fix) : skip(CHECK, message),
+    )
+  } catch (thrown) {
+    if (!(thrown instanceof AdmissionError)) throw thrown
+    return untested(`the test failed (${thrown.message})`)
+  }
+}

@@ -1,0 +1,16 @@
+import type { CompiledPolicy } from '../../policy/types.ts'
+
+/** The start of a glob up to its first wildcard, if that has a whole registry host. */
+const WITH_HOST = /^(?:[a-z0-9-]+(?:\.[a-z0-9-]+)+|localhost)(?::\d+)?\/[\w./:@-]*/
+
+/**
+ * Picks an image in the first registry that the policies name, so that the functions contact only
+ * hosts that the operator chose. If the glob ends in a wildcard, the image need not exist.
+ */
+export function pickTestImage(policies: readonly CompiledPolicy[]): string | undefined {
+  const start = policies
+    .flatMap(({ matchImageReferences }) => matchImageReferences)
+    .map((each) => ('glob' in each ? WITH_HOST.exec(each.glob)?.[0] : undefined))
+    .find((found) => found !== undefined)
+  return start?.replace(/(@(sha256:?)?|:)$/, '').replace(/[/._-]$/, '$&countersign-doctor')
+}
