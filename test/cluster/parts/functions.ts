@@ -35,7 +35,8 @@ export interface Decision {
 
 /**
  * By function: `down` cuts the connection, `slow` answers later than anybody waits, and
- * `unrouted` is a gateway from before ValidatingPolicy. `0.3.0` and `0.2.0` take out the warnings to
+ * `unrouted` is a gateway from before those kinds of policy that check no images.
+ * `0.3.0` and `0.2.0` take out the warnings to
  * the dry-run Pod that those releases did not send.
  */
 export type Outage = Readonly<Record<string, 'down' | 'slow' | 'unrouted' | '0.3.0' | '0.2.0'>>
@@ -58,7 +59,7 @@ export async function startFunctions(workspace: Workspace, { key, cert }: DevCer
     const body = (await readRequestBody(incoming)).toString('utf8')
     if (outage[phase] === 'down') outgoing.destroy()
     if (outage[phase] === 'down' || outage[phase] === 'slow') return
-    if (outage[phase] === 'unrouted' && /\/n?vpol\//.test(url)) {
+    if (outage[phase] === 'unrouted' && /\/n?[vm]pol\//.test(url)) {
       outgoing.writeHead(404).end('{"message":"Not Found"}')
       return
     }
