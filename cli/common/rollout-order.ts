@@ -22,7 +22,7 @@ export function describeRolloutOrder(deployment: Deployment): string {
     return cluster.api === undefined && own.some(selectsByLabels)
   })
   const lines = [
-    `Deploy this and run \`countersign sync\`, in either order (${GUIDE}).`,
+    `Deploy this, then run \`countersign sync\`. If only policies changed, either order works (${GUIDE}).`,
     outcomes.onMissing === 'deny' &&
       'With `outcomes.onMissing: deny`, signed images can be denied until both are done.',
     undecidable.length > 0 &&

@@ -42,20 +42,18 @@ export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Di
     const beyond = cluster.api === undefined ? findMissingSelectors(need, webhooks) : []
     return { unsent: about(unsent), others: about([...weaker, ...beyond]) }
   })
-  const apply = `deploy, then \`countersign webhooks --cluster ${cluster.name} | kubectl apply -f -\` with the same options as before`
-  // `kubectl apply` removes only what an earlier apply had set.
-  const fix = `${apply}; to remove fields that were added in the cluster, use \`kubectl replace -f -\``
+  const fix = `deploy, then run \`countersign sync --cluster ${cluster.name}\``
   const unsent = describeDifferences(found.flatMap((each) => each.unsent))
   const others = describeDifferences(found.flatMap((each) => each.others))
   const diagnoses = [
     unsent !== '' &&
       fail(CHECK, `the webhooks miss requests that the policies match: ${unsent}`, fix),
-    others !== '' && warn(CHECK, others, `${apply}, except --force-ignore`),
+    others !== '' && warn(CHECK, others, fix),
     compared.length < applied.needed.length &&
       warn(
         CHECK,
         'the file has no MutatingWebhookConfiguration',
-        `include both kinds in the --applied file; if the cluster has none, ${apply}`,
+        `include both kinds in the --applied file; if the cluster has none, ${fix}`,
       ),
   ].filter((each) => each !== false)
   return diagnoses.length > 0

@@ -181,8 +181,8 @@ function changeDirectory(folder: string): NextStep[] {
   return [{ text: 'Change to the project folder.', commands: [`cd ${quoted}`] }]
 }
 
-const AUDIT_NOTE = `The policy starts in Audit mode. Set its validationActions to [Deny] to reject unsigned images.
-Even in Audit mode, the webhooks block Pods and workloads while the functions are down, unless the cluster has webhooks.forceIgnore: true in the config.
+const AUDIT_NOTE = `The policy starts with the action Audit. Set its validationActions to [Deny] to reject unsigned images.
+Even under Audit, the webhooks block Pods and workloads while the functions are down, unless the cluster has webhooks.forceIgnore: true in the config.
 `
 
 function formatFiles(io: Io, folder: string, files: readonly NewFile[]): string[] {

@@ -105,7 +105,7 @@ ${[...steps, ...registries.notes].join('\n\n')}
 
 ## Enforce
 
-The policy starts in Audit mode. Sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
+The policy starts with the action Audit. Sign your images with \`countersign sign --key ${key} IMAGE\`, or put your existing public key into \`${POLICY_FILE}\`.
 
 To deny unsigned images, set \`validationActions: [Deny]\` in that file. The what-if then lists what runs, or waits to run, and would be denied. Sign or exempt that, until it exits with 0:
 

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { EventResource } from '#shared/events/event.ts'
 import {
+  MUTATING_SOURCE,
   type PolicyReport,
   type PolicyReportResult,
   type ReportApi,
@@ -93,9 +94,7 @@ function getOwner(
 }
 
 function getSource(result: Result): string {
-  return { '': SOURCE, 'vpol/': VALIDATING_SOURCE, 'mpol/': 'KyvernoMutatingPolicy' }[
-    getKindPrefix(result)
-  ]
+  return { '': SOURCE, 'vpol/': VALIDATING_SOURCE, 'mpol/': MUTATING_SOURCE }[getKindPrefix(result)]
 }
 
 function getResult(result: Result): PolicyReportResult {

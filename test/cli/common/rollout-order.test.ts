@@ -9,7 +9,8 @@ const BY_LABEL = {
   matchConstraints: { resourceRules: [POD_RULE], namespaceSelector: { matchLabels: { a: 'b' } } },
 }
 const API = { api: { server: 'https://kubernetes.example', tokenEnv: 'KUBERNETES' } }
-const ANY_ORDER = /^Deploy this and run `countersign sync`, in either order \S+\n$/
+const ANY_ORDER =
+  /^Deploy this, then run `countersign sync`\. If only policies changed, either order works \S+\n$/
 
 test.each([
   ['gives the order under deny', {}, {}, {}, /policy removed +run `countersign sync`, then deploy/],
