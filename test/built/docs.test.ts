@@ -17,8 +17,13 @@ import { startRelay } from './relay.ts'
 /** Commands that need no cloud, cluster or registry. A block is run when it has no others. */
 const LOCAL =
   /^(countersign (init|migrate|lint|build|bundle|webhooks|test|simulate|scan(?!.*--render) .*--no-project|cel|tokens(?!.*--unused))|cd|cp|echo|mkdir|openssl|printf|sed)( |$)/
-/** These pages have tests of their own: below, and in test/cluster/{getting-started,tokens}.test.ts. */
-const WALK_THROUGHS = ['README.md', 'docs/start/getting-started.md', 'docs/guides/rotate-token.md']
+/** These pages have tests of their own: below, in test/cluster/{getting-started,tokens}.test.ts and in test/examples. */
+const WALK_THROUGHS = [
+  'README.md',
+  'docs/start/getting-started.md',
+  'docs/guides/rotate-token.md',
+  'docs/guides/mutating.md',
+]
 
 /** Their commands need a cluster. Tests in test/cluster and test/cli/commands/audit compare their output. */
 const RUN_ELSEWHERE = [
