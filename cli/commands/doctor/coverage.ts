@@ -48,7 +48,12 @@ export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Di
   const diagnoses = [
     unsent !== '' &&
       fail(CHECK, `the webhooks miss requests that the policies match: ${unsent}`, fix),
-    others !== '' && warn(CHECK, others, fix),
+    others !== '' &&
+      warn(
+        CHECK,
+        others,
+        `${fix}; webhooks that fail open also need webhooks.forceIgnore: false in the cluster's config`,
+      ),
     compared.length < applied.needed.length &&
       warn(
         CHECK,
