@@ -1,6 +1,5 @@
 import { AdmissionError } from '#shared/errors.ts'
-import type { EventStatus, PolicyEvent } from '#shared/events/event.ts'
-import { isFinal } from '#shared/events/event.ts'
+import { type EventStatus, isFinal, type PolicyEvent } from '#shared/events/event.ts'
 import { isMutatingKind, isValidatingKind } from '#shared/policy/types.ts'
 
 /** The most results in one report. Each takes about three kilobytes of memory. */
@@ -149,7 +148,8 @@ export function getResourceName(event: PolicyEvent): string {
 function getOmission(event: PolicyEvent) {
   const { dryRun, operation, policy, verdict } = event
   if (dryRun) return 'dryRun'
-  if (!isFinal(event) && verdict === 'allow') return 'mutate'
+  // A webhook of MutatingPolicies can deny before any of them has run.
+  if (!isFinal(event) && (policy !== undefined || verdict === 'allow')) return 'mutate'
   if (operation === 'DELETE') return 'delete'
   return policy === undefined ? 'withoutPolicy' : undefined
 }

@@ -1,5 +1,4 @@
-import type { PolicyEvent } from '#shared/events/event.ts'
-import { isFinal } from '#shared/events/event.ts'
+import { isFinal, type PolicyEvent } from '#shared/events/event.ts'
 import { isRecord } from '#shared/json.ts'
 import { REMEMBERED_REVIEWS } from '#shared/limits/events.ts'
 import { type FoldOptions, matchesFilters } from '../fold.ts'
@@ -58,7 +57,7 @@ export class Tally {
       const images = event.images.map(({ image }) => image)
       this.registries.verified.add(key, images, event.ms)
     }
-    // Mutate denies nothing, and validate evaluates the same object again.
+    // Pinning denies nothing, and validate evaluates the same object again.
     if (!isFinal(event)) return
     const review = this.#reviews.get(key) ?? this.#begin(key, event, time)
     const variant = `${event.policyKind} ${event.policy} ${event.autogen}`
