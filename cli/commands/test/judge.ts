@@ -44,7 +44,8 @@ export interface TestEvaluation {
   judged: readonly JudgedResource[]
   /** A resource that the policy does not match satisfies neither `pass` nor `skip`. */
   strict: boolean
-  /** Set if the result is about a MutatingPolicy and names such a file. */
+  isMutating: boolean
+  /** Set if a MutatingPolicy has run, and the result names such a file. */
   patched: PatchedFile | undefined
   warn: (note: string) => void
 }
@@ -61,7 +62,7 @@ export function compareResult(result: ExpectedResult, evaluation: TestEvaluation
     message,
   })
   const unsupported = (['patchedResource', 'patchedResources', 'generatedResource'] as const).find(
-    (field) => result[field] && (field === 'generatedResource' || !evaluation.patched),
+    (field) => result[field] && (field === 'generatedResource' || !evaluation.isMutating),
   )
   if (unsupported !== undefined)
     return [nothing(`${unsupported} is not supported: the policy changes no resource`)]
@@ -92,7 +93,7 @@ function comparePatched(
   { failOnMissingResources }: ExpectedResult,
   { patched, strict, warn }: TestEvaluation,
 ): Row[] {
-  if (patched === undefined || row.got === 'error') return [row]
+  if (patched === undefined || row.got === 'error' || row.got === 'excluded') return [row]
   const expected = findExpected(patched, mutated)
   if (expected === undefined) {
     const message = `${patched.file} has no ${row.resource}`

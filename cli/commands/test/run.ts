@@ -119,8 +119,22 @@ async function evaluateTest(
       const judged = known.get(operation) ?? (await judgeAll(policies, inputs, how))
       known.set(operation, judged)
       const unscored = found.unscored[scope === 'ivpol' ? 'image' : 'validating']
-      const patched = scope === 'mpol' ? await readPatched(result, test, warn) : undefined
-      rows.push(...compareResult(result, { keys, noun, unscored, judged, strict, patched, warn }))
+      const isMutating = scope === 'mpol'
+      // Kyverno's CLI does not look for the file of a policy that matches nothing.
+      const hasRun = judged.some(({ verdicts }) => verdicts.length > 0)
+      const patched = isMutating && hasRun ? await readPatched(result, test, warn) : undefined
+      rows.push(
+        ...compareResult(result, {
+          keys,
+          noun,
+          unscored,
+          judged,
+          strict,
+          isMutating,
+          patched,
+          warn,
+        }),
+      )
     }
   }
   const resources = families.flatMap(({ judged }) => [...judged.values()].flat())
