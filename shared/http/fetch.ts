@@ -174,12 +174,15 @@ async function tryOnce(
     return { error, waitMs: retryAfter(response.headers, options.now()) }
   } catch (cause) {
     if (cause instanceof AdmissionError || context.signal.aborted) throw cause
-    const message = `${what}: connection failed${describeNetworkCode(cause)}`
+    const networkCode = readNetworkError(cause).code
+    const mayLackTls = code === 'REGISTRY_UNREACHABLE' && networkCode === 'EPROTO'
+    const advice = mayLackTls ? '; a registry without TLS must be in registries.plainHttp' : ''
+    const message = `${what}: connection failed${describeNetworkCode(cause)}${advice}`
     const error = new AdmissionError(code, message, {
       cause,
       host,
       reason: 'connection-failed',
-      networkCode: readNetworkError(cause).code,
+      networkCode,
     })
     return { error, waitMs: undefined }
   }

@@ -100,7 +100,7 @@ function listNotes({ images, target }: InitOptions, hosts: readonly string[]): s
   const route =
     target === 'cloudflare'
       ? 'A Worker reaches only public addresses, so it needs a public mirror in registries.mirrors.'
-      : `The functions need a route to it${isOnAws(target) ? ', such as a VPC' : ''}, and a private CA goes into registries.tls.`
+      : `The functions need a route to it${isOnAws(target) ? ', such as a VPC' : ''}, and a private CA goes into registries.tls. Without TLS, the host goes into registries.plainHttp.`
   return [
     anonymous.length > 0 &&
       `Images are read without a login from ${anonymous.join(', ')}. For private ones, add a login to registries.credentials in ${CONFIG_FILE}, such as \`{provider: amazon, hosts: [HOST]}\` for ECR. See ${GUIDE}.`,

@@ -26,16 +26,23 @@ interface Call {
   request?: Partial<GuardedRequest>
   signal?: AbortSignal
   callTimeoutMs?: number
+  unreachable?: AdmissionError['code']
 }
 
 /** The error of a call whose caller has a different code for each failure. */
-async function getError({ fetch, request, signal, callTimeoutMs = 60_000 }: Call) {
+async function getError({
+  fetch,
+  request,
+  signal,
+  callTimeoutMs = 60_000,
+  unreachable = 'KMS_UNAVAILABLE',
+}: Call) {
   const guarded = createGuardedFetch({
     fetch,
     now: Date.now,
     random: () => 0,
     codes: {
-      unreachable: 'KMS_UNAVAILABLE',
+      unreachable,
       throttled: 'HTTP_UNAVAILABLE',
       tooLarge: 'KEY_INVALID',
     },
@@ -122,4 +129,14 @@ describe('an error that wraps a failed call', () => {
     const printed = JSON.stringify(new AdmissionError('KMS_REFUSED', 'reworded', { cause }))
     expect(Object.keys(JSON.parse(printed))).toEqual(['name', 'code', 'errors'])
   })
+})
+
+test.each([
+  ['REGISTRY_UNREACHABLE', 'EPROTO', true],
+  ['REGISTRY_UNREACHABLE', 'ECONNREFUSED', false],
+  ['KMS_UNAVAILABLE', 'EPROTO', false],
+] as const)('%s after %s names registries.plainHttp: %s', async (unreachable, code, isNamed) => {
+  const fetch = fail(Object.assign(new Error('write'), { code }))
+  const { message } = await getError({ fetch, unreachable })
+  expect(message.includes('registries.plainHttp')).toBe(isNamed)
 })
