@@ -10,6 +10,7 @@ import {
   judgeSettings,
   listActions,
   listEndingExceptions,
+  noteRewrites,
 } from '#shared/tools/fleet/status/files.ts'
 import { describeTooOld, judgeOutcomes } from '#shared/tools/fleet/status/functions.ts'
 import { noteLaterWebhooks } from '#shared/tools/fleet/status/later-webhooks.ts'
@@ -99,6 +100,7 @@ export async function readStatus(options: StatusOptions): Promise<ClusterStatus>
     problems: [],
   }
   try {
+    result.problems.push(...(await noteRewrites(policies, now)))
     const call = { what: 'the cluster', code: 'CLUSTER_UNAVAILABLE' } as const
     await withTimeout(options.signal, timeoutMs, call, async (signal) =>
       examine({ ...options, client: await options.connect(signal), signal, mask, result }),

@@ -25,14 +25,17 @@ export interface Mutation {
   findings: readonly Finding[]
   /** JSON pointers of the changes that an update could not take. */
   dropped: readonly string[]
+  /** The warning about an image that is no longer verified under its new name. */
+  unverified: string | undefined
 }
 
 export function toMutationDecision(
-  { object, findings, dropped }: Mutation,
+  { object, findings, dropped, unverified }: Mutation,
   request: AdmissionRequest,
   { call, resolver }: EngineRun,
 ): EngineDecision {
-  const decision = toDecision(findings, resolver, { status: 'unused' })
+  const plain = toDecision(findings, resolver, { status: 'unused' })
+  const decision = unverified ? withWarning(plain, unverified) : plain
   if (decision.status)
     return {
       ...decision,

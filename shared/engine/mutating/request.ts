@@ -5,7 +5,7 @@ import type { AdmissionRequest } from '../../admission/types.ts'
 import { toAdmissionError } from '../../errors.ts'
 import { hasPodTemplate } from '../../image/extract.ts'
 import { fieldAt } from '../../json/fields.ts'
-import type { JsonObject } from '../../json.ts'
+import { isJsonEqual, type JsonObject } from '../../json.ts'
 import { failsOpen } from '../../policy/decide.ts'
 import { keepStored, runsAsStored, withValue } from '../../policy/mutation/stored.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
@@ -17,6 +17,7 @@ import type { EngineRun, InstanceState } from '../instance.ts'
 import type { EngineCall, EngineDecision, WebhookShare } from '../types.ts'
 import { decideUnfinished, type Mutation, toMutationDecision } from './decision.ts'
 import { runPolicy, runPolicyTwice } from './policy.ts'
+import { describeUnverified } from './unverified.ts'
 
 /** Answers a call with the scope `mpol` or `nmpol`. It never throws: a fault follows `failurePolicy`. */
 export async function applyMutatingPolicies(
@@ -57,9 +58,17 @@ export async function mutateObject(
   const object = run.call.judgesEveryUpdate ? mutated : keepStored(request, mutated)
   return {
     object,
-    dropped: createPatch(object, mutated).map(({ path }) => path),
+    dropped: listDropped(object, mutated),
+    unverified: await describeUnverified(request, object, run),
     findings: await excuseErrors(findings, object, view, run),
   }
+}
+
+/** The API server stores no empty list, so adding one is no change. */
+function listDropped(kept: JsonObject, mutated: JsonObject): string[] {
+  return createPatch(kept, mutated).flatMap((each) =>
+    each.op === 'add' && isJsonEqual(each.value, []) ? [] : each.path,
+  )
 }
 
 async function selectPolicies(

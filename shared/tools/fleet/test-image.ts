@@ -8,9 +8,16 @@ const WITH_HOST = /^(?:[a-z0-9-]+(?:\.[a-z0-9-]+)+|localhost)(?::\d+)?\/[\w./:@-
  * hosts that the operator chose. If the glob ends in a wildcard, the image need not exist.
  */
 export function pickTestImage(policies: readonly CompiledPolicy[]): string | undefined {
-  const start = policies
+  return listTestImages(policies)[0]
+}
+
+/** An image for each glob that names a registry. */
+export function listTestImages(policies: readonly CompiledPolicy[]): string[] {
+  const images = policies
     .flatMap(({ matchImageReferences }) => matchImageReferences)
-    .map((each) => ('glob' in each ? WITH_HOST.exec(each.glob)?.[0] : undefined))
-    .find((found) => found !== undefined)
-  return start?.replace(/(@(sha256:?)?|:)$/, '').replace(/[/._-]$/, '$&countersign-doctor')
+    .flatMap((each) => ('glob' in each && WITH_HOST.exec(each.glob)?.[0]) || [])
+    .map((start) =>
+      start.replace(/(@(sha256:?)?|:)$/, '').replace(/[/._-]$/, '$&countersign-doctor'),
+    )
+  return [...new Set(images)]
 }

@@ -1,6 +1,8 @@
-import { writeFile } from 'node:fs/promises'
+import { cp, readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { ROOT } from '#test/docs/pages.ts'
 import { countersign } from '../harness.ts'
+import { scratch } from './simulate/scratch.ts'
 import { CONFIG, config, useWebhooksProject } from './webhooks-setup.ts'
 
 useWebhooksProject()
@@ -35,4 +37,17 @@ test('a cluster that is known to be unprotected decides the exit code, beside un
   const { code, out } = await status('-o', 'json')
   const states = JSON.parse(out).clusters.map((each: { status: string }) => each.status)
   expect([code, new Set(states)]).toEqual([1, new Set(['not-protected', 'unknown'])])
+})
+
+test.each([
+  ['names a rewrite that leaves the image policy', 'registry.example.com/*', true],
+  ['accepts one that stays within it', '*', false],
+])('status %s', async (_, glob, isNamed) => {
+  const folder = scratch({}).at('cache')
+  await cp(`${ROOT}/examples/cache`, folder, { recursive: true })
+  const policy = `${folder}/policies/policy.yaml`
+  await writeFile(policy, (await readFile(policy, 'utf8')).replace('glob: "*"', `glob: "${glob}"`))
+  const { out } = await status('--config', `${folder}/countersign.yaml`)
+  expect(out).toMatch(/1 unknown/)
+  expect(out.includes('use-cache: a rewritten image is not verified')).toBe(isNamed)
 })

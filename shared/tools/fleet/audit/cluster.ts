@@ -164,8 +164,7 @@ async function judgeTemplates(
   templates: readonly Template[],
   run: AuditRun,
 ): Promise<JudgedTemplate[]> {
-  const { plan, current } = run.shared.mutations
-  const mutate = createPodMutator(plan, current, run.ports)
+  const mutate = createPodMutator(run.shared.mutations, run.shared, run.ports)
   const makePod = createPodMaker(run.shared)
   const selector = run.cluster.webhooks?.objectSelector ?? {}
   const isSampleEnough =

@@ -1,5 +1,6 @@
 import type { ProbeReport } from '../../../admission/probe-report.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
+import { findUnverifiedRewrites } from '../rewrites.ts'
 import { DEPLOY, PUBLISH } from './functions.ts'
 import { type ClusterStatus, fail, note, type Problem } from './report.ts'
 
@@ -85,6 +86,16 @@ export function judgeFiles(
       : left <= ENDS_SOON_MS &&
         note('access-ends', `the cluster's access to the functions ends at ${notAfter}`, extend),
   ].filter((problem) => problem !== false)
+}
+
+export async function noteRewrites(
+  policies: readonly CompiledPolicy[],
+  now: number,
+): Promise<Problem[]> {
+  const found = await findUnverifiedRewrites(policies, now)
+  return found.map(({ policy, message }) =>
+    note('rewrite-not-verified', `MutatingPolicy ${policy.name}: ${message}`),
+  )
 }
 
 /** Compares the settings that the functions report with the files', and notes a bundle that ends soon. */

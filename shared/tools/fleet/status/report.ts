@@ -58,6 +58,7 @@ export type ProblemType =
   | 'bundle-not-loaded'
   | 'bundle-ends'
   | 'later-webhook'
+  | 'rewrite-not-verified'
   | 'platform'
   | 'platform-excludes'
   | 'ca-file'

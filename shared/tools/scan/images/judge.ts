@@ -3,6 +3,7 @@ import { isPolicyKind } from '../../../policy/document/kinds.ts'
 import {
   type CompiledPolicy,
   isImagePolicy,
+  isImageScope,
   isMutatingKind,
   isValidatingKind,
   policyKey,
@@ -72,7 +73,7 @@ export async function createImageJudge(
     policies: families.flatMap(({ policies }) => policies),
     errors: families.flatMap(({ errors }) => errors),
     notices: families.flatMap(({ notices }) => notices),
-    mutate: mutating && (await createMutator(mutating)),
+    mutate: mutating && (await createMutator(withImagePolicies(mutating, images))),
     async judge(asked) {
       const first = await judgeImages(asked)
       if (judgeOthers === undefined) return first
@@ -82,6 +83,16 @@ export async function createImageJudge(
       return { ...first, judgements: [...first.judgements, ...judgements] }
     },
   }
+}
+
+/** The engine asks for the image policies too, to see whether they match a rewritten image. */
+function withImagePolicies(mutating: LoadedFamily, images: LoadedFamily): LoadedFamily {
+  const granted = new Set(images.deployment.webhooks.flatMap(({ keys }) => keys))
+  const select: ImageDeployment['select'] = (request, call) =>
+    isImageScope(call.scope)
+      ? images.deployment.select(request, { ...call, granted })
+      : mutating.deployment.select(request, call)
+  return { ...mutating, deployment: { ...mutating.deployment, select } }
 }
 
 async function loadFamily(

@@ -21,14 +21,20 @@ export async function examineMutations(
   exam: Examination,
 ): Promise<{ object: JsonObject; outcomes: Map<CompiledPolicy, ImageOutcome> }> {
   const outcomes = new Map<CompiledPolicy, ImageOutcome>()
-  const { object, findings } = await mutateObject(exam.view, exam, async (prepared, before) => {
-    const { outcome, ...result } = await examinePolicy(prepared, before, exam)
-    if (outcome) outcomes.set(prepared.policy, outcome)
-    return result
-  })
+  const { object, findings, unverified } = await mutateObject(
+    exam.view,
+    exam,
+    async (prepared, before) => {
+      const { outcome, ...result } = await examinePolicy(prepared, before, exam)
+      if (outcome) outcomes.set(prepared.policy, outcome)
+      return result
+    },
+  )
   for (const found of findings) {
     const { policy } = found.prepared
-    if (!outcomes.has(policy)) outcomes.set(policy, toOutcome(found))
+    if (outcomes.has(policy)) continue
+    const warning = found.mutated && unverified && getOutcome('tolerated', unverified, CHECK)
+    outcomes.set(policy, warning || toOutcome(found))
   }
   return { object, outcomes }
 }

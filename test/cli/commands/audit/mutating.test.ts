@@ -28,6 +28,10 @@ const team = requireTeam('team', ['pods'], {
 })
 const mend = rewriting(unsigned.tagged, signed.tagged)
 const spoil = rewriting(signed.tagged, unsigned.tagged)
+const verifyOnly = policyText(world.keys, {
+  spec: `  matchImageReferences: [{glob: '${signed.reference}*'}]`,
+})
+const moveOut = rewriting(signed.reference, 'cache.example.com/app')
 const addTeam = labelling('shop/add', 'team', "'a'")
 const broken = (spec = {}) =>
   labelling('broken', 'a', "object.metadata.labels.absent.matches('a+')", spec)
@@ -51,6 +55,12 @@ test.each<[string, object[], Setup, (string | number)[]]>([
     running(signed),
     { proposed: [verify, spoil] },
     ['web cannot-restart new', 1],
+  ],
+  [
+    'a proposed rewrite to a name that is not verified is unknown',
+    running(signed),
+    { policies: [verifyOnly], proposed: [verifyOnly, moveOut] },
+    ['web unknown new', 2],
   ],
   [
     'the same rewrite in force is not new',

@@ -84,6 +84,11 @@ test("a Pod's update gets its labels, and a warning about the rest", async () =>
   ])
 })
 
+test('an empty list that an update leaves out causes no warning', async () => {
+  const policy = mutating('a', [configure('spec: Object.spec{initContainers: []}')])
+  expect(await mutate([policy], LABELLING)).toMatchObject({ patch: [], warnings: [] })
+})
+
 test.each([
   ['the update itself causes', "has(object.metadata.labels) ? string(object.missing) : 'a'"],
   ['comes from a lookup', "string(resource.Get('v1', 'configmaps', 'shop', 'a').kind)"],

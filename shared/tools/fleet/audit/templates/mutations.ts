@@ -3,7 +3,8 @@ import { applyPatch } from '../../../../admission/patch.ts'
 import { creatorsOf } from '../../../../engine/existing/controlled.ts'
 import { createInstanceState } from '../../../../engine/instance.ts'
 import { applyMutatingPolicies } from '../../../../engine/mutating/request.ts'
-import type { AppliedPolicy } from '../../../../engine/types.ts'
+import { describeUnverified } from '../../../../engine/mutating/unverified.ts'
+import type { AppliedPolicy, EngineCall } from '../../../../engine/types.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
@@ -58,15 +59,21 @@ export function planMutations(all: readonly CompiledPolicy[], cluster: AuditedCl
   }
 }
 
+/** The audited policies of one kind, and those in force if the first are only proposed. */
+interface Plans {
+  plan: AuditPlan
+  current: AuditPlan | undefined
+}
+
 /** Undefined if no policy mutates Pods. */
 export function createPodMutator(
-  plan: AuditPlan,
-  current: AuditPlan | undefined,
+  { plan, current }: Plans,
+  images: Plans,
   ports: JudgePorts,
 ): PodMutator | undefined {
   if (plan.routes.length === 0 && !current?.routes.length) return undefined
-  const mutate = createRunner(plan, ports)
-  const mutateNow = current && createRunner(current, ports)
+  const mutate = createRunner(plan, images.plan, ports)
+  const mutateNow = current && createRunner(current, images.current ?? images.plan, ports)
   const limit = pLimit(CONCURRENT_PODS)
   return (pod, kind) =>
     limit(async () => {
@@ -80,10 +87,14 @@ export function createPodMutator(
     })
 }
 
-function createRunner(plan: AuditPlan, { live, context, now, signal: outer }: JudgePorts) {
+function createRunner(
+  plan: AuditPlan,
+  images: AuditPlan,
+  { live, context, now, signal: outer }: JudgePorts,
+) {
   const { routes, exceptions } = plan
   const instance = createInstanceState({
-    policies: [...plan.policies.values()].map(({ policy }) => policy),
+    policies: [...plan.policies.values(), ...images.policies.values()].map(({ policy }) => policy),
     live: async () => live,
     context: async () => context,
     outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
@@ -94,21 +105,21 @@ function createRunner(plan: AuditPlan, { live, context, now, signal: outer }: Ju
     const findings: PodFinding[] = []
     const [userInfo] = creatorsOf(kind)
     const run = async (signal: AbortSignal) => {
+      const toRequest = (object: JsonObject) => ({ ...readObject(object, PODS).request, userInfo })
+      const call: EngineCall = {
+        cluster: AUDIT_SCOPE,
+        scope: 'mpol',
+        policies: [],
+        signal,
+        ...(exceptions && { exceptions }),
+      }
       for (const { scope } of routes) {
-        const request = { ...readObject(pod, PODS).request, userInfo }
-        const call = {
-          cluster: AUDIT_SCOPE,
-          scope,
-          policies: [],
-          signal,
-          ...(exceptions && { exceptions }),
-        }
         const {
           applied,
           status,
           warnings,
           patch = [],
-        } = await applyMutatingPolicies(request, call, instance)
+        } = await applyMutatingPolicies(toRequest(pod), { ...call, scope }, instance)
         if (applied === undefined)
           throw new AdmissionError('INTERNAL', status?.message ?? warnings.join('; '))
         findings.push(...applied().flatMap((each) => toFindings(each, plan)))
@@ -118,6 +129,8 @@ function createRunner(plan: AuditPlan, { live, context, now, signal: outer }: Ju
             patch.map((each) => ({ ...each })),
           )
       }
+      const message = await describeUnverified(toRequest(sent), pod, { call, instance })
+      if (message) findings.push({ type: 'unknown', message, images: [], reasons: [] })
     }
     try {
       await withTimeout(outer, OBJECT_TIMEOUT_MS, 'the mutations', run)
