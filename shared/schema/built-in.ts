@@ -27,3 +27,12 @@ export function findBuiltInSchema({
 export function isBuiltInGroup(group: string): boolean {
   return group === '' || [...TYPE_NAMES.keys()].some((key) => key.startsWith(`${group}/`))
 }
+
+/** The schemas of all versions of a resource, which is named as in a rule. None for a custom one. */
+export function listResourceSchemas(group: string, resource: string): TypeSchema[] {
+  return RESOURCES.split('\n').flatMap((line) => {
+    const [apiVersion = '', name, , , , type = ''] = line.split(' ')
+    const isNamed = name === resource && (apiVersion.split('/').at(-2) ?? '') === group
+    return isNamed ? schemaOfType(builtInType(type)) : []
+  })
+}

@@ -62,6 +62,7 @@ export async function lintFiles(
     ...[...loaded.warnings, ...findKyvernoNotes(files)].map(
       (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),
+    ...(await lintMutations(loaded)),
     ...(paths.length > 0 || named === undefined
       ? []
       : await deploymentDiagnostics(named, config?.read, loaded)),
@@ -74,6 +75,14 @@ export async function lintFiles(
   const placeholders =
     config?.read && paths.length === 0 ? findPlaceholders(config.read.config) : []
   return { files, policies, diagnostics: inOrder(diagnostics), placeholders }
+}
+
+/** The engine and the schemas are loaded only for a project with a MutatingPolicy. */
+async function lintMutations({ policies }: LoadedPolicies): Promise<LintDiagnostic[]> {
+  if (!policies.some(({ mutations }) => mutations)) return []
+  const { findMutationNotes } = await import('./mutations.ts')
+  const notes = await findMutationNotes(policies)
+  return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { STAND_IN } from '#cli/config/policy-settings.ts'
 import { simulate } from '#cli/module/countersign.ts'
+import { applying, rewriting } from '#test/fakes/pod-mutations.ts'
 import {
   BROKEN_PATCH,
   mutatingPolicy,
@@ -44,8 +45,15 @@ describe('countersign test', () => {
       says: 'metadata.labels.team is "shop", expected "a"',
     },
     {
-      name: 'fails a change that no policy made',
+      name: 'needs no file for a resource that the policy does not match',
       policies: [{ ...ADD, spec: TAG_WIDGETS.spec }],
+      result: { patchedResources: 'absent.yaml' },
+      says: 'excluded',
+    },
+    {
+      name: 'fails such a resource under --strict',
+      policies: [{ ...ADD, spec: TAG_WIDGETS.spec }],
+      flags: ' --strict',
       code: 1,
       says: 'does not match',
     },
@@ -82,7 +90,14 @@ describe('countersign test', () => {
     },
   ])(
     '$name',
-    async ({ policies = [ADD], patched = webPod({ labels }), result, code = 0, says }) => {
+    async ({
+      policies = [ADD],
+      patched = webPod({ labels }),
+      result,
+      flags = '',
+      code = 0,
+      says,
+    }) => {
       const results = [
         { policy: 'add', result: 'pass', patchedResources: 'patched.yaml', ...result },
       ]
@@ -91,7 +106,7 @@ describe('countersign test', () => {
         'pod.yaml': [webPod()],
         'patched.yaml': [patched],
         'kyverno-test.yaml': [{ policies: ['policy.yaml'], resources: ['pod.yaml'], results }],
-      }).run('test @ --offline')
+      }).run(`test @ --offline${flags}`)
       expect(ran).toMatchObject({ code, said: expect.stringContaining(says) })
       expect(ran.said.includes(AGAIN)).toBe(says === AGAIN)
     },
@@ -176,6 +191,78 @@ test('lint warns that the namespace of a MutatingPolicy is ignored', async () =>
   expect(await run('lint @add.yaml')).toMatchObject({
     code: 0,
     said: expect.stringContaining('applies to the whole cluster'),
+  })
+})
+
+const inSpec = (fields: string) => `Object{spec: Object.spec{${fields}}}`
+const WIDGETS = { apiGroups: ['example.com'], resources: ['widgets'] }
+
+test.each([
+  ['a misspelt field', inSpec('imagePullSecret: []'), {}, 'field spec.imagePullSecret,'],
+  [
+    'a misspelt field of an item',
+    inSpec("containers: [Object.spec.containers{nme: 'a'}]"),
+    {},
+    'field spec.containers.nme,',
+  ],
+  ['a field of another kind', inSpec('replicas: 1'), {}, 'field spec.replicas,'],
+  [
+    'no field of one of its kinds',
+    inSpec('ports: []'),
+    { resources: ['pods', 'services'] },
+    '0 warnings',
+  ],
+  [
+    'no key of a map',
+    "Object{metadata: Object.metadata{labels: Object.metadata.labels{a: 'b'}}}",
+    {},
+    '0 warnings',
+  ],
+  ['no field of a custom resource', inSpec('size: 1'), WIDGETS, '0 warnings'],
+])('lint warns of %s in an apply configuration', async (_, expression, rule, says) => {
+  const { run } = scratch({ 'a.yaml': [applying('a', expression, {}, rule)] })
+  expect((await run('lint @a.yaml')).said).toContain(says)
+})
+
+describe.each([
+  ['lint @policies.yaml'],
+  ['simulate -f @pod.yaml --existing @policies.yaml --no-project --offline'],
+  ['scan @pod.yaml -p @policies.yaml --no-project'],
+])('%s', (line) => {
+  const verifying = (globs: string[], index: number) => ({
+    ...ADD,
+    kind: 'ImageValidatingPolicy',
+    metadata: { name: `signed-${index}` },
+    spec: {
+      matchConstraints: ADD.spec.matchConstraints,
+      matchImageReferences: globs.map((glob) => ({ glob })),
+      validationConfigurations: { mutateDigest: false, verifyDigest: false, required: false },
+      attestors: [
+        {
+          name: 'a',
+          cosign: { key: { kms: 'awskms:///arn:aws:kms:eu-central-1:111122223333:alias/a' } },
+        },
+      ],
+      validations: [{ expression: 'true' }],
+    },
+  })
+  test.each([
+    ['warns of a rewrite that leaves the image policy', [['origin.test/*']], true],
+    ['warns although another policy matches every image', [['origin.test/*'], ['*']], true],
+    ['accepts a policy with both names', [['origin.test/*', 'cache.test/*']], false],
+    ['accepts a policy for each name', [['origin.test/*'], ['cache.test/*']], false],
+    ['accepts the rewrite of an image that was not verified', [['other.test/*']], false],
+  ])('%s', async (_, globs, warns) => {
+    const { code, said } = await scratch({
+      'policies.yaml': [rewriting('origin.test', 'cache.test'), ...globs.map(verifying)],
+      'pod.yaml': [
+        { ...webPod(), spec: { containers: [{ name: 'a', image: 'origin.test/app' }] } },
+      ],
+    }).run(line)
+    expect([code, said.includes('by signed-0; add a glob such as cache.test/*')], said).toEqual([
+      0,
+      warns,
+    ])
   })
 })
 
