@@ -301,7 +301,7 @@ describe('doctor, while policies change', () => {
       [
         {
           check: 'coverage',
-          fix: expect.stringContaining('`countersign webhooks --cluster prod '),
+          fix: expect.stringContaining('`countersign sync --cluster prod`'),
         },
       ],
     ])

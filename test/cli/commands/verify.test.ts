@@ -117,7 +117,7 @@ function verify(repository: string, ...args: string[]) {
   })
 }
 
-const EITHER = 'give either --policy or a signer: --key, --certificate-identity or --certificate'
+const EITHER = 'give either --policies or a signer: --key, --certificate-identity or --certificate'
 const byKey = ['--key', '$/release.pub']
 const byPolicy = ['--policy', '$/policy.yaml']
 

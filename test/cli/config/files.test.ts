@@ -265,7 +265,7 @@ describe('loadPolicyFolder', () => {
     await write('good.yaml', '')
     await write(
       'bad.yaml',
-      'apiVersion: policies.kyverno.io/v1\nkind: MutatingPolicy\nmetadata: { name: a }\n',
+      'apiVersion: policies.kyverno.io/v1\nkind: GeneratingPolicy\nmetadata: { name: a }\n',
     )
     await expect(loadPolicyFolder(folder, {}, noNote)).rejects.toMatchObject({
       code: 'POLICY_INVALID',
@@ -274,7 +274,7 @@ describe('loadPolicyFolder', () => {
         {
           path: `${path.join(folder, 'bad.yaml')}:2:7`,
           field: 'kind',
-          message: expect.stringMatching(/^MutatingPolicy/),
+          message: expect.stringMatching(/^GeneratingPolicy/),
         },
       ],
     })

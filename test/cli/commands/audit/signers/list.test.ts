@@ -325,7 +325,7 @@ test('the text groups images by signer, and every format has the caution', async
 })
 
 test.each([
-  ['--policies next', /cannot be used with option '--policies/],
+  ['--policies next', /cannot be used with option '-p, --policies/],
   ['--html audit.html', /cannot be used with option '--html/],
   ['-o csv', /cannot be written as csv: use -o text, json or yaml/],
   ['-o html', /cannot be written as html/],
