@@ -10,6 +10,9 @@ import { formatNames } from './names.ts'
 import { excerpt } from './probe.ts'
 import type { AppliedWebhooks, ProbeTarget } from './types.ts'
 
+/** `kubectl apply` removes only what an earlier apply had set. */
+const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -f -`'
+
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }
 
@@ -47,7 +50,11 @@ export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Di
   const others = describeDifferences(found.flatMap((each) => each.others))
   const diagnoses = [
     unsent !== '' &&
-      fail(CHECK, `the webhooks miss requests that the policies match: ${unsent}`, fix),
+      fail(
+        CHECK,
+        `the webhooks miss requests that the policies match: ${unsent}`,
+        `${fix}; ${WITH_KUBECTL}`,
+      ),
     others !== '' &&
       warn(
         CHECK,
