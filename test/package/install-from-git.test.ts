@@ -6,6 +6,7 @@ import { type Scratch, scratch } from './scratch.ts'
 const home = scratch()
 const { folder, globally, expectWorking } = installsIn(home)
 
+// install.test.ts installs from git into a project, and pre-commit.test.ts globally.
 describe('a repository with nothing built', { timeout: INSTALL_MS }, () => {
   let clone: Scratch
   let url: string
@@ -13,17 +14,6 @@ describe('a repository with nothing built', { timeout: INSTALL_MS }, () => {
   beforeAll(() => {
     clone = commitSources(home)
     url = `git+file://${clone.folder}`
-  })
-
-  test('installs from git into a project', () => {
-    const project = folder('user').write({ 'package.json': '{}' })
-    project.output('npm', 'install', url)
-    expectWorking(project.path('node_modules/.bin/countersign'))
-  })
-
-  test('installs from git globally', () => {
-    const prefix = globally(home, 'install', '--global', '--install-links', url)
-    expectWorking(prefix.path('bin/countersign'))
   })
 
   test('names the flag without which npm would leave a dead link', () => {

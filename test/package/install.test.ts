@@ -124,6 +124,7 @@ test('installs a commit over HTTPS, whose projects pin that commit and build', {
   const env = { GIT_SSL_CAINFO: host.path('ca') }
   succeeded(project.run('npm', ['install', remote], env))
   expect(readFileSync(project.path('package-lock.json'), 'utf8')).toContain(remote)
+  expectWorking(project.path('node_modules/.bin/countersign'))
   expectEveryTargetBuilds(home, project.path('node_modules/.bin/countersign'), remote, {
     countersign: project.path('node_modules/countersign'),
     wrangler: dependency('wrangler'),

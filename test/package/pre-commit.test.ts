@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
-import { succeeded } from '#test/cluster/parts/workspace.ts'
+import { type Result, succeeded } from '#test/cluster/parts/workspace.ts'
+import { installsIn } from './installs.ts'
 import { BREACH, PASSING, policy, settings, TO_RENDER, WILDCARD_ROLE } from './manifests.ts'
 import { copySources, recipe, Scratch, scratch } from './scratch.ts'
 
@@ -22,8 +23,18 @@ function hooked(config: string): Scratch {
   const repository = new Scratch(home.folder, 'my shop-')
   repository.output('git', 'init')
   succeeded(commit(repository, { ...PASSING, '.pre-commit-config.yaml': config }))
-  succeeded(repository.run('pre-commit', ['install', '--install-hooks'], env))
+  succeeded(installHooks(repository))
   return repository
+}
+
+/**
+ * In a global install from git, npm unpacks dependencies into the folder that its own child process
+ * is replacing. Only that failure is tried again, as the manual advises.
+ */
+function installHooks(repository: Scratch, tries = 3): Result {
+  const result = repository.run('pre-commit', ['install', '--install-hooks'], env)
+  const hasRaced = result.code !== 0 && /ENOTEMPTY|TAR_ENTRY_ERROR/.test(result.stdout)
+  return hasRaced && tries > 1 ? installHooks(repository, tries - 1) : result
 }
 
 beforeAll(() => {
@@ -34,6 +45,14 @@ beforeAll(() => {
     .replace(/https:\S+/, ours.folder)
     .replace('COMMIT', ours.output('git', 'rev-parse', 'HEAD'))
   hooked(documented)
+})
+
+// pre-commit runs `npm install --global --install-links git+URL`, which is the manual's command too.
+test('a global install from git gives a command that builds a project', () => {
+  const clone = readdirSync(env.PRE_COMMIT_HOME).find((name) => name.startsWith('repo'))
+  const folder = `${env.PRE_COMMIT_HOME}/${clone}`
+  const prefix = readdirSync(folder).find((name) => name.startsWith('node_env-'))
+  installsIn(home).expectWorking(`${folder}/${prefix}/bin/countersign`)
 })
 
 test.each<[string, Changes, string]>([
