@@ -36,7 +36,10 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
   describe.each(PLACES)('as $layout on $registry', ({ registry, layout }) => {
     const sign = (line: string) => passes(countersign(`${line} --layout ${layout}`))
 
-    test.each(KEY_KINDS)('cosign verifies a signature and an attestation by %s', async (kind) => {
+    // A registry does not read what it stores, so one of them gets every kind of key.
+    const kinds = registry === 'olareg' ? KEY_KINDS : KEY_KINDS.slice(0, 1)
+
+    test.each(kinds)('cosign verifies a signature and an attestation by %s', async (kind) => {
       const image = await newImage(registry)
       const type = '--type https://example.com/review/v1'
       expect(await sign(`sign ${image.replace(/@.*/, ':1')} --key ${kind}.key`)).toBe(`${image}\n`)

@@ -61,6 +61,9 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
     )
 
   describe.each(REGISTRIES)('on %s', (registry) => {
+    // A registry does not read what it stores, so one of them gets every kind of key.
+    const keys = registry === 'olareg' ? ['p256', 'p384', 'p521', 'rsa3072'] : ['p256']
+
     describe.each(WRITERS)('with $name', (writer) => {
       const signed = async (folder: string, flags = '--key=p256.key') => {
         const image = await signers.push(registry, folder)
@@ -68,7 +71,7 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
         return image
       }
 
-      describe.each(['p256', 'p384', 'p521', 'rsa3072'])('a signature by %s', (key) => {
+      describe.each(keys)('a signature by %s', (key) => {
         let good: Pushed
         beforeAll(async () => {
           good = await signed(key, `--key=${key}.key`)
