@@ -6,7 +6,7 @@ import { MAX_ERRORS, MAX_IMAGES, MAX_LISTED_ERRORS } from '../limits/review.ts'
 import type { ExtractedImage } from './types.ts'
 
 /** The lists of a Pod spec that hold images, by the name of their extractor. */
-const LISTS = ['containers', 'initContainers', 'ephemeralContainers'] as const
+export const CONTAINER_LISTS = ['containers', 'initContainers', 'ephemeralContainers'] as const
 
 const POD = ['spec']
 const TEMPLATE = ['spec', 'template', 'spec']
@@ -80,7 +80,7 @@ export function extractImages(request: AdmissionRequest): Extraction {
   const images: ExtractedImage[] = []
   const map: Record<string, string[]> = {}
   const podSpec = descend(object, path, errors)
-  for (const extractor of LISTS) {
+  for (const extractor of CONTAINER_LISTS) {
     const found = podSpec === undefined ? [] : readList(podSpec, path, extractor, errors)
     map[extractor] = found.map(({ image }) => image)
     images.push(...found)
@@ -174,7 +174,7 @@ function descend(
 function readList(
   podSpec: JsonObject,
   path: readonly string[],
-  extractor: (typeof LISTS)[number],
+  extractor: (typeof CONTAINER_LISTS)[number],
   errors: Diagnostic[],
 ): ExtractedImage[] {
   const list = getOwn(podSpec, extractor)

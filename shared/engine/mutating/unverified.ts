@@ -1,13 +1,11 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
-import { podSpecPath } from '../../image/extract.ts'
+import { CONTAINER_LISTS, podSpecPath } from '../../image/extract.ts'
 import { objectsAt, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { MAX_IMAGES } from '../../limits/review.ts'
 import { matchesImage } from '../../policy/images.ts'
 import { createView } from '../../policy/request-view.ts'
 import type { EngineRun } from '../instance.ts'
-
-const LISTS = ['containers', 'initContainers', 'ephemeralContainers']
 
 /**
  * Says so if the mutated object has an image under a name that its image policy does not match,
@@ -48,6 +46,6 @@ export async function describeUnverified(
 /** By the name of the container, since a mutation may insert others. */
 function listImages(request: AdmissionRequest, object: JsonObject | null): Map<string, string> {
   const path = podSpecPath(request)
-  const containers = path ? LISTS.flatMap((list) => objectsAt(object, ...path, list)) : []
+  const containers = path ? CONTAINER_LISTS.flatMap((list) => objectsAt(object, ...path, list)) : []
   return new Map(containers.map((each) => [stringAt(each, 'name'), stringAt(each, 'image')]))
 }
