@@ -1,6 +1,7 @@
 import type { UserInfo } from '../../admission/types.ts'
 import type { JsonObject } from '../../json.ts'
 import type { InputError, InputObject, InputPlace } from '../apiserver/source.ts'
+import type { SkippedRelease } from './releases.ts'
 import type { FieldSteps, RenderSource, ScanNotice, ScanRegion } from './report.ts'
 
 /** YAML or JSON, with any line ends and with or without a byte order mark. */
@@ -53,6 +54,11 @@ export interface ScanInput {
   /** The files to check. Their policies, params, CRDs and Namespaces also make up the cluster. */
   files: readonly ScanFile[]
   unrendered?: readonly Unrendered[] | undefined
+  /**
+   * What was left out of each release and Flux Kustomization, by `getReleaseKey`. With an empty
+   * list, all that it installs is in `files` or `unrendered`. A release without an entry is not rendered.
+   */
+  releases?: ReadonlyMap<string, readonly SkippedRelease[]> | undefined
   /** Policies and other cluster objects. They are not scanned. */
   policies?: readonly ScanFile[] | undefined
   /** Like `policies`, but a library's policies need not match anything. */

@@ -84,6 +84,15 @@ export interface RenderSource {
   name: string
   /** Its `kustomization.yaml` or `Chart.yaml`. */
   file: string
+  /** The HelmRelease, Application or ApplicationSet that it is rendered for. */
+  release?: ScanRelease | undefined
+}
+
+export interface ScanRelease {
+  kind: string
+  name: string
+  namespace: string
+  place: ScanRegion
 }
 
 /** The `check` of the unknown finding that stands for a kustomization or chart without output. */

@@ -1,0 +1,29 @@
+import { getName, stringAt } from '../../json/fields.ts'
+import type { JsonObject } from '../../json.ts'
+import type { ScanManifest } from './input.ts'
+
+/** The kinds that make Flux or Argo CD install other objects, with the start of their `apiVersion`. */
+export const RELEASE_KINDS: ReadonlyMap<string, string> = new Map([
+  ['HelmRelease', 'helm.toolkit.fluxcd.io/'],
+  ['Application', 'argoproj.io/'],
+  ['ApplicationSet', 'argoproj.io/'],
+])
+
+/** A release, or one source of it, that the scan did not try to render. */
+export interface SkippedRelease {
+  reason: 'no-render' | 'remote-chart' | 'other-repository' | 'unsupported-source'
+  /** Why, and what to do. It does not name the release, so that many can share one notice. */
+  message: string
+}
+
+export function isRelease(object: JsonObject): boolean {
+  const group = RELEASE_KINDS.get(stringAt(object, 'kind'))
+  return group !== undefined && stringAt(object, 'apiVersion').startsWith(group)
+}
+
+/** Tells a release from all others of a scan. Two overlays can render it from the same file. */
+export function getReleaseKey({ object, renderedFrom, locate }: ScanManifest): string {
+  const { file, line } = locate([])
+  const namespace = stringAt(object, 'metadata', 'namespace')
+  return JSON.stringify([renderedFrom?.name, file, line, object.kind, namespace, getName(object)])
+}
