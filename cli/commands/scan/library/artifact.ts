@@ -1,12 +1,11 @@
-import { readFile, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { getCacheFolder } from '#cli/common/cache-folder.ts'
+import { DigestCache } from '#cli/common/digest-cache.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { type LibraryContents, namesRegistry, TOO_LARGE } from '#cli/common/library/source.ts'
-import { writeWhole } from '#cli/files/write.ts'
-import { type Bytes, sha256Digest } from '#shared/bytes.ts'
+import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
@@ -77,7 +76,9 @@ async function pull(
   const { digest, text } = reference
   if (digest === undefined) throw await unpinned(reference, session)
   const repository = toRepository(reference)
-  const manifest = await readThroughCache(env, digest, async () => {
+  const base = getCacheFolder(env)
+  const cache = new DigestCache(base && path.join(base, 'libraries'), MAX_LIBRARY_BYTES)
+  const manifest = await cache.readThrough(digest, async () => {
     const found = await session.manifest(repository, digest)
     if (found === undefined) throw badInput('the registry has no such artifact')
     return found.bytes
@@ -85,7 +86,7 @@ async function pull(
   const layers = await Promise.all(
     getLayers(manifest).map(async (descriptor) => ({
       descriptor,
-      bytes: await readThroughCache(env, descriptor.digest, () =>
+      bytes: await cache.readThrough(descriptor.digest, () =>
         session.blob(repository, descriptor, MAX_LIBRARY_BYTES),
       ),
     })),
@@ -115,31 +116,4 @@ function getLayers(manifest: Bytes): readonly Descriptor[] {
   if (descriptors.reduce((sum, { size }) => sum + size, 0) > MAX_LIBRARY_BYTES)
     throw badInput(TOO_LARGE)
   return descriptors
-}
-
-/**
- * The content of a valid digest, from the user's cache or else from `download`, which must verify it.
- * A cache that is damaged or cannot be written only costs a download.
- */
-async function readThroughCache(
-  env: Io['env'],
-  digest: string,
-  download: () => Promise<Bytes>,
-): Promise<Bytes> {
-  const base = getCacheFolder(env)
-  if (base === undefined) return download()
-  const file = path.join(base, 'libraries', digest.replace(':', '-'))
-  const kept = await intact(file, digest).catch(() => undefined)
-  if (kept !== undefined) return kept
-  const content = await download()
-  // A library may be private.
-  await writeWhole([{ file, content, mode: 0o600 }], { folderMode: 0o700 }).catch(() => undefined)
-  return content
-}
-
-async function intact(file: string, digest: string): Promise<Bytes | undefined> {
-  const found = await stat(file)
-  if (!found.isFile() || found.size > MAX_LIBRARY_BYTES) return undefined
-  const bytes = new Uint8Array(await readFile(file))
-  return (await sha256Digest(bytes)) === digest ? bytes : undefined
 }
