@@ -23,8 +23,8 @@ export function dockerConfigFile(env: Readonly<Record<string, string | undefined
  */
 export async function readDockerCredentials(
   env: Readonly<Record<string, string | undefined>>,
+  file = dockerConfigFile(env),
 ): Promise<DockerCredentials> {
-  const file = dockerConfigFile(env)
   const text = await readTextIfThere(file)
   if (text === undefined) return ANONYMOUS
   const config = readDockerConfig(text)

@@ -243,7 +243,7 @@ function toPlace({ host, repository }: Repository): string {
   return JSON.stringify([host, repository])
 }
 
-function basicHeader(credential: { username: string; password: string }): string {
+export function basicHeader(credential: { username: string; password: string }): string {
   return `Basic ${toBase64(utf8(`${credential.username}:${credential.password}`))}`
 }
 

@@ -18,6 +18,7 @@ export function scanCommand(cli: Cli): Command {
     .addOption(
       repeatable('--release <[chart=]name>', "with --render: the name of a chart's release"),
     )
+    .addOption(repeatable('--chart-host <host>', 'with --render: a host to fetch charts from'))
     .option('--fix', 'edit the files where a fix is certain')
     .option('--dry-run', 'with --fix: print a diff instead')
     .addOption(

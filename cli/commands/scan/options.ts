@@ -6,6 +6,7 @@ import type { ScanFile, ScanInput } from '#shared/tools/scan/input.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
+import { parseChartHosts } from './render/remote/hosts.ts'
 
 /** The options of `scan` that concern image policies. */
 export interface ScanImageOptions {
@@ -38,6 +39,7 @@ export interface ScanFlags {
   render?: true
   values?: string[]
   release?: string[]
+  chartHost?: string[]
   fix?: true
   dryRun?: true
   watch?: true
@@ -80,6 +82,9 @@ export function toScanSettings(flags: ScanFlags): Omit<ScanInput, 'files'> {
   if (flags.dryRun && !flags.fix) throw badInput('--dry-run needs --fix')
   if (flags.values && !flags.render) throw badInput('--values needs --render')
   if (flags.release && !flags.render) throw badInput('--release needs --render')
+  if (flags.chartHost && !flags.render) throw badInput('--chart-host needs --render')
+  // A mistyped host is reported even if no chart needs it.
+  parseChartHosts(flags.chartHost ?? [])
   // A made-up name could pass a check that the real one fails.
   if (flags.group && !flags.user) throw badInput('--group needs --user')
   return {
