@@ -13,8 +13,12 @@ const MAX_MANIFEST_DEPTH = 64
 const MIN_DOCUMENT_VALUES = 1000
 
 /** Throws `REGISTRY_RESPONSE_INVALID` unless the bytes are a JSON object within the limits. */
-export function parseJsonObject(bytes: Uint8Array, what: string): JsonObject {
-  const value = parse(bytes, what)
+export function parseJsonObject(
+  bytes: Uint8Array,
+  what: string,
+  maxValues = getMaxValues(bytes),
+): JsonObject {
+  const value = parse(bytes, what, maxValues)
   if (isJsonObject(value)) return value
   throw new AdmissionError('REGISTRY_RESPONSE_INVALID', `${what}: not a JSON object`)
 }
@@ -35,11 +39,10 @@ export function getMaxValues(bytes: Uint8Array): number {
   return Math.min(Math.max(byLength, MIN_DOCUMENT_VALUES), MAX_DOCUMENT_VALUES)
 }
 
-function parse(bytes: Uint8Array, what: string): JsonValue {
+function parse(bytes: Uint8Array, what: string, maxValues: number): JsonValue {
   try {
     const text = fromUtf8(bytes)
-    if (isTooComplex(text, getMaxValues(bytes)))
-      throw new RangeError('nested too deeply, or too many values')
+    if (isTooComplex(text, maxValues)) throw new RangeError('nested too deeply, or too many values')
     // JSON.parse gives a subset of JsonValue: no bigint, no JsonDouble.
     return JSON.parse(text) as JsonValue
   } catch (cause) {

@@ -1,5 +1,5 @@
 import path from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { getCacheFolder } from '#cli/common/cache-folder.ts'
 import { DigestCache } from '#cli/common/digest-cache.ts'
 import type { Io } from '#cli/common/io.ts'

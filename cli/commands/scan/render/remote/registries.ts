@@ -4,7 +4,7 @@ import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
+import { MAX_DOCUMENT_VALUES, MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'
 import { AbsenceCheck } from '#shared/registry/absence.ts'
 import { RegistryApi } from '#shared/registry/api.ts'
 import { createAuth, isRefusal } from '#shared/registry/auth.ts'
@@ -97,7 +97,7 @@ export class ChartRegistries {
       const response = await this.#connection.get(repository, { url, maxBytes: MAX_MANIFEST_BYTES })
       if (response.status !== 200)
         throw badInput(`${what} answered ${response.status}: check the chart's URL and name`)
-      const { tags } = parseJsonObject(response.body, what)
+      const { tags } = parseJsonObject(response.body, what, MAX_DOCUMENT_VALUES)
       const names = Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : []
       pages.push(names.map((tag) => tag.replaceAll('_', '+')).filter(isExact))
       const next = nextPage(response.headers.get('link'), url)

@@ -2,6 +2,7 @@ import type { DigestCache } from '#cli/common/digest-cache.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { assertDigest, type Bytes, sha256Digest } from '#shared/bytes.ts'
+import type { GuardedRequest } from '#shared/http/fetch.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { quote, truncate } from '#shared/truncate.ts'
 import { readRepositoryLogin, toFolderUrl } from './logins.ts'
@@ -12,6 +13,9 @@ import { type ChartSource, MAX_ARCHIVE_BYTES, once } from './source.ts'
 
 /** An index, bytes. Flux stops at 50 MiB, and Bitnami's has half of that. */
 const MAX_INDEX_BYTES = 64 * MIB
+
+/** Offered gzip, some servers label a .tgz as encoded, and it would arrive unpacked. */
+const ARCHIVE_REQUEST = { maxBytes: MAX_ARCHIVE_BYTES, headers: { 'accept-encoding': 'identity' } }
 
 /** Charts from Helm repositories, which list them in an `index.yaml`. */
 export class ChartRepositories {
@@ -54,7 +58,10 @@ export class ChartRepositories {
   async #list(repository: URL, name: string): Promise<IndexEntry[]> {
     const url = resolveLink('index.yaml', repository)
     const index = await once(this.#indexes, url, async () => {
-      return new RepositoryIndex(await this.#get(url, repository, MAX_INDEX_BYTES), describe(url))
+      return new RepositoryIndex(
+        await this.#get({ url, maxBytes: MAX_INDEX_BYTES }, repository),
+        describe(url),
+      )
     })
     const entries = index.list(name)
     if (entries.length === 0) throw badInput(`${describe(url)} has no chart ${quote(name, 100)}`)
@@ -66,7 +73,7 @@ export class ChartRepositories {
     const stated = digest ? `sha256:${digest.toLowerCase().replace(/^sha256:/, '')}` : undefined
     // Bitnami's index leads to its registry.
     const pulled = url.protocol === 'oci:' ? await this.#registries.pull(url, version) : undefined
-    const archive = pulled?.archive ?? (await this.#get(url, repository, MAX_ARCHIVE_BYTES))
+    const archive = pulled?.archive ?? (await this.#get({ url, ...ARCHIVE_REQUEST }, repository))
     if (stated !== undefined && stated !== pulled?.digest)
       await assertDigest(archive, stated, `${describe(url)} is not what the index lists`)
     // Without a digest, a proxy's login page would be cached as this version for good.
@@ -75,11 +82,11 @@ export class ChartRepositories {
     return archive
   }
 
-  async #get(url: URL, repository: URL, maxBytes: number): Promise<Bytes> {
+  async #get(request: GuardedRequest, repository: URL): Promise<Bytes> {
     const { fetch, context } = this.#network
-    const isOwn = url.origin === repository.origin
+    const isOwn = request.url.origin === repository.origin
     const authorization = isOwn ? await readRepositoryLogin(this.#env, repository) : undefined
-    const response = await fetch({ url, authorization, maxBytes }, context)
+    const response = await fetch({ ...request, authorization }, context)
     const { status } = response
     if (status === 200) return response.body
     const login =

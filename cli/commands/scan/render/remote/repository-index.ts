@@ -1,9 +1,12 @@
-import { z } from 'zod'
+import * as z from 'zod'
 import { badInput } from '#cli/common/errors.ts'
 import { utf8 } from '#shared/bytes.ts'
 import { parseJsonObject } from '#shared/registry/json-object.ts'
 import { parsePart } from '#shared/yaml/document.ts'
 import { once } from './source.ts'
+
+/** Values in an index that is written as JSON: a version has about forty. */
+const MAX_INDEX_VALUES = 2_000_000
 
 const ENTRY = z.object({
   version: z.union([z.string(), z.number(), z.bigint()]).transform(String),
@@ -94,7 +97,7 @@ function parseYaml(written: string): unknown {
 /** `helm repo index --json` writes JSON under the same name. */
 function parseJson(text: string): unknown {
   try {
-    return parseJsonObject(utf8(text), 'the index')
+    return parseJsonObject(utf8(text), 'the index', MAX_INDEX_VALUES)
   } catch {
     return undefined
   }

@@ -10,7 +10,7 @@ const MAX_RANGE_CHARS = 256
 const VERSION = /^v?(\d+)(\.\d+)?(\.\d+)?((?:-[\da-zA-Z.-]+)?(?:\+[\da-zA-Z.-]+)?)$/
 const TERM =
   /^(!=|[<>]=?|=[<>]?|~>?|\^)?v?((?:\d+|[xX*])(?:\.(?:\d+|[xX*])){0,2})(-[\da-zA-Z.-]+)?(?:\+[\da-zA-Z.-]+)?$/
-const OPERATORS: Readonly<Record<string, string>> = { '=>': '>=', '=<': '<=', '!=': '' }
+const OPERATORS: Readonly<Record<string, string>> = { '=>': '>=', '=<': '<=', '~>': '~', '!=': '' }
 
 type Test = (version: SemVer) => boolean
 
@@ -66,13 +66,29 @@ function parseRange(range: string): Test {
 function parseTerm(text: string): { test: Test; isPrerelease: boolean } | undefined {
   const [, operator = '', numbers, prerelease = ''] = TERM.exec(text) ?? []
   if (numbers === undefined) return undefined
-  const bound = isExact(numbers) ? numbers + prerelease : numbers
   try {
-    const range = new Range((OPERATORS[operator] ?? operator) + bound, OPTIONS)
+    const range = new Range(
+      toNpmRange(OPERATORS[operator] ?? operator, numbers, prerelease),
+      OPTIONS,
+    )
     const test: Test = (version) => range.test(version) !== (operator === '!=')
     return { test, isPrerelease: prerelease !== '' }
   } catch {
     // A number is too large, or the prerelease has an empty part.
     return undefined
   }
+}
+
+/** Where numbers are left out, npm starts below the first prerelease, and Helm fills in zeros. */
+function toNpmRange(operator: string, numbers: string, prerelease: string): string {
+  const given = numbers
+    .replace(/\.?[xX*].*/, '')
+    .split('.')
+    .filter(Boolean)
+  const floor = [...given, 0, 0, 0].slice(0, 3).join('.') + prerelease
+  if (operator === '~' && numbers === '0.0.0') return `>=${floor}`
+  if (given.length === 3 || operator === '<' || operator === '>=') return operator + floor
+  if (given.length === 0 && (operator === '>' || operator === '^')) return operator + floor
+  const partial = operator + (given.join('.') || '*')
+  return operator === '<=' ? partial : `${partial} >=${floor}`
 }
