@@ -2,7 +2,7 @@
 version: 2
 updates:
   - package-ecosystem: github-actions
-    directory: /
+    directories: [/, /infra/github-action]
     schedule: { interval: weekly }
     # A malicious release is usually withdrawn within days.
     cooldown: { default-days: 7 }

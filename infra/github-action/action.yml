@@ -16,6 +16,11 @@ inputs:
     default: "false"
   values:
     description: With render, values files for Helm charts as FILE or CHART=FILE, one per line.
+  chart-hosts:
+    description: With render, the hosts that charts may be fetched from, as HOST or HOST:PORT, one per line.
+  chart-cache:
+    description: Keep fetched charts in GitHub's cache, which every pull request can read.
+    default: "true"
   baseline:
     description: A baseline file. Only findings that are not in it fail.
   strict:
@@ -47,20 +52,53 @@ runs:
       name: Build Countersign
       shell: bash
       run: bash "$GITHUB_ACTION_PATH/install.sh"
+    - id: charts
+      name: Name the cache of charts
+      if: ${{ inputs.chart-hosts != '' && inputs.chart-cache == 'true' }}
+      shell: bash
+      run: bash "$GITHUB_ACTION_PATH/chart-cache.sh"
+      env:
+        INPUT_CHART_HOSTS: ${{ inputs.chart-hosts }}
+    - id: restore
+      name: Restore charts
+      if: ${{ steps.charts.outputs.folder != '' }}
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ steps.charts.outputs.folder }}
+        key: ${{ steps.charts.outputs.prefix }}
+        restore-keys: ${{ steps.charts.outputs.prefix }}
     - id: scan
       name: Scan
       shell: bash
       run: bash "$GITHUB_ACTION_PATH/scan.sh"
       env:
         PROGRAM: ${{ steps.install.outputs.program }}
+        CACHE_HOME: ${{ steps.charts.outputs.home }}
         INPUT_PATHS: ${{ inputs.paths }}
         INPUT_POLICIES: ${{ inputs.policies }}
         INPUT_LIBRARY: ${{ inputs.library }}
         INPUT_KUBERNETES: ${{ inputs.kubernetes }}
         INPUT_RENDER: ${{ inputs.render }}
         INPUT_VALUES: ${{ inputs.values }}
+        INPUT_CHART_HOSTS: ${{ inputs.chart-hosts }}
+        INPUT_CHART_CACHE: ${{ inputs.chart-cache }}
         INPUT_BASELINE: ${{ inputs.baseline }}
         INPUT_STRICT: ${{ inputs.strict }}
         INPUT_FAIL_ON_WARN: ${{ inputs.fail-on-warn }}
         INPUT_ARGS: ${{ inputs.args }}
         INPUT_SARIF_FILE: ${{ inputs.sarif-file }}
+    # A scan with findings fails, and its charts are still worth keeping.
+    - id: fetched
+      name: Look for new charts
+      if: ${{ !cancelled() && steps.charts.outputs.folder != '' }}
+      shell: bash
+      run: bash "$GITHUB_ACTION_PATH/chart-cache.sh"
+      env:
+        INPUT_CHART_HOSTS: ${{ inputs.chart-hosts }}
+    - id: save
+      name: Save charts
+      if: ${{ !cancelled() && steps.fetched.outputs.key != '' && steps.fetched.outputs.key != steps.restore.outputs.cache-matched-key }}
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ steps.charts.outputs.folder }}
+        key: ${{ steps.fetched.outputs.key }}

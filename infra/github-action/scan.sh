@@ -25,20 +25,24 @@ add_lines() {
   done <<<"${2//$'\r'/}"
 }
 
-# add_switch <name> <value>
-add_switch() {
+# is_on <name> <value>
+is_on() {
   case $2 in
-    true | True | TRUE) args+=("--$1") ;;
-    false | False | FALSE | '') ;;
+    true | True | TRUE) return 0 ;;
+    false | False | FALSE | '') return 1 ;;
     *) refuse "$1: expected true or false, got $2" ;;
   esac
 }
+
+add_switch() { if is_on "$1" "$2"; then args+=("--$1"); fi; }
 
 add_lines --policies= "$INPUT_POLICIES"
 add_lines --library= "$INPUT_LIBRARY"
 add_lines --kubernetes= "$INPUT_KUBERNETES"
 add_switch render "$INPUT_RENDER"
 add_lines --values= "$INPUT_VALUES"
+add_lines --chart-host= "$INPUT_CHART_HOSTS"
+if is_on chart-cache "$INPUT_CHART_CACHE" && [ -n "$CACHE_HOME" ]; then export XDG_CACHE_HOME=$CACHE_HOME; fi
 add_lines --baseline= "$INPUT_BASELINE"
 add_switch strict "$INPUT_STRICT"
 add_switch fail-on-warn "$INPUT_FAIL_ON_WARN"

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { readAction, runAction } from './composite.ts'
@@ -65,6 +65,21 @@ test('render and values lead to an annotation in the template, or to a pass', ()
   expect(code, log).toBe(0)
 })
 
+test('charts are kept outside the workspace, also after findings, unless that is turned off', () => {
+  const inputs = { ...DOCUMENTED, render: 'true', 'chart-hosts': 'localhost\n' }
+  const { used, workspace } = job({}, inputs)
+  const { path = '', 'restore-keys': prefix } = used.restore!
+  expect(path).not.toContain(workspace.folder)
+  expect(used.save).toBeUndefined()
+  mkdirSync(path, { recursive: true })
+  writeFileSync(`${path}/chart`, 'fetched')
+  expect(job(BREACH, inputs)).toMatchObject({
+    code: 1,
+    used: { save: { path, key: expect.stringMatching(`^${prefix}\\d+$`) } },
+  })
+  expect([first.used, job({}, { ...inputs, 'chart-cache': 'false' }).used]).toEqual([{}, {}])
+})
+
 const ODD = `-it's "$HOME" & more.yaml`
 
 test.each<[string, Texts, Texts, number]>([
@@ -104,6 +119,12 @@ test.each<[string, Texts, Texts, number]>([
 test.each<[string, Texts, Texts, string]>([
   ['broken YAML', { 'deploy/broken.yaml': `${settings(true)}data: [` }, {}, 'broken'],
   ['a chart without render', TO_RENDER, {}, '--render'],
+  [
+    'a chart host with a path',
+    {},
+    { render: 'true', 'chart-hosts': 'localhost\nlocalhost/a' },
+    'without a path',
+  ],
   ['a missing path', {}, { paths: 'nowhere' }, 'nowhere'],
   ['a missing baseline', {}, { baseline: 'nowhere' }, 'nowhere'],
   ['a version without its zero', {}, { kubernetes: '1.3' }, '1.3'],
@@ -119,11 +140,12 @@ test.each<[string, Texts, Texts, string]>([
 })
 
 test('no expression is pasted into a script', () => {
-  expect(readAction(action).runs.steps.filter(({ run }) => run.includes('${{'))).toEqual([])
+  expect(readAction(action).runs.steps.filter(({ run }) => run?.includes('${{'))).toEqual([])
 })
 
 test('the scripts pass shellcheck, and the documented workflow actionlint', () => {
-  expect(ref.output('shellcheck', `${action}/install.sh`, `${action}/scan.sh`)).toBe('')
+  const scripts = ['install', 'scan', 'chart-cache'].map((name) => `${action}/${name}.sh`)
+  expect(ref.output('shellcheck', ...scripts)).toBe('')
   const local = workflow.replace(/OWNER\/countersign(\S+)@COMMIT/, '.$1')
   ref.write({ '.github/workflows/scan.yaml': local }).output('git', 'init')
   expect(ref.output('actionlint')).toBe('')

@@ -3,17 +3,27 @@ import path from 'node:path'
 import { parse } from 'yaml'
 import { Scratch } from './scratch.ts'
 
+interface Step {
+  id: string
+  if?: string
+  shell?: string
+  run?: string
+  env?: Record<string, string>
+  uses?: string
+  with?: Record<string, string>
+}
+
 interface Action {
   inputs: Record<string, { default?: string }>
   outputs: Record<string, { value: string }>
-  runs: { steps: { id: string; shell: string; run: string; env?: Record<string, string> }[] }
+  runs: { steps: Step[] }
 }
 
 export function readAction(folder: string): Action {
   return parse(readFileSync(path.join(folder, 'action.yml'), 'utf8'))
 }
 
-/** Runs the steps of a composite action as GitHub's runner does, up to the first that fails. */
+/** Runs the steps of a composite action as GitHub's runner does. Other actions are only listed, in `used`. */
 export function runAction(
   folder: string,
   given: Record<string, string>,
@@ -26,7 +36,13 @@ export function runAction(
   const evaluate = (text: string) =>
     text.replace(/\$\{\{ (\S+) \}\}/g, (_, name) => context.get(name) ?? '')
   const ended = { code: 0, log: '', summary: '' }
-  for (const { id, shell, run, env = {} } of runs.steps) {
+  const used: Record<string, Record<string, string>> = {}
+  for (const { id, shell = '', run = '', env = {}, ...step } of runs.steps) {
+    if (!isDue(step.if, context, ended.code !== 0)) continue
+    if (step.uses) {
+      used[id] = mapValues(step.with ?? {}, evaluate)
+      continue
+    }
     const files = new Scratch(job.temp, 'step-').write({
       script: evaluate(run),
       output: '',
@@ -46,17 +62,31 @@ export function runAction(
       /^(.+?)=(.*)/gm,
     ))
       context.set(`steps.${id}.outputs.${name}`, value!)
-    ended.code = code ?? -1
+    ended.code ||= code ?? -1
     ended.log += stdout + stderr
     ended.summary += readFileSync(files.path('summary'), 'utf8')
-    if (code !== 0) break
   }
   const heard = ended.log.replace(/^::stop-commands::(\S+)$.*?(^::\1::$|(?!.))/gms, '')
   return {
     ...ended,
+    used,
     errors: heard.match(/^::error.*/gm) ?? [],
     outputs: mapValues(outputs, ({ value }) => evaluate(value)),
   }
+}
+
+/** Knows `!cancelled()`, and comparisons that are joined by `&&`. */
+function isDue(
+  written: string | undefined,
+  context: ReadonlyMap<string, string>,
+  hasFailed: boolean,
+): boolean {
+  const condition = written ?? ''
+  if (hasFailed && !condition.includes('!cancelled()')) return false
+  const read = (word = '') => /^'(.*)'$/.exec(word)?.[1] ?? context.get(word) ?? ''
+  return [...condition.matchAll(/(\S+) ([!=])= (\S+)/g)].every(
+    ([, left, operator, right]) => (read(left) === read(right)) === (operator === '='),
+  )
 }
 
 function mapValues<Value>(record: Record<string, Value>, map: (value: Value) => string) {
