@@ -2,15 +2,15 @@ import { fromUtf8 } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { MAX_JSON_DEPTH } from '../limits/inputs.ts'
 import { quote } from '../truncate.ts'
-import { JsonDouble, type JsonValue, NINE, setOwn, ZERO } from './value.ts'
+import { isJsonEqual, JsonDouble, type JsonValue, NINE, setOwn, ZERO } from './value.ts'
 
 export interface ParseOptions {
   /** Deepest nesting of arrays and objects; the default is `MAX_JSON_DEPTH`. */
   maxDepth?: number
   /** Most values in it, those inside others included; as many as there are by default. */
   maxValues?: number
-  /** Keeps the last of two equal keys, as Go's decoder does. */
-  allowsDuplicates?: boolean
+  /** Keeps the last of two equal keys, as Go's decoder does. With `equal`, their values must be equal too. */
+  allowsDuplicates?: boolean | 'equal'
 }
 
 /**
@@ -203,14 +203,20 @@ class Parser {
       if (this.#peek() !== '"') throw this.#unexpected('a key')
       const at = this.#at
       const key = this.#string()
-      if (Object.hasOwn(out, key) && !this.#bounds.allowsDuplicates) {
+      this.#expect(':')
+      const value = this.#value(depth + 1)
+      if (Object.hasOwn(out, key) && !this.#mayReplace(out[key] ?? null, value)) {
         throw this.#error(`key ${quote(key)} occurs twice`, at)
       }
-      this.#expect(':')
-      setOwn(out, key, this.#value(depth + 1))
+      setOwn(out, key, value)
     } while (this.#take(','))
     this.#expect('}')
     return out
+  }
+
+  #mayReplace(earlier: JsonValue, later: JsonValue): boolean {
+    const { allowsDuplicates } = this.#bounds
+    return allowsDuplicates === 'equal' ? isJsonEqual(earlier, later) : allowsDuplicates
   }
 
   #array(depth: number): JsonValue {

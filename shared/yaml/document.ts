@@ -5,7 +5,7 @@ import { MAX_DOCUMENT_CHARS, MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
 import { MIB } from '../limits/units.ts'
 import { readCommonYaml } from './common.ts'
 import { parseJsonNodes } from './json-text.ts'
-import { createCutter, type TextPart } from './parts.ts'
+import { createCutter, type Repeats, type TextPart } from './parts.ts'
 import type { SourceNode } from './source-node.ts'
 import type { TextError } from './survey.ts'
 import { readUncommonYaml } from './uncommon.ts'
@@ -15,7 +15,13 @@ export const MAX_DOCUMENT_LINES = 500_000
 
 /** Offsets count in `text`, whose lines end in line feeds. An empty document has the value null. */
 export type ParsedPart =
-  | { text: string; value: JsonValue; getRoot(): SourceNode; comments: readonly number[] }
+  | {
+      text: string
+      value: JsonValue
+      getRoot(): SourceNode
+      comments: readonly number[]
+      repeated?: readonly TextError[]
+    }
   | { text: string; errors: readonly TextError[] }
 
 /** The library accepts these patterns, but kubectl rejects them or reads them differently. */
@@ -39,12 +45,13 @@ export function parsePart(part: TextPart): ParsedPart {
     return { text: '', errors: [{ message, offset: 0 }] }
   }
   const text = part.text.includes('\r') ? part.text.replaceAll(/\r\n?/g, '\n') : part.text
+  const { repeats = 'equal' } = part
   if (part.syntax !== 'yaml') {
-    const parsed = parseJsonPart(text)
+    const parsed = parseJsonPart(text, repeats)
     if (part.syntax === 'json' || 'value' in parsed) return parsed
   }
   // kubectl ends the last line too, which shows in a block scalar.
-  return parseYamlPart(text.endsWith('\n') ? text : `${text}\n`)
+  return parseYamlPart(text.endsWith('\n') ? text : `${text}\n`, repeats)
 }
 
 function findExceededLimit(part: TextPart): string | undefined {
@@ -55,14 +62,15 @@ function findExceededLimit(part: TextPart): string | undefined {
   return lines > MAX_DOCUMENT_LINES ? `${MAX_DOCUMENT_LINES} lines` : undefined
 }
 
-function parseYamlPart(text: string): ParsedPart {
+function parseYamlPart(text: string, repeats: Repeats): ParsedPart {
   for (const [pattern, message] of REFUSED) {
     const offset = text.search(pattern)
     if (offset >= 0) return { text, errors: [{ message, offset }] }
   }
-  const read = readCommonYaml(text, MAX_DOCUMENT_VALUES) ?? readUncommonYaml(text)
+  const read = readCommonYaml(text, MAX_DOCUMENT_VALUES) ?? readUncommonYaml(text, repeats)
   if ('errors' in read) return { text, errors: read.errors }
-  return { text, value: read.root.value, getRoot: () => read.root, comments: read.comments }
+  const { root, ...notes } = read
+  return { text, value: root.value, getRoot: () => root, ...notes }
 }
 
 /** An escape. Only half a surrogate pair is captured. */
@@ -74,10 +82,11 @@ function withoutLoneSurrogates(text: string): string {
   return text.replace(JSON_ESCAPE, (whole, half) => (half ? '\\ufffd' : whole))
 }
 
-function parseJsonPart(text: string): ParsedPart {
+function parseJsonPart(text: string, repeats: Repeats): ParsedPart {
   const mended = withoutLoneSurrogates(text)
   try {
-    const value = parseJson(mended, { maxValues: MAX_DOCUMENT_VALUES })
+    const allowsDuplicates = repeats === 'none' ? false : 'equal'
+    const value = parseJson(mended, { maxValues: MAX_DOCUMENT_VALUES, allowsDuplicates })
     let root: SourceNode | undefined
     return { text, value, getRoot: () => (root ??= parseJsonNodes(mended, value)), comments: [] }
   } catch (thrown) {

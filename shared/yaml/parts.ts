@@ -1,3 +1,6 @@
+/** Which values a key may have when a map repeats it. The last one counts. */
+export type Repeats = 'none' | 'equal' | 'any'
+
 /** A stretch of a file that can be parsed by itself, with the line ends that the file has. */
 export interface TextPart {
   text: string
@@ -6,11 +9,13 @@ export interface TextPart {
   column: number
   /** `either` is JSON if it parses as JSON. */
   syntax: 'yaml' | 'json' | 'either'
+  /** By default `equal`, since nothing is lost then. */
+  repeats?: Repeats | undefined
 }
 
 /** Cuts parts out of a larger one, from front to back, so that lines are counted only once. */
 export function createCutter(whole: TextPart): (start: number, end: number) => TextPart {
-  const { text, syntax } = whole
+  const { text, syntax, repeats } = whole
   const lineEnd = /\r\n?|\n/g
   const advance = () => (lineEnd.test(text) ? lineEnd.lastIndex : Number.POSITIVE_INFINITY)
   let line = whole.line
@@ -21,7 +26,7 @@ export function createCutter(whole: TextPart): (start: number, end: number) => T
       line++
       lineStart = next
     }
-    return { text: text.slice(start, end), line, column: start - lineStart + 1, syntax }
+    return { text: text.slice(start, end), line, column: start - lineStart + 1, syntax, repeats }
   }
 }
 

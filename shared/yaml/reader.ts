@@ -14,9 +14,10 @@ import {
   type YAMLError,
   type YAMLMap,
 } from 'yaml'
-import type { JsonValue } from '../json.ts'
+import { isJsonEqual, type JsonValue } from '../json.ts'
 import { MAX_JSON_DEPTH, MAX_YAML_ALIASES } from '../limits/inputs.ts'
 import { doubleQuoted, ESCAPED_GAP } from './escapes.ts'
+import type { Repeats } from './parts.ts'
 import { NotJson, resolve, toJsonValue } from './scalars.ts'
 import { createListNode, createNode, type SourceNode, SourceNodeFields } from './source-node.ts'
 
@@ -59,28 +60,42 @@ export function getProblems(document: Document, text: string): YAMLError[] {
 /**
  * A document as the API server gets it from kubectl, counting what aliases multiply, and every
  * error of it. Code that reads the value looks at the errors first. `maxValues` bounds the values,
- * aliases expanded.
+ * aliases expanded. `repeated` has the keys that `any` has let through.
  */
 export function readNodes(
   document: Document,
   maxValues: number,
-): { value: JsonValue; root: SourceNode; errors: readonly YamlError[] } {
-  const reader = new Reader(document, maxValues)
+  repeats: Repeats = 'none',
+): {
+  value: JsonValue
+  root: SourceNode
+  errors: readonly YamlError[]
+  repeated: readonly YamlError[]
+} {
+  const reader = new Reader(document, maxValues, repeats)
   const root = reader.run()
-  return { value: root.value, root, errors: reader.errors }
+  return { value: root.value, root, errors: reader.errors, repeated: reader.repeated }
 }
 
 /** Ends a document that has become too large. */
 class LimitError extends NotJson {}
 
+interface WrittenEntry {
+  key: Node
+  value: JsonValue
+}
+
 class Reader {
   readonly errors: YamlError[] = []
+  readonly repeated: YamlError[] = []
+  readonly #repeats: Repeats
   readonly #document: Document
   readonly #maxValues: number
   #values = 0
   #aliases = 0
 
-  constructor(document: Document, maxValues: number) {
+  constructor(document: Document, maxValues: number, repeats: Repeats) {
+    this.#repeats = repeats
     this.#document = document
     this.#maxValues = maxValues
   }
@@ -149,26 +164,38 @@ class Reader {
   /** Unlike the YAML specification, kubectl lets a merge overwrite earlier keys. */
   #map(map: YAMLMap, depth: number): SourceNodeFields {
     const fields = new SourceNodeFields()
-    const written = new Set<string>()
+    const written = new Map<string, WrittenEntry>()
     for (const { key, value } of map.items as Pair<Node | null, Node | null>[]) {
       const before = this.errors.length
       const [start = 0, end = 0] = key?.range ?? []
       const read = value === null ? createNode(null, start, start) : this.#read(value, depth + 1)
-      if (!isMergeKey(key)) fields.set(this.#name(key ?? map, written), read, start, end)
+      if (!isMergeKey(key))
+        fields.set(this.#name(key ?? map, read.value, written), read, start, end)
       else if (this.errors.length === before) this.#merge(key, read, fields)
     }
     return fields
   }
 
-  #name(node: Node, written: Set<string>): string {
+  #name(node: Node, value: JsonValue, written: Map<string, WrittenEntry>): string {
     if (isAlias(node)) this.#countAlias(node)
     const key = keyText(node, this.#document)
     if (key === undefined) {
       this.#note(new NotJson(node, 'a key must be a string, a number or a boolean'))
-    } else if (written.has(key)) {
-      this.#note(new NotJson(node, `key ${JSON.stringify(key)} occurs twice`))
-    } else written.add(key)
-    return key ?? ''
+      return ''
+    }
+    const [earlier, later] = [written.get(key), { key: node, value }]
+    if (earlier) this.#checkRepeat(key, earlier, later)
+    written.set(key, later)
+    return key
+  }
+
+  #checkRepeat(name: string, earlier: WrittenEntry, later: WrittenEntry): void {
+    const isEqual = isJsonEqual(earlier.value, later.value)
+    if (this.#repeats === 'equal' && isEqual) return
+    // Go takes `1` and `"1"` for two keys, and chance decides which of them gets into the JSON.
+    const isSameKey = [earlier, later].every(({ key }) => isScalar(key) && resolve(key) === name)
+    const list = this.#repeats === 'any' && (isEqual || isSameKey) ? this.repeated : this.errors
+    list.push({ node: later.key, message: `key ${JSON.stringify(name)} occurs twice` })
   }
 
   /** A merge key names one map, or several of which the first wins. */

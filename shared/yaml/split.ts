@@ -1,5 +1,5 @@
 import { endOfJson } from './json-text.ts'
-import { createCutter, endOfMatch, searchFrom, type TextPart } from './parts.ts'
+import { createCutter, endOfMatch, type Repeats, searchFrom, type TextPart } from './parts.ts'
 
 const SEPARATOR = /---(?<![^\r\n]---)/g
 /** A comment after the dashes stays with the next document, as does an invalid separator. */
@@ -11,9 +11,9 @@ const OBJECT_ON_NEW_LINE = /[\r\n]\{/g
  * The documents of a file, unparsed. Like kubectl, it cuts at every line that starts with `---`,
  * and takes only the start of a file for JSON.
  */
-export function* splitDocuments(written: string): Generator<TextPart> {
+export function* splitDocuments(written: string, repeats?: Repeats): Generator<TextPart> {
   const text = written.startsWith('\ufeff') ? written.slice(1) : written
-  const cut = createCutter({ text, line: 1, column: 1, syntax: 'yaml' })
+  const cut = createCutter({ text, line: 1, column: 1, syntax: 'yaml', repeats })
   let end = searchFrom(text, SEPARATOR, 0)
   if (text[searchFrom(text, VISIBLE, 0)] === '{') yield* splitJson(cut(0, end))
   else if (end > 0) yield cut(0, end)

@@ -72,7 +72,7 @@ export function survey(text: string): number[] | TextError {
     count += /^[,[\]{}]$/.test(source) ? PUNCTUATION_TOKENS : 1
     if (count > MAX_DOCUMENT_TOKENS) {
       const message =
-        'the document is too large: at this size it must have no anchors, tags or syntax errors'
+        'the document is too large: at this size it must have no anchors, tags or syntax errors, and no repeated keys'
       return { message, offset: 0 }
     }
     if (type === 'comment') comments.push(offset)

@@ -2,7 +2,8 @@ import type { ErrorCode, YAMLError } from 'yaml'
 import { MAX_DOCUMENT_VALUES } from '../limits/inputs.ts'
 import { MAX_LISTED_ERRORS } from '../limits/review.ts'
 import { findLookalikes } from './lookalikes.ts'
-import { getProblems, parseNodes, readNodes } from './reader.ts'
+import type { Repeats } from './parts.ts'
+import { getProblems, parseNodes, readNodes, type YamlError } from './reader.ts'
 import { createNode, type SourceNode } from './source-node.ts'
 import { survey, TAB_INDENTATION, type TextError, UNRENDERED_TEMPLATE } from './survey.ts'
 
@@ -19,10 +20,18 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   TAG_RESOLVE_FAILED: 'unknown tag: a value that starts with ! must be quoted',
 }
 
+export interface ReadYaml {
+  root: SourceNode
+  comments: readonly number[]
+  /** The keys that `any` has let through. */
+  repeated?: readonly TextError[]
+}
+
 /** Reads any one document with the library, or says what is wrong with it. */
 export function readUncommonYaml(
   text: string,
-): { root: SourceNode; comments: readonly number[] } | { errors: readonly TextError[] } {
+  repeats: Repeats = 'equal',
+): ReadYaml | { errors: readonly TextError[] } {
   try {
     const comments = survey(text)
     if (!Array.isArray(comments)) return { errors: [comments] }
@@ -31,16 +40,23 @@ export function readUncommonYaml(
     // Later syntax errors mostly follow from the first.
     const [problem] = getProblems(document, text)
     if (problem !== undefined) return { errors: [syntaxError(problem, text)] }
-    const { root, errors } = readNodes(document, MAX_DOCUMENT_VALUES)
-    if (errors.length === 0) return { root, comments }
-    const listed = errors.slice(0, MAX_LISTED_ERRORS)
+    const { root, errors, repeated } = readNodes(document, MAX_DOCUMENT_VALUES, repeats)
+    if (errors.length > 0) return { errors: toTextErrors(errors) }
     return {
-      errors: listed.map(({ message, node }) => ({ message, offset: node.range?.[0] ?? 0 })),
+      root,
+      comments,
+      ...(repeated.length > 0 && { repeated: toTextErrors(repeated) }),
     }
   } catch {
     // Each engine has its own error for an exhausted stack.
     return { errors: [{ message: TOO_DEEP, offset: 0 }] }
   }
+}
+
+function toTextErrors(errors: readonly YamlError[]): TextError[] {
+  return errors
+    .slice(0, MAX_LISTED_ERRORS)
+    .map(({ message, node }) => ({ message, offset: node.range?.[0] ?? 0 }))
 }
 
 function syntaxError({ code, message, pos }: YAMLError, text: string): TextError {

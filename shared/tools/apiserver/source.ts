@@ -26,5 +26,6 @@ export interface InputError {
 
 /** An error in reading a text. Its `kind` is for the reader, and is no part of any output. */
 export interface ReadError extends InputError {
-  kind?: 'template' | 'not-an-object' | undefined
+  /** A `repeated` key does not keep its object from being read. */
+  kind?: 'template' | 'not-an-object' | 'repeated' | undefined
 }

@@ -42,6 +42,14 @@ export class ScanDiagnostics {
   }
 
   addReadError(error: ReadError): void {
+    if (error.kind === 'repeated') {
+      this.notice(
+        'info',
+        `${error.message}: Helm installs the last value, which is judged, but Flux and kustomize refuse such a chart`,
+        error.place,
+      )
+      return
+    }
     const isStray = error.kind === 'not-an-object'
     const advice = isStray ? this.#adviseOnStray?.(error.place?.file) : undefined
     if (advice !== undefined) this.#adviseOnStray = undefined

@@ -7,6 +7,7 @@ import { parsePart } from '../../../yaml/document.ts'
 import type { TextPart } from '../../../yaml/parts.ts'
 import type { SourceNode } from '../../../yaml/source-node.ts'
 import { splitDocuments } from '../../../yaml/split.ts'
+import type { TextError } from '../../../yaml/survey.ts'
 import type { InputError, ReadError } from '../source.ts'
 
 /** The most values in one input file. With its location, each takes up to 300 bytes. */
@@ -19,6 +20,8 @@ export interface WrittenValue {
   getRoot(): SourceNode
   /** Offsets in `source`, in order. */
   comments: readonly number[]
+  /** The keys that occur twice in Helm's output. */
+  repeated?: readonly TextError[] | undefined
 }
 
 /** The documents of a YAML or JSON text. As for kubectl, `1.0` is a double in JSON and an int in YAML. */
@@ -42,7 +45,8 @@ export function readPart(file: string, part: TextPart): WrittenValue | ReadError
   const parsed = parsePart(part)
   const source = new Source(parsed.text, part)
   if ('value' in parsed) {
-    return { value: parsed.value, source, getRoot: parsed.getRoot, comments: parsed.comments }
+    const { value, getRoot, comments, repeated } = parsed
+    return { value, source, getRoot, comments, repeated }
   }
   return parsed.errors.map(({ message, offset, kind }) => ({
     message,

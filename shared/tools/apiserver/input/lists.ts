@@ -30,7 +30,10 @@ export function openUnparsedList(
 ): OpenList | undefined {
   const cut = cutList(document)
   if (cut === undefined) return undefined
-  const envelope = cut.envelope.flatMap<WrittenValue | InputError>((part) => readPart(file, part))
+  // The items are cut out, so a second `items` could not be compared with them.
+  const envelope = cut.envelope.flatMap<WrittenValue | InputError>((part) =>
+    readPart(file, { ...part, repeats: 'none' }),
+  )
   if (!envelope.every((each) => 'value' in each)) return undefined
   const list = joined(envelope)
   if (!isList(list)) return undefined
@@ -72,7 +75,7 @@ export function openParsedList(list: WrittenValue): OpenList {
 
 /** Each item takes the comments up to where the next one begins. */
 function* getItems(
-  { source, comments }: WrittenValue,
+  { source, comments, repeated }: WrittenValue,
   { children, start }: SourceNode,
   list: JsonValue,
 ): Generator<WrittenValue> {
@@ -85,7 +88,13 @@ function* getItems(
     const first = taken
     while ((comments[taken] ?? end) < end) taken++
     const value = typed(item.value, list)
-    yield { value, source, getRoot: () => item, comments: comments.slice(first, taken) }
+    yield {
+      value,
+      source,
+      getRoot: () => item,
+      comments: comments.slice(first, taken),
+      repeated: index === 0 ? repeated : undefined,
+    }
   }
 }
 

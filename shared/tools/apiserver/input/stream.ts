@@ -12,6 +12,10 @@ export interface WrittenObject extends WrittenValue {
   around: readonly WrittenValue[]
 }
 
+/** People write `# Source:` too, so the path has to be that of a chart. */
+export const HELM_SOURCE = /# Source: ((?:[^\s/]+\/)?(?:templates|charts|crds)\/.*\S)/
+const HELM_OUTPUT = new RegExp(`^${HELM_SOURCE.source}`, 'm')
+
 type Reading = Generator<WrittenObject | ReadError>
 
 /** The objects and errors of a YAML or JSON text, one at a time, with Lists expanded. Never throws. */
@@ -56,7 +60,9 @@ function getSpelling(kinds: ReadonlySet<string>): RegExp {
 
 function* readFile(file: string, text: string, isRelevant: (text: string) => boolean): Reading {
   let heading: WrittenValue[] = []
-  for (const part of splitDocuments(text)) {
+  // Helm installs the last value of a key, and the user of a chart often cannot edit it.
+  const repeats = HELM_OUTPUT.test(text) ? 'any' : 'equal'
+  for (const part of splitDocuments(text, repeats)) {
     const around = heading
     heading = []
     const mayBeHeading = part.line === 1 && part.column === 1 && !/^ *[^\s#]/m.test(part.text)
@@ -81,7 +87,7 @@ function* readList(file: string, list: OpenList, outer: readonly WrittenValue[])
 
 function asObject(
   file: string,
-  { value, source, getRoot, comments }: WrittenValue,
+  { value, source, getRoot, comments, repeated }: WrittenValue,
   around: readonly WrittenValue[],
 ): WrittenObject | ReadError {
   const missing = ['apiVersion', 'kind'].filter((field) => stringAt(value, field) === '')
@@ -89,7 +95,7 @@ function asObject(
     const message = `not a Kubernetes object: ${missing.join(' and ')} not set`
     return { message, kind: 'not-an-object', place: { file, ...source.placeOf(getRoot(), []) } }
   }
-  if (!Object.hasOwn(value, 'items')) return { value, source, getRoot, comments, around }
+  if (!Object.hasOwn(value, 'items')) return { value, source, getRoot, comments, repeated, around }
   return {
     message: 'kubectl takes any object with "items" for a List, and would not send this one',
     place: { file, ...source.placeOf(getRoot(), ['items'], 'key') },

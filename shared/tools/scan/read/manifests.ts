@@ -3,15 +3,14 @@ import { endOfMatch } from '../../../yaml/parts.ts'
 import { descend, getChild, type SourceNode } from '../../../yaml/source-node.ts'
 import type { WrittenValue } from '../../apiserver/input/documents.ts'
 import { toInputObject } from '../../apiserver/input/objects.ts'
-import { eachObject, eachObjectOfKinds } from '../../apiserver/input/stream.ts'
+import { eachObject, eachObjectOfKinds, HELM_SOURCE } from '../../apiserver/input/stream.ts'
 import type { ReadError } from '../../apiserver/source.ts'
 import type { ScanFile, ScanManifest } from '../input.ts'
 import { placeInFile } from '../rendered.ts'
 import type { FieldSteps, ScanRegion } from '../report.ts'
 
 const BEFORE_DIRECTIVE = /#[ \t]*(?=countersign)/y
-/** People write `# Source:` too, so the path has to be that of a chart. */
-const HELM_SOURCE = /# Source: ((?:[^\s/]+\/)?(?:templates|charts|crds)\/.*\S)/y
+const TEMPLATE_COMMENT = new RegExp(HELM_SOURCE, 'y')
 
 /**
  * The objects and errors of a file, one at a time. With `kinds`, only the objects of those kinds,
@@ -26,10 +25,12 @@ export function* readManifests(
   let template: string | undefined
   for (const each of kinds ? eachObjectOfKinds(name, text, kinds) : eachObject(name, text)) {
     if ('message' in each) {
-      // Nobody can open a line of what a tool printed.
-      const place = each.place && rendered?.tracePlace?.(each.place)
-      yield rendered ? { ...each, place: place ?? placeInFile(rendered.from.file) } : each
+      yield traceError(each, rendered)
       continue
+    }
+    for (const { message, offset } of (!kinds && each.repeated) || []) {
+      const place = { file: name, ...each.source.place(offset) }
+      yield traceError({ message, place, kind: 'repeated' }, rendered)
     }
     // The comments of a List are read once for all its items.
     if (each.around !== around) {
@@ -47,6 +48,13 @@ export function* readManifests(
     }
     yield rendered ? { ...rendered.trace(manifest), renderedFrom: rendered.from } : manifest
   }
+}
+
+/** Nobody can open a line of what a tool printed. */
+function traceError(error: ReadError, rendered: ScanFile['rendered']): ReadError {
+  if (rendered === undefined) return error
+  const place = error.place && rendered.tracePlace?.(error.place)
+  return { ...error, place: place ?? placeInFile(rendered.from.file) }
 }
 
 /** Implements `ScanManifest.locate`. */
@@ -82,8 +90,8 @@ function findDirectives(file: string, written: WrittenValue): ScanManifest['dire
 /** Helm starts each document with a comment that names its template. */
 function getTemplate({ comments: [first], source }: WrittenValue): string | undefined {
   if (first === undefined) return undefined
-  HELM_SOURCE.lastIndex = first
-  return HELM_SOURCE.exec(source.text)?.[1]
+  TEMPLATE_COMMENT.lastIndex = first
+  return TEMPLATE_COMMENT.exec(source.text)?.[1]
 }
 
 function directiveAt(file: string, source: Source, offset: number) {

@@ -50,7 +50,7 @@ describe('reading objects', () => {
   test.each([
     ['prose', 'hello', 1, 'apiVersion and kind not set'],
     ['an item without a kind', 'kind: List\nitems:\n- apiVersion: v1', 3, ': kind not set'],
-    ['a repeated key', `${yaml('a')}kind: Pod`, 5, 'occurs twice'],
+    ['a repeated key', `${yaml('a')}kind: Job`, 5, 'occurs twice'],
     ['JSON that is cut off', '{\n"kind": "Pod"', 2, 'must end with a }'],
     ['a flood of commas', `[${','.repeat(130_000)}]`, 1, 'the document is too large'],
     ['a file too large to keep', ' '.repeat(MAX_INPUT_BYTES + 1), 1, 'too much for one file'],
