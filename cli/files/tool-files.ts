@@ -32,6 +32,18 @@ const TOOL_VERSION = new RegExp(
   ].join('|')})$`,
 )
 
+/** istioctl needs no name. With metadata, the same kind may be meant for Istio's operator. */
+const NAMELESS_VERSION = /^install\.istio\.io\//
+
+const SETTINGS_KIND = /(Config|Configuration|Settings)$/
+
+/** What is left of a core object that has lost its kind and metadata, or their indentation. */
+const OBJECT_KEY =
+  /^(data|binaryData|stringData|immutable|items|secrets|imagePullSecrets|subsets|template|containers|status|name|namespace|labels|annotations)$/
+
+/** With fewer keys, the apiVersion included, a document may be a manifest that was cut off. */
+const MIN_SETTINGS_KEYS = 3
+
 const REPORT_GROUP = /\b(wgpolicyk8s|openreports)\.io\//
 
 /** How most manifests begin. It spares them a closer look. */
@@ -81,12 +93,22 @@ function resemblesManifest(outline: Outline): boolean {
 function isToolDocument(outline: Outline): boolean {
   const [apiVersion = '', kind = ''] = [outline.get('apiVersion'), outline.get('kind')]
   if (TOOL_VERSION.test(apiVersion)) return true
+  if (NAMELESS_VERSION.test(apiVersion)) return !hasKeyLike(outline, 'metadata')
   if (hasBody(outline)) return false
-  // What follows has no metadata, so no cluster would take it. A kubeconfig comes first.
+  // What follows has no metadata, so no cluster would take it.
+  if (/^(v\d+)?$/.test(apiVersion) && hasOnlyOwnKeys(outline)) return true
+  // This is a kubeconfig.
   if (apiVersion === 'v1') return kind === 'Config'
   // Talos and Grafana have versions without a group.
   if (/^(\d+|v\d+(alpha|beta)\d+)$/.test(apiVersion)) return true
-  return /Config(uration)?$/.test(kind) && isCustomGroup(parseGroupVersion(apiVersion).group)
+  const { group } = parseGroupVersion(apiVersion)
+  return SETTINGS_KIND.test(kind) && (isCustomGroup(group) || group.endsWith('.sigs.k8s.io'))
+}
+
+/** True if the apiVersion is all that it shares with an object, as in a Helm repository's index. */
+function hasOnlyOwnKeys(outline: Outline): boolean {
+  if (outline.size < MIN_SETTINGS_KEYS || hasKeyLike(outline, 'kind')) return false
+  return ![...outline.keys()].some((key) => OBJECT_KEY.test(key))
 }
 
 function hasBody(outline: Outline): boolean {

@@ -13,6 +13,16 @@ import {
 } from '#cli/files/paths.ts'
 import type { PassedOver } from './omissions.ts'
 
+/**
+ * The files by which Go, Composer and Python mark a folder of installed packages. Its name is not
+ * enough, since people also keep manifests that they apply in `vendor` or `env`.
+ */
+const INSTALLER_FILES = new Map([
+  ['vendor', ['modules.txt', 'composer/installed.json']],
+  ['venv', ['pyvenv.cfg']],
+  ['env', ['pyvenv.cfg']],
+])
+
 /** One path of the command line. For a glob, the folder before its first wildcard. */
 export interface SourceRoot extends DiskPath {
   typed: string
@@ -29,7 +39,7 @@ interface Guide {
   /** True if skipping this file needs a notice. Names with `.yaml.` always get one. */
   isMissed(name: string): boolean
   isExcluded(entry: DiskPath, isFolder: boolean): boolean
-  /** Called for a hidden folder or `node_modules`, which is not entered. */
+  /** Called for a hidden folder or one of installed packages, which is not entered. */
   onHidden(folder: DiskPath): void
   /** Called before a folder is listed, with a filter for its file names. */
   onFolder(folder: DiskPath, wants: (name: string) => boolean): void
@@ -69,7 +79,7 @@ export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
     const isMisnamed = root.type === 'folder' && (/\.ya?ml\./i.test(name) || guide.isMissed(name))
     if (!(isWanted || isMisnamed) || guide.isExcluded(entry, isFolder)) return
     if (!isWanted) omissions.pass('not .yaml, .yml or .json', entry.name)
-    else if (isFolder && isAside(name, root)) guide.onHidden(entry)
+    else if (isFolder && isAside(name, entry, root)) guide.onHidden(entry)
     else if (isFolder) enter(entry, steps)
     else if (type === undefined || type.isFile()) files.push(entry)
     else omissions.pass('not manifests', entry.name)
@@ -87,9 +97,14 @@ export function findSourceFiles(root: SourceRoot, guide: Guide): DiskPath[] {
 }
 
 /** True for a folder that is entered only if the command line spells its name. */
-function isAside(name: string, { type, typed }: SourceRoot): boolean {
+function isAside(name: string, folder: DiskPath, { type, typed }: SourceRoot): boolean {
   const isSpelled = type === 'glob' && typed.split(/[/{},]/).includes(name)
-  return (name.startsWith('.') || name === 'node_modules') && !isSpelled
+  return (name.startsWith('.') || isInstalled(name, folder)) && !isSpelled
+}
+
+function isInstalled(name: string, { real }: DiskPath): boolean {
+  const marks = INSTALLER_FILES.get(name) ?? []
+  return name === 'node_modules' || marks.some((mark) => statIfThere(path.join(real, mark)))
 }
 
 function getEntries(folder: DiskPath, omissions: PassedOver): Dirent[] {

@@ -197,6 +197,10 @@ describe('files that are no manifests', () => {
     'machine: {}\n---\napiVersion: v1alpha1\nkind: HostnameConfig',
     'apiVersion: builtin\nkind: LabelTransformer\nmetadata: {name: a}',
     'apiVersion: v1\nkind: Config\nclusters: []',
+    'apiVersion: v1\nentries: {}\ngenerated: today',
+    'apiVersion: install.istio.io/v1alpha1\nkind: IstioOperator\nspec: {}',
+    'apiVersion: controller-runtime.sigs.k8s.io/v1alpha1\nkind: ControllerManagerConfig',
+    'apiVersion: ""\ngenerated: today\nrepositories: []',
     'apiVersion: 1\ndatasources: []',
     'apiVersion: tool.example.com/v1\nkind: Config\nverbose: true',
   ])('%j never reaches a cluster, whatever its file is called', async (text) => {
@@ -208,6 +212,8 @@ describe('files that are no manifests', () => {
 
   test.each([
     'apiVersion: v1',
+    'apiVersion: v1\ndata: {}\nimmutable: true',
+    'apiVersion: v1\nknid: Secret\ntype: Opaque',
     'apiVersoin: v1\nknid: Pod',
     'kind: Pod',
     'metadata:\n  name: a',
@@ -228,6 +234,27 @@ describe('files that are no manifests', () => {
 
   test.each(['package.json', '.'])('with nothing else, "%s" ends with 2', async (line) => {
     expect(await folderWith(TOOLS).scan(line)).toMatchObject({ code: 2 })
+  })
+
+  test.each([
+    'apiVersion: cert-manager.io/v1\nkind: Certificate\nspec: {}',
+    'apiVersion: admissionregistration.k8s.io/v1\nkind: ValidatingWebhookConfiguration',
+  ])('%j has lost its metadata, and fails', async (text) => {
+    expect(await folderWith({ [A]: good(), 'x.yaml': text }).report('')).toMatchObject({ code: 1 })
+  })
+
+  test.each([
+    ["Go's vendor folder is skipped", 'vendor', 'modules.txt', '.', 0],
+    ["Composer's vendor folder is skipped", 'vendor', 'composer/installed.json', '.', 0],
+    ['a Python environment is skipped', 'venv', 'pyvenv.cfg', '.', 0],
+    ['any other vendor folder is scanned', 'vendor', 'README', '.', 1],
+    ["Go's vendor folder is scanned if it is named", 'vendor', 'modules.txt', 'vendor', 1],
+  ])('%s', async (_, folder, mark, line, code) => {
+    const files = { [A]: good('b'), [`${folder}/${mark}`]: '', [`${folder}/x.yaml`]: bad() }
+    const reported = expect.arrayContaining(
+      code === 0 ? [expect.stringContaining(`${folder} (hidden or installed)`)] : [],
+    )
+    expect(await folderWith(files).report(line)).toMatchObject({ code, reported })
   })
 
   test('a manifest with a second extension is told', async () => {
