@@ -4,6 +4,7 @@ import { validateConfiguration } from '../configuration/validate.ts'
 import type { ChainContext, RequestAttributes } from '../context.ts'
 import { prepareObject } from '../kinds/strategy/prepare.ts'
 import { validateObject } from '../kinds/validation/by-kind.ts'
+import { findRelaxingGate } from '../kinds/validation/gates.ts'
 import { aggregate, type FieldError, fieldErrorText, invalid } from '../status.ts'
 import type { RoutedRequest } from './route.ts'
 import { runValidation } from './stages.ts'
@@ -31,7 +32,11 @@ export async function prepareAndValidate(
   const errors = objectErrors(prepared, run).filter((error) => !run.observer?.excuses?.(error))
   const [first] = errors
   if (first !== undefined) {
-    for (const error of errors) run.observer?.invalid(error.path, fieldErrorText(error))
+    for (const error of errors) {
+      run.observer?.invalid(error.path, fieldErrorText(error))
+      const gate = findRelaxingGate(error, prepared, run.cluster.minor)
+      if (gate) run.assume(`the feature gate ${gate} is off, so ${error.path} is refused`)
+    }
     const place = request.locate?.(first.path, first.offset)
     run.end({ outcome: 'denied', reason: aggregate(errors.map(fieldErrorText)), place })
     const gvk = { ...mutated.resource.kind.gvk, kind: stringAt(object, 'kind') }

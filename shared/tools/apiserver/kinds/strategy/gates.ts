@@ -12,6 +12,9 @@ type Drop = (object: JsonObject) => JsonObject
  */
 type Gate = readonly [name: string, since: number, drop: Drop, from?: number]
 
+/** `MountOption` needs the feature gate SELinuxMount, which is known to be off up to this version. */
+export const LAST_WITHOUT_MOUNT_OPTION = 34
+
 const NOT_YET = Number.POSITIVE_INFINITY
 
 function without(name: string, ...path: EditStep[]): Drop {
@@ -87,7 +90,12 @@ export const dropDisabledFields: Preparation = (object, { resource, oldObject },
   if (template === undefined) return result
   const path = [...template, 'spec']
   const oldSpec = oldObject && objectAt(oldObject, ...path)
-  return editAt(result, path, (spec) => dropAll(POD_SPEC_GATES, spec, oldSpec))
+  return editAt(result, path, (spec) => {
+    const policy = stringAt(spec, 'securityContext', 'seLinuxChangePolicy')
+    if (policy === 'MountOption' && minor > LAST_WITHOUT_MOUNT_OPTION)
+      context.assume('the feature gate SELinuxMount is on')
+    return dropAll(POD_SPEC_GATES, spec, oldSpec)
+  })
 }
 
 function withoutRestartPolicies(spec: JsonObject): JsonObject {

@@ -22,6 +22,9 @@ import {
 
 const PODS = { group: '', resource: 'pods' }
 
+/** The API server's names for the violations that a user namespace can excuse. */
+const USER_NAMESPACE_REASONS = ['runAsNonRoot != true', 'runAsUser=0', 'procMount']
+
 /** Holds Pods to the standards in their namespace's labels. Workloads only get warnings. */
 export const POD_SECURITY: AdmissionPlugin = {
   name: 'PodSecurity',
@@ -70,11 +73,15 @@ function advise(
 function describeViolations(
   pod: JsonObject,
   standard: PodStandard,
-  { cluster }: ChainContext,
+  context: ChainContext,
 ): string | undefined {
-  const texts = findViolations(pod, standard, cluster.minor).map(
-    ([reason, detail]) => `${reason} (${detail})`,
-  )
+  const violations = findViolations(pod, standard, context.cluster.minor)
+  const hasOwnUsers = objectAt(pod, 'spec').hostUsers === false
+  if (hasOwnUsers && violations.some(([reason]) => USER_NAMESPACE_REASONS.includes(reason)))
+    context.assume(
+      'hostUsers: false relaxes no Pod Security check, as up to 1.34 without the feature gate UserNamespacesPodSecurityStandards',
+    )
+  const texts = violations.map(([reason, detail]) => `${reason} (${detail})`)
   return texts.length > 0
     ? `PodSecurity "${standardText(standard)}": ${texts.join(', ')}`
     : undefined

@@ -21,7 +21,7 @@ const strictName = patternRule(
   'MY_ENV.NAME',
   'MyEnvName1',
 )
-const relaxedName: TextRule = (name) =>
+export const relaxedName: TextRule = (name) =>
   messagesIf([
     /[^ -~]|=/.test(name),
     "a valid environment variable name must consist only of printable ASCII characters other than '='",

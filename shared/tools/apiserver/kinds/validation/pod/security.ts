@@ -1,5 +1,6 @@
 import { utf8Length } from '../../../../../cel/code-points.ts'
 import type { JsonValue } from '../../../../../json.ts'
+import { LAST_WITHOUT_MOUNT_OPTION } from '../../strategy/gates.ts'
 import type { ObjectField } from '../field.ts'
 import { dnsSubdomainErrors } from '../names.ts'
 import { internal } from '../printed.ts'
@@ -9,8 +10,6 @@ const PROFILE_TYPES = ['Localhost', 'RuntimeDefault', 'Unconfined']
 const SYSCTL = '^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$'
 const IPC_SYSCTL = /^(kernel[./](sem$|msg|shm)|fs[./]mqueue[./])/
 const MAX_PROFILE_NAME_BYTES = 4095
-/** `MountOption` needs the feature gate SELinuxMount, which is known to be off up to this version. */
-const LAST_WITHOUT_MOUNT_OPTION = 34
 
 export function checkContainerSecurity(security: ObjectField, spec: ObjectField): void {
   for (const name of ['runAsUser', 'runAsGroup']) security.at(name).between(0, MAX_INT32)

@@ -120,7 +120,7 @@ const searchCharacters = patternRule(
   "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', and must start and end with an alphanumeric character",
   'example.com',
 )
-const searchErrors: TextRule = (domain) => [
+export const searchErrors: TextRule = (domain) => [
   ...messagesIf([domain.length > 253, 'must be no more than 253 characters']),
   ...searchCharacters(domain),
 ]
