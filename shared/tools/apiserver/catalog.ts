@@ -1,6 +1,7 @@
 import type { GroupVersionKind, GroupVersionResource } from '../../admission/types.ts'
 import type { JsonObject } from '../../json.ts'
 import type { TypeSchema } from '../../schema/types.ts'
+import { parseGroupVersion } from './api-version.ts'
 
 /** One version of one kind. No method modifies its argument. */
 export interface ServedKind {
@@ -44,4 +45,12 @@ export interface Catalog {
   equivalents(resource: ServedResource): readonly ServedResource[]
   /** Returns its argument if both kinds are the same. */
   convert(object: JsonObject, from: ServedKind, to: ServedKind): JsonObject
+}
+
+/** The group of a CRD always has a dot, and is not a built-in one. */
+export function mayHaveDefinition(apiVersion: string, { knownKinds }: Catalog): boolean {
+  const { group } = parseGroupVersion(apiVersion)
+  return (
+    group.includes('.') && !knownKinds.some(({ gvk, custom }) => !custom && gvk.group === group)
+  )
 }

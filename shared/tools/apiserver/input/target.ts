@@ -1,6 +1,6 @@
 import { getName, stringAt, withMetadata } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import type { Catalog, ServedResource } from '../catalog.ts'
+import { type Catalog, mayHaveDefinition, type ServedResource } from '../catalog.ts'
 import { resourceText } from '../status.ts'
 import type { GrowingCluster } from './cluster.ts'
 import type { SimulationInput } from './options.ts'
@@ -84,8 +84,7 @@ export function servedAs(object: JsonObject, catalog: Catalog): ServedResource {
   const apiVersion = stringAt(object, 'apiVersion')
   const resource = catalog.resourceOf(apiVersion, stringAt(object, 'kind'))
   if (resource !== undefined) return resource
-  // The group of a CRD always has a dot.
-  throw new UnknownKind(object, apiVersion.includes('.'))
+  throw new UnknownKind(object, mayHaveDefinition(apiVersion, catalog))
 }
 
 /** Throws `Unsendable`, like kubectl, if the object's namespace differs from the given one. */

@@ -2,7 +2,7 @@ import { getName, stringAt, withMetadata } from '../../../json/fields.ts'
 import { isJsonEqual } from '../../../json.ts'
 import { DecodeError } from '../../../schema/types.ts'
 import { ADMISSION_GROUP, CONFIGURING_GROUPS } from '../api-version.ts'
-import type { Catalog } from '../catalog.ts'
+import { type Catalog, mayHaveDefinition } from '../catalog.ts'
 import type { ChainContext, ClusterState } from '../context.ts'
 import { getDeprecationWarning } from '../kinds/deprecation.ts'
 import { loadCatalog, TYPES_MINOR } from '../kinds/load.ts'
@@ -62,9 +62,13 @@ export async function loadChain(options: ChainOptions): Promise<LoadedChain> {
   return errors.length > 0 ? { ok: false, errors } : { ok: true, chain }
 }
 
-/** The chain of the objects that an API server would store, and what is wrong with the others. */
+/**
+ * The chain of the objects that an API server would store, and what is wrong with the others. An
+ * object for which `isSent` holds gets no error that its own request is going to get.
+ */
 export async function loadUsable(
   options: ChainOptions,
+  isSent: (input: InputObject) => boolean = () => false,
 ): Promise<{ chain: AdmissionChain; entries: ClusterEntry[]; errors: InputError[] }> {
   const { objects, minor = TYPES_MINOR, isComplete = false, plugins = [], base } = options
   const definitions = objects
@@ -77,7 +81,11 @@ export async function loadUsable(
     isComplete,
     catalog: base && catalog !== base.catalog ? layerCatalogs(catalog, base.catalog) : catalog,
   }
-  const { entries: given, errors: undecodable, dropped } = readEntries(objects, settings.catalog)
+  const {
+    entries: given,
+    errors: undecodable,
+    dropped,
+  } = readEntries(objects, settings.catalog, isSent)
   const past = pastContext(layerClusters(createClusterState(given, settings), base), 0)
   const stored = given.map((entry) => ({
     ...entry,
@@ -93,7 +101,8 @@ export async function loadUsable(
     for (const text of dropped) run.assume(text)
     return admitRequest(request, stages, run)
   }
-  return { chain: { cluster, admit }, entries, errors: [...refused.flat(), ...undecodable] }
+  const unreported = stored.flatMap((entry, index) => (isSent(entry) ? [] : (refused[index] ?? [])))
+  return { chain: { cluster, admit }, entries, errors: [...unreported, ...undecodable] }
 }
 
 /** Only objects that configure the chain must be valid. Other objects may be incomplete. */
@@ -136,7 +145,11 @@ interface Entries {
 }
 
 /** Decodes the objects of a cluster. An object may be given twice only if both copies are equal. */
-function readEntries(inputs: readonly InputObject[], catalog: Catalog): Entries {
+function readEntries(
+  inputs: readonly InputObject[],
+  catalog: Catalog,
+  isSent: (input: InputObject) => boolean,
+): Entries {
   const entries = new Map<string, ClusterEntry>()
   const errors: InputError[] = []
   const dropped: string[] = []
@@ -149,7 +162,9 @@ function readEntries(inputs: readonly InputObject[], catalog: Catalog): Entries 
       const earlier = entries.get(key) ?? entry
       if (!isJsonEqual(earlier.object, entry.object)) {
         const other = at(earlier.locate?.('metadata.name'))
-        throw new DecodeError(`differs from another of the same name${other}`, 'metadata.name')
+        const message = `${subject}: differs from another of the same name${other}`
+        errors.push({ message, place: locate?.('metadata.name') })
+        continue
       }
       entries.set(key, earlier)
       if (isUnsupportedPolicy(input))
@@ -161,6 +176,7 @@ function readEntries(inputs: readonly InputObject[], catalog: Catalog): Entries 
       }
     } catch (thrown) {
       if (!(thrown instanceof DecodeError)) throw thrown
+      if (isSent(input)) continue
       const advice = isUnsupportedPolicy(input) ? `. ${describeUnsupportedPolicy(input)}` : ''
       errors.push({
         message: `${subject}: ${thrown.message}${advice}`,
@@ -180,10 +196,10 @@ function decodeEntry({ object: written, locate }: InputObject, catalog: Catalog)
   const resource = catalog.resourceOf(apiVersion, kind)
   if (resource === undefined) {
     const message = `no matches for kind "${kind}" in version "${apiVersion}"`
-    throw new DecodeError(
-      `${message}; a custom resource needs its CustomResourceDefinition`,
-      'kind',
-    )
+    const advice = mayHaveDefinition(apiVersion, catalog)
+      ? 'a custom resource needs its CustomResourceDefinition'
+      : 'check the spelling, and whether this version is still served'
+    throw new DecodeError(`${message}; ${advice}`, 'kind')
   }
   const { object: decoded, unknownFields } = resource.kind.decode(written)
   if (getName(decoded) === '') throw new DecodeError('metadata.name: Required value', 'metadata')

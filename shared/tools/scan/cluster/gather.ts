@@ -6,7 +6,7 @@ import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanFile, ScanInput } from '../input.ts'
 import { readManifests } from '../read/manifests.ts'
-import { CLUSTER_KINDS, getKind, isAdmissionRule, RBAC_KINDS } from './kinds.ts'
+import { CLUSTER_KINDS, getKind, isAdmissionRule, isOfKinds, isRule, RBAC_KINDS } from './kinds.ts'
 
 /** An object that makes up the cluster, and the part of the input that it is from. */
 export interface GivenObject extends InputObject {
@@ -110,4 +110,23 @@ export function createParamTest(rules: readonly InputObject[]): (input: InputObj
     sought.some(
       ({ kind, name }) => kind === getKind(each) && (!name || name === getName(each.object)),
     )
+}
+
+/**
+ * Returns a test for the cluster's objects that the scan also judges, which reports what is wrong
+ * with them. A broken manifest that displaces the cluster's own version is not among them: that
+ * version then judges nothing, which no baseline may hide.
+ */
+export function createSentTest(
+  given: readonly GivenObject[],
+  { skipKinds, operation }: ScanInput,
+): (input: InputObject) => boolean {
+  if (operation === 'DELETE') return () => false
+  const toKey = (each: InputObject) => `${getKind(each)} ${getName(each.object)}`
+  const held = new Set(given.filter(({ from }) => from !== 'files').map(toKey))
+  return (each) =>
+    each.locate !== undefined &&
+    !held.has(toKey(each)) &&
+    !isRule(each) &&
+    !isOfKinds(each, skipKinds)
 }

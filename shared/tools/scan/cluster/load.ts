@@ -18,8 +18,9 @@ import { fillPlaceholders } from '../read/placeholders.ts'
 import type { ScanPolicy } from '../report.ts'
 import { AssumedKinds } from './assumed-kinds.ts'
 import { applyPolicies } from './bindings.ts'
+import { reportCaveats } from './caveats.ts'
 import { createDefinition } from './custom-kinds.ts'
-import { type GivenObject, gatherCluster, getParamKinds } from './gather.ts'
+import { createSentTest, type GivenObject, gatherCluster, getParamKinds } from './gather.ts'
 import {
   DEFINITION,
   getGroup,
@@ -57,17 +58,6 @@ export interface ScanCluster {
   /** Scanned files that hold something which admission reads. */
   sourceFiles: ReadonlySet<string | undefined>
 }
-
-const NOT_CALLED = 'these webhooks allow everything unchanged; countersign simulate calls them'
-
-/** What a scan has to assume if the cluster holds an object of a kind. */
-const CAVEATS = new Map([
-  ...WEBHOOK_KINDS.map((kind) => [kind, NOT_CALLED] as const),
-  [
-    'ResourceQuota',
-    'only the objects and replicas of one apply, in their order, use more of this quota',
-  ],
-])
 
 /** Builds the cluster from the usable objects, and reports the others as errors. */
 export async function loadCluster(
@@ -108,13 +98,11 @@ export async function loadCluster(
     (each) => getKind(each) !== DEFINITION || !disputed.has(getName(each.object)),
   )
   const objects = [...resolved.shared, ...assumeDefinitions(defined, diagnostics)]
-  const { chain, entries, errors } = await loadUsable({ objects, minor, isComplete })
+  const isSent = createSentTest(given, input)
+  const { chain, entries, errors } = await loadUsable({ objects, minor, isComplete }, isSent)
   diagnostics.take({ errors })
   for (const each of entries) checkFields(each, diagnostics)
-  for (const each of given) {
-    const caveat = CAVEATS.get(getKind(each))
-    if (caveat) diagnostics.notice('assumed', caveat, each.locate?.('metadata.name'))
-  }
+  reportCaveats(given, chain.cluster.minor, diagnostics)
   const applied = applyPolicies({ usable: entries, given }, chain.cluster, diagnostics)
   const judging = new Set(
     [...applied.map(({ policy }) => policy), ...(images?.policies ?? [])].map(({ name }) => name),

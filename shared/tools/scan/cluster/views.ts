@@ -15,7 +15,7 @@ import {
   withDisputedPolicies,
 } from './applies.ts'
 import { applyPolicies, type PolicyInForce } from './bindings.ts'
-import { createParamTest, type GivenObject } from './gather.ts'
+import { createParamTest, createSentTest, type GivenObject } from './gather.ts'
 import { DEFINITION, getKind, isAdmissionRule } from './kinds.ts'
 import type { ResolvedObjects } from './name-conflicts.ts'
 
@@ -46,6 +46,7 @@ export class ClusterViews {
   readonly #rules: readonly InputObject[]
   readonly #rulesAndParams: readonly GivenObject[]
   readonly #isParam: (input: InputObject) => boolean
+  readonly #isSent: (input: InputObject) => boolean
 
   constructor(
     shared: SharedCluster,
@@ -62,6 +63,7 @@ export class ClusterViews {
     this.#disputedRules = resolved.disputes.filter(({ rival }) => isAdmissionRule(rival))
     this.#rules = entries.filter(isAdmissionRule)
     this.#isParam = createParamTest(given.filter(isAdmissionRule))
+    this.#isSent = createSentTest(given, input)
     this.#rulesAndParams = given.filter((each) => isAdmissionRule(each) || this.#isParam(each))
     reportDisputes(resolved.disputes, input, diagnostics)
   }
@@ -95,7 +97,10 @@ export class ClusterViews {
       ? this.#rules.filter(({ object }) => !replaced.has(getIdentity(object)))
       : []
     const { minor, isComplete } = base
-    const loaded = await loadUsable({ objects: [...own, ...others], minor, isComplete, base })
+    const loaded = await loadUsable(
+      { objects: [...own, ...others], minor, isComplete, base },
+      this.#isSent,
+    )
     const { cluster } = loaded.chain
     this.#diagnostics.take(loaded)
     for (const each of loaded.entries) checkFields(each, this.#diagnostics)

@@ -297,3 +297,40 @@ test('a strict scan takes a file that only gives a Namespace', async () => {
   const report = await scanned(files, [policy('p', 'true', about(['pods']))], { isStrict: true })
   expect(report.exitCode).toBe(0)
 })
+
+describe('a broken object that admission also reads', () => {
+  const of = (apiVersion: string, kind: string) => ({ apiVersion, kind, metadata: { name: 'a' } })
+  const namespace = object('Namespace', 'a', {}, { labels: { a: 1 } })
+
+  test.each([
+    of('storage.k8s.io/v1beta1', 'StorageClass'),
+    of('scheduling.k8s.io/v1beta1', 'PriorityClass'),
+    of('node.k8s.io/v1beta1', 'RuntimeClass'),
+    of('networking.k8s.io/v1beta1', 'IngressClass'),
+    of('apiextensions.k8s.io/v1beta1', 'CustomResourceDefinition'),
+    of('admissionregistration.k8s.io/v1beta1', 'ValidatingWebhookConfiguration'),
+  ])('is one error if it is a $kind of a removed version', async (removed) => {
+    const { faults } = await scanned(yamlOf(pod(), removed), [GOOD])
+    expect(faults).toMatchObject([{ message: expect.stringMatching(/still served$/) }])
+  })
+
+  test.each([
+    ['cannot be decoded', namespace],
+    ['is invalid', of('apiextensions.k8s.io/v1', 'CustomResourceDefinition')],
+  ])('is reported once if it %s', async (_, broken) => {
+    const { faults, objects } = await scanned(yamlOf(pod(), broken), [GOOD])
+    expect([...faults, ...objects.filter(({ verdict }) => verdict === 'fail')]).toHaveLength(1)
+  })
+
+  test.each([
+    ['its kind is not judged', [], { skipKinds: ['Namespace'] }],
+    ["it displaces the cluster's version", [object('Namespace', 'a')], {}],
+  ])('stays an error if %s', async (_, held, more) => {
+    expect((await scanned(yamlOf(pod(), namespace), [GOOD, ...held], more)).exitCode).toBe(2)
+  })
+
+  test('needs no CRD if it is built in and given as part of the cluster', async () => {
+    const { faults } = await scanned(POD, [GOOD, of('storage.k8s.io/v1beta1', 'StorageClass')])
+    expect(faults).toMatchObject([{ message: expect.stringMatching(/still served$/) }])
+  })
+})
