@@ -24,7 +24,7 @@ interface Dependent {
   template: string
 }
 
-type ControllerView = Pick<ChainPorts, 'random' | 'startedAt'> & { cluster: ClusterState }
+export type ControllerView = Pick<ChainPorts, 'random' | 'startedAt'> & { cluster: ClusterState }
 
 /** What a controller needs to make an object. */
 type CreatorView = Omit<ControllerView, 'cluster'> & { cluster: Pick<ClusterState, 'get' | 'list'> }

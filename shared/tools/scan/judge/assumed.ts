@@ -8,8 +8,11 @@ const GIVE_DEFINITION = 'give its CustomResourceDefinition'
  * Combines the verdicts on a custom resource under each CRD that it may have. A finding that does
  * not hold under all of them is unknown.
  */
-export function combineVerdicts(all: readonly ObjectVerdicts[]): ObjectVerdicts {
-  const combined = new ObjectVerdicts(false)
+export function combineVerdicts(
+  all: readonly ObjectVerdicts[],
+  isForBaseline: boolean,
+): ObjectVerdicts {
+  const combined = new ObjectVerdicts(isForBaseline)
   const keyOf = ({ finding: { policy, binding, param, check } }: FollowedFinding) =>
     JSON.stringify([policy, binding, param, check])
   const reported = new Set<string>()

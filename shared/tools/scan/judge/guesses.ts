@@ -145,11 +145,13 @@ export function withWatches(
     isUserKnown,
     isOldKnown,
     placeholders,
+    unknownImages = [],
   }: {
     written: JsonObject
     isUserKnown: boolean
     isOldKnown: boolean
     placeholders?: Placeholders | undefined
+    unknownImages?: readonly GuessedFields[] | undefined
   },
   { cluster, markUnknown }: { cluster: ClusterState; markUnknown: (reason: string) => void },
 ): RequestAttributes {
@@ -168,7 +170,7 @@ export function withWatches(
       object &&
       withWatchedFields(
         object,
-        [...findGuessedFields(request, written, cluster), ...open],
+        [...findGuessedFields(request, written, cluster), ...open, ...unknownImages],
         markUnknown,
       ),
     options:

@@ -22,6 +22,7 @@ import type {
 } from '../../apiserver/types.ts'
 import type { ClusterView } from '../cluster/views.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
+import { formatField } from '../names.ts'
 import type {
   ImageJudge,
   JudgedRequest,
@@ -38,6 +39,7 @@ import {
 } from './context.ts'
 import { withWatches } from './guesses.ts'
 import type { Placeholders } from './placeholders.ts'
+import type { GuessedFields } from './watch.ts'
 
 /** A request, and how much of it the input has given. */
 export interface ScanRequest {
@@ -49,6 +51,10 @@ export interface ScanRequest {
   /** The manifest, with stand-ins for its placeholders. */
   written: JsonObject
   placeholders?: Placeholders | undefined
+  /** The images of a Pod that only the cluster knows. */
+  unknownImages?: readonly GuessedFields[] | undefined
+  /** True for a Pod to which an operator may add what validation asks for. */
+  isCompleted?: boolean | undefined
   isUserKnown: boolean
   /** False for an UPDATE in which the manifest stands in for the stored object. */
   isOldKnown: boolean
@@ -101,6 +107,7 @@ export class ScanServer {
       written,
       assumed,
       placeholders,
+      unknownImages: request.unknownImages,
       isUserKnown,
       isOldKnown,
       seen: undefined,
@@ -122,6 +129,7 @@ export class ScanServer {
         served.seen = request
       },
       excuses(error) {
+        if (isLeftToOperator(error.path, request)) return true
         const cause = placeholders?.findCause(error, written)
         if (cause) excused.push(cause)
         return cause !== undefined
@@ -226,6 +234,10 @@ export class ScanServer {
       },
     }
   }
+}
+
+function isLeftToOperator(path: string, { isCompleted, unknownImages = [] }: ScanRequest): boolean {
+  return isCompleted || unknownImages.some(({ parent }) => path === `${formatField(parent)}.image`)
 }
 
 function notModelled(text: string): UnplacedFinding {

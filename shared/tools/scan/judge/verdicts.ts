@@ -57,6 +57,8 @@ export class ObjectVerdicts {
     if (verdict === 'unknown' || !this.#isForBaseline) return earlier.length > 0
     if (fields.length === 0)
       return earlier.some((each) => each.check === check || each.message === message)
+    // Autogen reports the template of a custom workload without its fields.
+    if (earlier.some((each) => each.check === check && each.fields.length === 0)) return true
     return fields.every(({ path }) =>
       earlier.some((each) => each.fields.some((field) => isSamePath(field.path, path))),
     )
