@@ -158,7 +158,12 @@ function namespaceMismatch(
       `namespace ${name}`,
     )
     if (unmet || !asksLabels(selector))
-      return unmet && { reason: `namespaceSelector needs ${unmet.text}` }
+      return (
+        unmet && {
+          reason: `namespaceSelector needs ${unmet.text}`,
+          mismatch: { kind: 'namespace' },
+        }
+      )
   }
   const written = isNamespace && resource.subresource === '' ? object : null
   const namespace = written ?? context.namespace(name)
@@ -168,7 +173,7 @@ function namespaceMismatch(
   const reason = `namespaceSelector needs ${unmet.text}`
   const { isComplete, get } = context.cluster
   const isAssumed = written === null && !isComplete && get(NAMESPACES, '', name) === undefined
-  if (!isAssumed || unmet.hasLabel) return { reason }
+  if (!isAssumed || unmet.hasLabel) return { reason, mismatch: { kind: 'namespace' } }
   const needs = `namespaceSelector needs ${unmet.needed}`
   return { reason, mismatch: { kind: 'assumed-namespace', needs } }
 }

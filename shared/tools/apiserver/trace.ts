@@ -52,6 +52,8 @@ export interface ExpressionTrace {
 export type Mismatch =
   /** No rule names the resource at all. */
   | { kind: 'resource' }
+  /** Everything matches but the namespace. */
+  | { kind: 'namespace' }
   /** A namespace that was not given is assumed to lack a label. `needs` says what asks for it. */
   | { kind: 'assumed-namespace'; needs: string }
 

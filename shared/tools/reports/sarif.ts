@@ -69,12 +69,20 @@ export interface SarifRun {
     endTimeUtc: string
     toolExecutionNotifications: readonly SarifNotification[]
   }
+  properties?: object
   results: Iterable<SarifResult>
 }
 
 /** Writes a log of one run as lines without their ends, with one rule or result to a line. */
-export function* writeSarif({ tool, rules, invocation, results }: SarifRun): Generator<string> {
+export function* writeSarif({
+  tool,
+  rules,
+  invocation,
+  properties,
+  results,
+}: SarifRun): Generator<string> {
   yield `{"$schema":"${SCHEMA}","version":"2.1.0","runs":[{"columnKind":"utf16CodeUnits",`
+  if (properties) yield `${formatMembers({ properties })},`
   yield `"tool":{"driver":{${formatMembers(tool)},"rules":[`
   yield* formatJsonItems(rules)
   if (invocation) {

@@ -70,6 +70,8 @@ export interface SkippedPolicy {
   reason: string
   /** The match condition that is false, if that is the reason. */
   condition?: string | undefined
+  /** Present if the policy would apply but for the object's namespace, or a PolicyException. */
+  leftOutBy?: 'namespace' | 'exception' | undefined
 }
 
 /** Says why a policy is skipped whose match condition of this name is false. */
@@ -95,7 +97,7 @@ export interface ScanRelease {
   place: ScanRegion
 }
 
-/** The `check` of the unknown finding that stands for a kustomization or chart without output. */
+/** The `check` of the unknown finding for a kustomization, chart or release without output. */
 export const NOT_RENDERED = 'render'
 
 /** A manifest and each policy's verdict on it. */
@@ -119,6 +121,32 @@ export interface ScannedObject {
   findings: readonly ScanFinding[]
   passed: readonly string[]
   skipped: readonly SkippedPolicy[]
+  /** Why this workload, or each source of this release, counts as not judged. */
+  notJudged?: readonly NotJudgedReason[] | undefined
+}
+
+/** Why a workload was not judged. docs/reference/scan-reports.md explains each reason. */
+export type NotJudgedReason =
+  | 'no-render'
+  | 'remote-chart'
+  | 'other-repository'
+  | 'unsupported-source'
+  | 'not-rendered'
+  | 'excluded-namespace'
+  | 'operator'
+  | 'exempt'
+  | 'no-pods'
+  | 'no-policy'
+  | 'skipped-kind'
+  | 'undecided'
+  | 'input-error'
+
+/** Numbers of workloads. What was not rendered counts as one, however many it would install. */
+export interface ScanCoverage {
+  judged: number
+  notJudged: number
+  /** They add up to `notJudged`. The most frequent comes first. */
+  reasons: readonly { reason: NotJudgedReason; count: number }[]
 }
 
 export interface ScanPolicy {
@@ -152,6 +180,7 @@ export const WORST_FIRST: readonly (keyof VerdictCounts)[] = [
 export interface ScanNotice extends InputError {
   type:
     | 'unsupported-policy'
+    | 'not-judged'
     | 'unused-policy'
     | 'uncovered-file'
     | 'stale-waiver'
@@ -189,6 +218,7 @@ export interface ScanReport {
   /** `API_SERVER` is among them only if it has findings. */
   policies: readonly (ScanPolicy & { counts: VerdictCounts })[]
   counts: VerdictCounts
+  coverage: ScanCoverage
   /** Input that could not be used. Everything else was still checked. */
   faults: readonly InputError[]
   notices: readonly ScanNotice[]

@@ -65,7 +65,7 @@ describe('scan and simulate agree', () => {
     {
       name: 'on an exempt tag',
       exempt: { images: ['*/web:unsigned'] },
-      verdicts: 'pass pass pass pass pass fail',
+      verdicts: 'pass pass skip pass skip fail',
     },
   ])(
     '$name, and an offline scan contradicts neither',

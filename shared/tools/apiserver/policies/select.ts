@@ -158,7 +158,7 @@ function skipBinding(label: StepLabel, { reason, mismatch }: Unmatched): Settled
   const inBinding = (text: string) => `in the binding, ${text}`
   return mismatch?.kind === 'assumed-namespace'
     ? skipped(label, inBinding(reason), { ...mismatch, needs: inBinding(mismatch.needs) })
-    : skipped(label, inBinding(reason))
+    : skipped(label, inBinding(reason), mismatch?.kind === 'namespace' ? mismatch : undefined)
 }
 
 function skipOrphan(binding: PolicyBinding, context: ChainContext): Settled {

@@ -67,11 +67,20 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   const required = all.map(({ result }) => requiredChecks(result.value, open, exam))
   for (const [index, each] of all.entries()) {
     const checks = await getChecks(each, required[index] ?? [], exam)
-    outcomes.set(each.prepared.policy, {
-      checks: isNew ? checks : await excuse(checks, each, exam),
-    })
+    const exempt = checks.length === 0 ? skipExempt(each.result.value) : undefined
+    outcomes.set(
+      each.prepared.policy,
+      exempt ?? { checks: isNew ? checks : await excuse(checks, each, exam) },
+    )
   }
   return outcomes
+}
+
+/** A policy whose images are all exempt has verified nothing, which is no pass. */
+function skipExempt({ images, exempted }: Finding): ImageOutcome | undefined {
+  if (images.length > 0 || !exempted?.size) return undefined
+  const names = [...new Set(exempted.values())].join(', ')
+  return { skipped: `every image is exempt by PolicyException ${names}`, leftOutBy: 'exception' }
 }
 
 function requiredChecks(
@@ -179,8 +188,12 @@ export async function matchPolicy(
     return findUndecidedSelector(view.request.namespace)
   }
   if (unknownReason !== undefined) return getOutcome('unknown', unknownReason.message)
-  if (found === undefined) return { skipped: 'its namespaceSelector does not match' }
-  if (found.exempt) return found.status === 'pass' ? { checks: [] } : { skipped: found.message }
+  if (found === undefined)
+    return { skipped: 'its namespaceSelector does not match', leftOutBy: 'namespace' }
+  if (found.exempt)
+    return found.status === 'pass'
+      ? { checks: [] }
+      : { skipped: found.message, leftOutBy: 'exception' }
   const { failedOpen, message, fault } = found
   const status = failedOpen ? 'tolerated' : 'failed'
   return { checks: [{ check: 'matchConditions', status, message, fault, images: [] }] }

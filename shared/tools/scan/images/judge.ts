@@ -185,8 +185,10 @@ function createReporter({ key, name, input, isDeployed }: ReportedPolicy, settin
   function report(found: RequestOutcomes['outcomes'][number] | undefined): PolicyJudgement[] {
     if (found === undefined) return unmatched
     const { outcome, request } = found
-    if ('skipped' in outcome)
-      return [{ verdict: 'skip', policy, reason: outcome.skipped, condition: outcome.condition }]
+    if ('skipped' in outcome) {
+      const { skipped: reason, condition, leftOutBy } = outcome
+      return [{ verdict: 'skip', policy, reason, condition, leftOutBy }]
+    }
     if (outcome.checks.length === 0) return passed
     return outcome.checks.map(({ status, check, message, fault, images, fields }) => ({
       verdict: getVerdict(status, found.policy, settings),

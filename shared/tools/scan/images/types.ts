@@ -5,7 +5,7 @@ import type { EngineRun } from '../../../engine/instance.ts'
 import type { LoadOptions } from '../../../policy/document/options.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest, PolicyChoice } from '../ports.ts'
-import type { FailingField } from '../report.ts'
+import type { FailingField, SkippedPolicy } from '../report.ts'
 
 /** The part of a cluster's config that verdicts depend on. */
 export interface JudgedCluster {
@@ -61,5 +61,5 @@ export interface ImageCheck extends Faulted {
 
 /** A policy's outcome for a request. It passed if `checks` is empty. */
 export type ImageOutcome =
-  | { skipped: string; condition?: string }
+  | ({ skipped: string } & Pick<SkippedPolicy, 'condition' | 'leftOutBy'>)
   | { checks: readonly ImageCheck[] }

@@ -89,6 +89,9 @@ export function getReach(
     matchesNamespace(selector, request, namespace && labelsIn(namespace)),
   )
   if (isSafe === false || isSelected === false)
-    return { skipped: `the webhooks leave namespace ${request.namespace} out` }
+    return {
+      skipped: `the webhooks leave namespace ${request.namespace} out`,
+      leftOutBy: 'namespace',
+    }
   return isSelected ? 'called' : findUndecidedSelector(request.namespace)
 }

@@ -9,10 +9,11 @@ import { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput, ScanManifest } from '../input.ts'
 import type { ScanPorts } from '../ports.ts'
 import { readManifests } from '../read/manifests.ts'
-import { listSourceNames, toUnknownObject } from '../rendered.ts'
+import { listSourceNames } from '../rendered.ts'
 import { isFailing, type ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { Applies, type Apply } from './applies.ts'
+import { CoverageCounter } from './coverage.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import type { ScanRequest, ServedRequest } from './server.ts'
@@ -43,15 +44,21 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
     isForBaseline: input.isForBaseline === true || input.baseline !== undefined,
   })
   const tally = new ScanTally(cluster.policies)
+  const coverage = new CoverageCounter(input, cluster.policies, diagnostics)
   const waiting: Waiting[] = []
-  const judgeWaiting = () => judgeAll(waiting.splice(0), suppressions, tally, diagnostics)
-  for (const { files, applyName, ...found } of getManifests(input, diagnostics)) {
+  const judgeWaiting = () => judgeAll(waiting.splice(0), suppressions, tally, coverage, diagnostics)
+  for (const { files, applyName, ...found } of getManifests(input, coverage, diagnostics)) {
     const apply = await applies.get(applyName)
     client.useCatalog(apply.catalog)
     await ports.progress?.({ objects: tally.size, files })
     if (passesOverPolicy(found.manifest, apply, input, diagnostics)) continue
     const requests = await toRequests(found, apply, cluster, client)
-    if (requests === undefined) continue
+    if (requests === undefined) {
+      await judgeWaiting()
+      const release = coverage.addUnsent(found.manifest)
+      if (release) tally.add(release)
+      continue
+    }
     // Quota adds up in order, and depends on the verdict, so such an object is judged by itself.
     if (apply.server.ledger.hasQuota(requests.likely.sent.namespace)) await judgeWaiting()
     const submitted = await submit(found.manifest, requests, apply)
@@ -60,11 +67,11 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
       await judgeWaiting()
   }
   await judgeWaiting()
-  for (const each of input.unrendered ?? []) tally.add(toUnknownObject(each))
+  for (const each of input.unrendered ?? []) tally.add(coverage.addUnrendered(each))
   client.finish()
   cluster.assumedKinds.report(diagnostics)
   diagnostics.take(suppressions.finish())
-  return buildReport(input, cluster, tally, diagnostics)
+  return buildReport(input, cluster, tally, coverage, diagnostics)
 }
 
 /** Reports a policy that Countersign does not run. With its CRD it is also a manifest, which other policies may be about. */
@@ -124,6 +131,7 @@ async function judgeAll(
   waiting: readonly Waiting[],
   suppressions: Suppressions,
   tally: ScanTally,
+  coverage: CoverageCounter,
   diagnostics: ScanDiagnostics,
 ): Promise<void> {
   const judged = await Promise.all(
@@ -131,10 +139,8 @@ async function judgeAll(
       async (each) => [each, await each.apply.judge.judge(each.served, each.alternatives)] as const,
     ),
   )
-  for (const [
-    { manifest, served, close },
-    { verdicts, asked, deadEnd, assumptions = [] },
-  ] of judged) {
+  for (const [{ manifest, served, close }, result] of judged) {
+    const { verdicts, asked, deadEnd, assumptions = [] } = result
     for (const text of assumptions) diagnostics.notice('assumed', text)
     if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
     const object = identify(manifest, served.sent.namespace ?? '')
@@ -142,26 +148,28 @@ async function judgeAll(
     const findings = suppressions.apply(manifest, object, placed, asked)
     // Whoever suppresses a failure means to run the object, so the others must leave it room.
     close?.(findings.some(({ verdict, waiver }) => verdict === 'fail' && !waiver))
-    tally.add({
+    const scanned = {
       findings,
       ...object,
       template: manifest.template,
       renderedFrom: manifest.renderedFrom,
       ...verdicts.others,
-    })
+    }
+    tally.add(coverage.add(manifest, scanned, result))
   }
 }
 
 /** Yields the manifests to check, each with the number of finished files. */
-function* getManifests(input: ScanInput, diagnostics: ScanDiagnostics) {
+function* getManifests(input: ScanInput, coverage: CoverageCounter, diagnostics: ScanDiagnostics) {
   const skipped = new Map<string, number>()
   for (const [files, file] of input.files.entries()) {
     const isFromHelm = /^# Source: /m.test(file.text)
     for (const each of readManifests(file)) {
       if (!('object' in each)) diagnostics.addReadError(each)
-      else if (isOfKinds(each.input, input.skipKinds))
+      else if (isOfKinds(each.input, input.skipKinds)) {
+        coverage.addSkippedKind(each)
         skipped.set(getKind(each.input), (skipped.get(getKind(each.input)) ?? 0) + 1)
-      else if (stringAt(each.object, 'apiVersion').startsWith('kustomize.config.k8s.io/'))
+      } else if (stringAt(each.object, 'apiVersion').startsWith('kustomize.config.k8s.io/'))
         diagnostics.addError(UNBUILT_KUSTOMIZATION, each.locate([]))
       else if (!isRule(each.input))
         yield { manifest: each, files, isFromHelm, applyName: getApply(file) }
@@ -195,6 +203,7 @@ function buildReport(
   input: ScanInput,
   cluster: ScanCluster,
   tally: ScanTally,
+  coverage: CoverageCounter,
   diagnostics: ScanDiagnostics,
 ): ScanReport {
   const result = tally.result()
@@ -207,7 +216,13 @@ function buildReport(
   if (tally.size === 0) diagnostics.addError('no objects were found to scan')
   else if (hasPolicies) reportUnmatched(cluster, tally, diagnostics)
   const { errors, notices } = diagnostics
-  const report = { files: listSourceNames(input.files), ...result, faults: errors, notices }
+  const report = {
+    files: listSourceNames(input.files),
+    ...result,
+    coverage: coverage.result(),
+    faults: errors,
+    notices,
+  }
   const { isStrict, failsOnWarnings } = input
   return { exitCode: getExitCode(report, input), isStrict, failsOnWarnings, ...report }
 }
@@ -217,7 +232,9 @@ function reportUnmatched(
   tally: ScanTally,
   diagnostics: ScanDiagnostics,
 ): void {
-  const unused = tally.result().policies.filter(({ counts }) => !hasMatched(counts))
+  const unused = tally
+    .result()
+    .policies.filter(({ name, counts }) => !hasMatched(counts) && !tally.exempting.has(name))
   const own = unused.filter(({ name }) => !libraryPolicies.has(name))
   for (const { name, place } of own)
     diagnostics.notice('unused-policy', `policy ${name} matched no object`, place)

@@ -1,6 +1,11 @@
 import { fieldAt } from '../../../json/fields.ts'
 import type { RequestAttributes } from '../../apiserver/context.ts'
-import { type MatchCriteria, matchRequest, NAMESPACES } from '../../apiserver/match.ts'
+import {
+  type MatchCriteria,
+  matchRequest,
+  NAMESPACES,
+  type Unmatched,
+} from '../../apiserver/match.ts'
 import {
   type PolicyInvocation,
   type PolicySelection,
@@ -123,14 +128,19 @@ function selectOne(
   const reachesBinding = policy.paramKind === undefined || policy.paramKind.resource !== undefined
   const isCertain = context.takeUnknownReason() === undefined && reachesBinding
   if (isCertain && match?.isMatch === false)
-    return [{ verdict: 'skip', policy: policy.name, reason: `in the binding, ${match.reason}` }]
+    return [toSkip(policy.name, { ...match, reason: `in the binding, ${match.reason}` })]
   const label = { name: policy.name, parent: binding?.name ?? '', place: binding?.place }
   return [createFinding(label, 'unknown', 'binding', unknownReason)]
 }
 
 function settle(selection: PolicySelection): PolicyInvocation | PolicyJudgement {
   if (selection.status === 'run') return selection
-  const { label, reason, error } = selection
-  if (error === undefined) return { verdict: 'skip', policy: label.name, reason }
+  const { label, error } = selection
+  if (error === undefined) return toSkip(label.name, selection)
   return createFinding(label, 'fail', 'binding', error)
+}
+
+function toSkip(policy: string, { reason, mismatch }: Unmatched): PolicyJudgement {
+  const leftOutBy = mismatch?.kind === 'namespace' ? 'namespace' : undefined
+  return { verdict: 'skip', policy, reason, leftOutBy }
 }

@@ -26,6 +26,8 @@ export class ScanTally {
   readonly #objects: ScannedObject[] = []
   /** Whether any policy applied to each file, and the file's first object. */
   readonly #files = new Map<string, ScannedObject['place'] | 'covered'>()
+  /** The policies that matched an object which an exception then exempted. */
+  readonly exempting = new Set<string>()
   #listed = 0
   #unlisted = 0
 
@@ -48,12 +50,19 @@ export class ScanTally {
     const { apiVersion, kind, name, namespace, place, template, findings, passed, skipped } = judged
     let verdict: ScannedObject['verdict'] = passed.length > 0 ? 'pass' : 'skip'
     for (const policy of passed) this.#count(policy, 'pass')
-    for (const { policy } of skipped) this.#count(policy, 'skip')
+    let isExempt = false
+    for (const { policy, leftOutBy } of skipped) {
+      this.#count(policy, 'skip')
+      if (leftOutBy !== 'exception') continue
+      isExempt = true
+      this.exempting.add(policy)
+    }
     for (const [policy, standing] of getStandings(findings)) {
       this.#count(policy, standing)
       if (standing !== 'waived') verdict = pickWorse(verdict, standing)
     }
     const isCovered =
+      isExempt ||
       passed.length > 0 ||
       findings.some((each) => each.policy !== API_SERVER || each.verdict !== 'warn')
     if (isCovered || !this.#files.has(place.file))
@@ -75,6 +84,7 @@ export class ScanTally {
         findings,
         passed,
         skipped,
+        ...(judged.notJudged && { notJudged: judged.notJudged }),
       })
     }
   }

@@ -23,7 +23,9 @@ export class ObjectVerdicts {
     const { policy } = judgement
     const known = this.#policies.get(policy)
     if (judgement.verdict === 'skip') {
-      if (known === undefined) this.#policies.set(policy, getSkip(judgement))
+      // That a Pod is left out says more than that no rule covers its workload.
+      const isBetter = judgement.leftOutBy && typeof known === 'object' && !known.leftOutBy
+      if (known === undefined || isBetter) this.#policies.set(policy, getSkip(judgement))
     } else if (judgement.verdict === 'pass') {
       if (known !== 'found') this.#policies.set(policy, 'passed')
     } else if (via === undefined || !this.#repeats(judgement, via)) {
@@ -75,8 +77,13 @@ const skips = new WeakMap<SkippedPolicy, SkippedPolicy>()
 function getSkip(judgement: SkippedPolicy): SkippedPolicy {
   const known = skips.get(judgement)
   if (known !== undefined) return known
-  const { policy, reason, condition } = judgement
-  const skip = { policy, reason, ...(condition !== undefined && { condition }) }
+  const { policy, reason, condition, leftOutBy } = judgement
+  const skip = {
+    policy,
+    reason,
+    ...(condition !== undefined && { condition }),
+    ...(leftOutBy && { leftOutBy }),
+  }
   skips.set(judgement, skip)
   return skip
 }

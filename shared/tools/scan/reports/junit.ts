@@ -3,12 +3,14 @@ import { toChunks } from '../../reports/chunks.ts'
 import { type JunitCase, type JunitSuite, writeJunit } from '../../reports/junit.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScannedObject, ScanReport } from '../report.ts'
+import { formatCoverage } from './common/coverage.ts'
 import {
   createPolicyTitles,
   formatCheck,
   formatDetails,
   formatInputError,
   formatPlace,
+  formatRelease,
   formatTitle,
 } from './common/format.ts'
 import type { ReportSettings } from './common/settings.ts'
@@ -35,7 +37,11 @@ function scanSuite(report: ScanReport): JunitSuite {
   return {
     name: SCAN,
     cases: () => cases,
-    output: [...listPlainNotices(report).map(formatInputError), summarize(report).sentence],
+    output: [
+      ...listPlainNotices(report).map(formatInputError),
+      formatCoverage(report.coverage),
+      summarize(report).sentence,
+    ],
   }
 }
 
@@ -46,19 +52,14 @@ function fileSuites(report: ScanReport): JunitSuite[] {
       for (const [index, object] of twins.entries()) {
         // Viewers keep only one of two cases with the same names, and it may be the one that passed.
         const subject = formatName(object) + (index > 0 ? ` #${index + 1}` : '')
-        const template = object.template ? [`template: ${object.template}`] : []
+        const origin = listOrigin(object)
         for (const { policy, status, message, findings } of listVerdicts(object)) {
           const place = findings[0]?.place
           yield {
             classname: object.place.file,
             name: `${subject}: ${findings[0] ? formatTitle(findings[0], titleOf) : titleOf(policy)}`,
             attributes: { file: place?.file, line: place?.line },
-            ...getOutcome(
-              status,
-              message,
-              [...findings.flatMap(findingLines), ...template],
-              report,
-            ),
+            ...getOutcome(status, message, [...findings.flatMap(findingLines), ...origin], report),
           }
         }
       }
@@ -68,6 +69,14 @@ function fileSuites(report: ScanReport): JunitSuite[] {
     name: objects[0].place.file,
     cases: () => casesOf(objects),
   }))
+}
+
+function listOrigin({ template, renderedFrom }: ScannedObject): string[] {
+  const release = renderedFrom?.release
+  return [
+    ...(template ? [`template: ${template}`] : []),
+    ...(release ? [`release: ${formatRelease(release)}`] : []),
+  ]
 }
 
 function formatName(object: ScannedObject): string {

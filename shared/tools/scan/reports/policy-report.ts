@@ -7,7 +7,8 @@ import { printable } from '../../../text.ts'
 import { toChunks } from '../../reports/chunks.ts'
 import { formatField } from '../names.ts'
 import type { ScannedObject, ScanPolicy, ScanReport } from '../report.ts'
-import { formatInputError, formatPlace } from './common/format.ts'
+import { formatCoverage } from './common/coverage.ts'
+import { formatInputError, formatPlace, formatRelease } from './common/format.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { listProblems, summarize } from './common/summary.ts'
 import { Fingerprints, listVerdicts, type PolicyVerdict } from './common/verdicts.ts'
@@ -45,14 +46,17 @@ function* getDocuments(report: ScanReport, time: number): Generator<string> {
 }
 
 function scanDocument(report: ScanReport, time: number): PolicyReport {
-  const unsupported = report.notices
-    .filter(({ type }) => type === 'unsupported-policy')
+  const leftOut = report.notices
+    .filter(({ type }) => type === 'unsupported-policy' || type === 'not-judged')
     .map((notice) => ({ ...notice, status: 'skip' as const }))
   return {
     name: 'countersign-scan',
-    annotations: { 'countersign.dev/summary': shown(summarize(report).sentence) },
+    annotations: {
+      'countersign.dev/summary': shown(summarize(report).sentence),
+      'countersign.dev/coverage': formatCoverage(report.coverage),
+    },
     source: SOURCE,
-    results: [...listProblems(report), ...unsupported].map((problem) => ({
+    results: [...listProblems(report), ...leftOut].map((problem) => ({
       policy: 'countersign scan',
       result: problem.status,
       message: shown(formatInputError(problem)),
@@ -73,6 +77,9 @@ function objectDocument(
     namespace: NAMESPACE.test(namespace) ? namespace : undefined,
     annotations: {
       'countersign.dev/place': shown(formatPlace(place)),
+      'countersign.dev/release': shown(
+        renderedFrom?.release && formatRelease(renderedFrom.release),
+      ),
       'countersign.dev/template': shown(object.template),
       'countersign.dev/rendered-from': shown(
         renderedFrom && `${renderedFrom.type} ${renderedFrom.name}`,

@@ -14,6 +14,7 @@ import {
 } from '../../reports/sarif.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScanPolicy, ScanReport, Suppression } from '../report.ts'
+import { formatCoverage } from './common/coverage.ts'
 import {
   formatAdvice,
   formatDetails,
@@ -22,7 +23,7 @@ import {
   getWebUrl,
   listRenderers,
 } from './common/format.ts'
-import { listFindings } from './common/groups.ts'
+import { listFindings, type ObjectFinding } from './common/groups.ts'
 import { mergeRepeats } from './common/repeats.ts'
 import type { ReportSettings } from './common/settings.ts'
 import { isBlocking, listPlainNotices, listProblems, summarize } from './common/summary.ts'
@@ -60,7 +61,10 @@ export function renderSarif(
     ],
   }
   const tool = { name: 'countersign scan', version }
-  return toChunks(writeSarif({ tool, rules, invocation, results: getResults(report, rules) }))
+  const properties = { coverage: { ...report.coverage, text: formatCoverage(report.coverage) } }
+  return toChunks(
+    writeSarif({ tool, rules, invocation, properties, results: getResults(report, rules) }),
+  )
 }
 
 /**
@@ -126,7 +130,7 @@ function* getResults(report: ScanReport, rules: readonly SarifRule[]): Generator
           })),
         },
       ],
-      relatedLocations: relatedLocations(finding),
+      relatedLocations: relatedLocations({ object, finding }),
       partialFingerprints: {
         'countersignFinding/v1': fingerprints.of(object, policy, check, binding, param, via),
       },
@@ -142,12 +146,14 @@ function getLevel(finding: ScanFinding, report: ScanReport): SarifLevel {
   return isBlocking(finding, report) ? 'error' : 'warning'
 }
 
-function relatedLocations({ fields }: ScanFinding): SarifLocation[] | undefined {
-  if (fields.length < 2) return undefined
-  return fields.slice(1, MAX_RELATED_LOCATIONS + 1).map((field, index) => ({
+function relatedLocations({ object, finding }: ObjectFinding): SarifLocation[] | undefined {
+  const releases = (finding.objects ?? [object]).flatMap((each) => each.renderedFrom?.release ?? [])
+  const related = [...releases, ...finding.fields.slice(1)]
+  if (related.length === 0) return undefined
+  return related.slice(0, MAX_RELATED_LOCATIONS).map((each, index) => ({
     id: index + 1,
-    ...fileLocation(field.place),
-    message: sarifMessage(formatAdvice(field)),
+    ...fileLocation(each.place),
+    message: sarifMessage('path' in each ? formatAdvice(each) : `release: ${formatObject(each)}`),
   }))
 }
 

@@ -6,6 +6,7 @@ import type {
   ScanFinding,
   ScannedObject,
   ScanPolicy,
+  ScanRelease,
   ScanReport,
   Suppression,
 } from '../../report.ts'
@@ -31,12 +32,24 @@ export function formatInputError({ place, message }: InputError): string {
 export function formatSubject(object: ScannedObject, finding?: MergedFinding): string {
   const { template, renderedFrom, place } = object
   if (renderedFrom === undefined) return formatObject(object) + (template ? ` (${template})` : '')
-  const names = listRenderers(finding?.objects ?? [object])
+  const { release, file, name } = renderedFrom
+  // The object that stands for a chart without output has the chart's name already.
+  if (release && object.name === name)
+    return `${formatObject(object)} at ${formatPlace(release.place)}`
+  const names = (finding?.objects ?? [object]).flatMap(({ renderedFrom: from }) =>
+    from ? from.name + (from.release ? ` at ${formatPlace(from.release.place)}` : '') : [],
+  )
   const shown = takeFirstFew(names)
   const rest = names.length > shown.length ? ` and ${names.length - shown.length} more` : ''
-  const source = template && place.file === renderedFrom.file ? `${template}, ` : ''
+  const isElsewhere = place.file === file || place.file === release?.place.file
+  const source = template && isElsewhere ? `${template}, ` : ''
   const type = renderedFrom.type + (names.length > 1 ? 's' : '')
   return `${formatObject(object)} (${source}${type} ${shown.join(', ')}${rest})`
+}
+
+/** `HelmRelease shop/agent at apps/agent.yaml:2:1`. */
+export function formatRelease(release: ScanRelease): string {
+  return `${formatObject(release)} at ${formatPlace(release.place)}`
 }
 
 /** The names of the kustomizations or charts that rendered these objects. */

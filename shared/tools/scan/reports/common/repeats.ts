@@ -16,8 +16,10 @@ export function mergeRepeats(report: ScanReport): ScanReport {
   const objects = report.objects.map((object) => {
     const { renderedFrom } = object
     if (renderedFrom === undefined) return object
+    // Each release of a chart has its own values, and so is mended by itself.
+    const own = renderedFrom.type === 'chart' && renderedFrom.release ? renderedFrom.name : ''
     const findings = object.findings.flatMap((finding): MergedFinding[] => {
-      const identity = identify(object, finding)
+      const identity = own + identify(object, finding)
       // One template can render several objects. Those of the same apply are never merged.
       const inApply = `${renderedFrom.type}\n${renderedFrom.name}\n${identity}`
       const occurrence = (occurrences.get(inApply) ?? 0) + 1

@@ -9,6 +9,7 @@ import {
   WORST_FIRST,
 } from '../../report.ts'
 import { type ControlsSummary, formatScore, summarizeControls } from './controls.ts'
+import { countNotJudged, formatCoverage } from './coverage.ts'
 import type { ObjectFinding } from './groups.ts'
 import { mergeRepeats } from './repeats.ts'
 import { formatUnrendered, listUnrendered } from './unrendered.ts'
@@ -98,7 +99,10 @@ function getReason(report: ScanReport, outcome: ScanOutcome, findings: FindingTa
     return text && unlisted > 0 ? `at least ${text}` : text
   }
   const parts = [
-    outcome === 'nothing-judged' && 'no policy applies to any object',
+    outcome === 'nothing-judged' &&
+      (countNotJudged(report.coverage, 'exempt') > 0
+        ? 'all that the policies apply to is exempt'
+        : 'no policy applies to any object'),
     outcome === 'passed' &&
       (counts.waived + findings.waived > 0 ? 'no blocking failures' : 'no failures'),
     some(errors.length, 'input error'),
@@ -130,16 +134,17 @@ export function formatCounts(counts: VerdictCounts): string {
 /** The sentences that go with the verdict. */
 export function formatFigures(report: ScanReport, summary: ScanSummary): string[] {
   const { findings, controls } = summary
-  const { counts, unlisted } = report
+  const { counts, coverage, unlisted } = report
   const unrendered = listUnrendered(report)
   const repeats = countFindings(report) - countFindings(mergeRepeats(report))
   return [
-    `Scanned ${formatScope(report, unrendered.length)}.`,
+    `Scanned ${formatScope(report, countNotJudged(coverage, 'not-rendered'))}.`,
     unrendered.length > 0 &&
       `Not rendered, and so not checked: ${formatUnrendered(unrendered)}.${controls.length > 0 ? ' There is no score without them.' : ''}`,
     `Verdicts, one per object and policy: ${formatCounts(counts)}.`,
     repeats > 0 &&
       `Overlays or charts share findings, which are shown once: ${counted(repeats, 'repeat')} left out.`,
+    formatCoverage(coverage),
     formatScore(summary),
     unlisted > 0 && `Counted but not listed: ${counted(unlisted, 'object')}.`,
     findings.fixable > 0 &&

@@ -14,7 +14,12 @@ import { getStatus } from './summary.ts'
 export class Fingerprints {
   readonly #seen = new Map<string, number>()
 
-  of({ place, kind, namespace, name }: ScannedObject, ...more: unknown[]): string {
+  of(
+    { place, kind, namespace, name, renderedFrom: from }: ScannedObject,
+    ...more: unknown[]
+  ): string {
+    // Two releases of one chart may render objects of the same name.
+    if (from?.type === 'chart' && from.release) more.push(from.name)
     const identity = JSON.stringify([place.file, kind, namespace, name, ...more])
     const hash = toHex(sha256(utf8(identity)).subarray(0, 16))
     const count = (this.#seen.get(hash) ?? 0) + 1

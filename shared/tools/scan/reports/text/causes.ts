@@ -2,7 +2,7 @@ import { printable } from '../../../../text.ts'
 import { counted, numberText } from '../../../apiserver/display/numbers.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
 import { type Cause, type CauseItem, formatExtent, getNote } from '../common/causes.ts'
-import { formatSubject } from '../common/format.ts'
+import { formatRelease, formatSubject } from '../common/format.ts'
 import type { ObjectFinding } from '../common/groups.ts'
 import { formatUnrendered, isUnrendered } from '../common/unrendered.ts'
 import { formatEntry, formatList, INDENT, paintLabel, paintPlace, wrapMessage } from './margin.ts'
@@ -29,6 +29,7 @@ export function* renderUndecided(causes: readonly Cause[], printer: Printer): Ge
         (item) =>
           INDENT +
           paintPlace(printer, item.found[0].finding.place) +
+          formatReleaseOf(item, printer) +
           formatNote(getNote(cause, item), printer),
       )
     } else {
@@ -42,6 +43,12 @@ export function* renderUndecided(causes: readonly Cause[], printer: Printer): Ge
     }
     yield ''
   }
+}
+
+/** Several releases of one chart fail to render at the same place. */
+function formatReleaseOf({ found }: CauseItem, printer: Printer): string {
+  const release = found[0].object.renderedFrom?.release
+  return release ? printer.quote('dim', `, for ${formatRelease(release)}`) : ''
 }
 
 /** Renders each check that failed once, with its images or its first places. */

@@ -19,6 +19,7 @@ import { FindingWriter } from './finding.ts'
 import { formatEntry, formatList, INDENT, LABELS, type Label, paintPlace } from './margin.ts'
 
 const NOTICE_NOUNS: Readonly<Record<Exclude<ScanNotice['type'], 'unsupported-policy'>, string>> = {
+  'not-judged': 'reasons why workloads were not judged',
   'unused-policy': 'policies that matched nothing',
   'uncovered-file': 'files that no policy applies to',
   'stale-waiver': 'stale suppressions',

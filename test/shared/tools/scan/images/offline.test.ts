@@ -225,7 +225,7 @@ const TABLES: Record<string, Row[]> = {
     [
       'an exempt tag needs no registry',
       [checking(SIGNED, PINS), exception({ images: [GOOD] })],
-      'pass',
+      'skip',
     ],
     [
       'an expired one does nothing',

@@ -73,7 +73,11 @@ export function mixed(): Promise<Sample> {
 /** The same scan with `text` in front of every name and message. */
 export function tainted(clean: Sample, text: string): Sample {
   const keys = /^(name|namespace|kind|file|policy|control|message|reason|check|url)$/
-  return JSON.parse(JSON.stringify(clean), (key, value) => (keys.test(key) ? text + value : value))
+  const copy: Sample = JSON.parse(JSON.stringify(clean), (key, value) =>
+    keys.test(key) ? text + value : value,
+  )
+  // The reasons of the coverage are a fixed set, and never come from the input.
+  return { ...copy, report: { ...copy.report, coverage: clean.report.coverage } }
 }
 
 /** The same scan with copies of its objects under other names. */

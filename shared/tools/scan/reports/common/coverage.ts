@@ -1,0 +1,33 @@
+import { counted, numberText } from '../../../apiserver/display/numbers.ts'
+import type { NotJudgedReason, ScanCoverage } from '../../report.ts'
+
+/** What follows the number of each reason, and its plural if that differs. */
+const REASONS: Readonly<Record<NotJudgedReason, [one: string, many?: string]>> = {
+  'no-render': ['release without --render', 'releases without --render'],
+  'remote-chart': ['release of a remote chart', 'releases of remote charts'],
+  'other-repository': ['release from another repository', 'releases from other repositories'],
+  'unsupported-source': ['release of an unsupported source', 'releases of unsupported sources'],
+  'not-rendered': ['unrendered chart or kustomization', 'unrendered charts or kustomizations'],
+  'excluded-namespace': ['in an excluded namespace', 'in excluded namespaces'],
+  operator: ['resource of an operator', 'resources of operators'],
+  exempt: ['exempt'],
+  'no-pods': ['without new Pods'],
+  'no-policy': ['that no policy applies to'],
+  'skipped-kind': ['left out by --skip-kind'],
+  undecided: ['undecided'],
+  'input-error': ['with an input error', 'with input errors'],
+}
+
+/** `Workloads: 3 judged, 1 not judged (1 in an excluded namespace).` */
+export function formatCoverage({ judged, notJudged, reasons }: ScanCoverage): string {
+  const parts = reasons.map(({ reason, count }) => {
+    const [one, many = one] = REASONS[reason]
+    return counted(count, one, many)
+  })
+  const why = parts.length > 0 ? ` (${parts.join(', ')})` : ''
+  return `Workloads: ${numberText(judged)} judged, ${numberText(notJudged)} not judged${why}.`
+}
+
+export function countNotJudged({ reasons }: ScanCoverage, wanted: NotJudgedReason): number {
+  return reasons.find(({ reason }) => reason === wanted)?.count ?? 0
+}

@@ -1,0 +1,200 @@
+import { describe, expect, test } from 'vitest'
+import type { ScanFile, ScanInput } from '#shared/tools/scan/input.ts'
+import { readManifests } from '#shared/tools/scan/read/manifests.ts'
+import { getReleaseKey, type SkippedRelease } from '#shared/tools/scan/releases.ts'
+import type { RenderSource } from '#shared/tools/scan/report.ts'
+import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
+import { rendered, sample } from '../reports/samples.ts'
+import { about, binding, policy, scanned, validatingPolicy, yamlOf } from '../scanned.ts'
+import { OWN_IMAGES, onPods, PRIVILEGED, resource, template } from '../workloads.ts'
+
+const deployment = (spec: object = {}, namespace = 'shop') =>
+  resource(
+    'apps/v1 Deployment',
+    { selector: { matchLabels: { app: 'web' } }, template: template(), ...spec },
+    namespace,
+  )
+const SYSTEM = deployment({}, 'kube-system')
+const BAD = deployment({ template: template(PRIVILEGED) })
+const RELEASE = resource('helm.toolkit.fluxcd.io/v2 HelmRelease')
+const FLUX = resource('kustomize.toolkit.fluxcd.io/v1 Kustomization')
+const REMOTE: SkippedRelease = { reason: 'remote-chart', message: 'the chart is remote' }
+const OTHER: SkippedRelease = { reason: 'other-repository', message: 'the source is elsewhere' }
+const CHART: RenderSource = { type: 'chart', name: 'agent', file: 'agent/Chart.yaml' }
+const matchExpressions = [
+  { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['kube-system'] },
+]
+const LIBRARY = [
+  { ...onPods(), metadata: { name: 'p', labels: { controlId: 'C-1' } } },
+  binding('p', { matchResources: { namespaceSelector: { matchExpressions } } }),
+]
+const EXCEPTION = resource('policies.kyverno.io/v1 PolicyException', {
+  policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'p' }],
+  images: ['good.test/web:1'],
+})
+
+function leftOut(release: object, ...sources: SkippedRelease[]): Partial<ScanInput> {
+  const read = [...readManifests({ name: 'app.yaml', text: yamlOf(release) })]
+  return {
+    releases: new Map(
+      read.flatMap((each) => ('object' in each ? [[getReleaseKey(each), sources] as const] : [])),
+    ),
+  }
+}
+
+test.each<[string, object, string[], Partial<ScanInput>?, object[]?]>([
+  ['a workload that passes is judged', deployment(), ['judged']],
+  ['a workload that fails is judged', BAD, ['judged']],
+  ['a Certificate is no workload', resource('cert-manager.io/v1 Certificate'), []],
+  [
+    'a repository of images is no workload',
+    resource('image.toolkit.fluxcd.io/v1 ImageRepository', { image: 'a' }),
+    [],
+  ],
+  ['a binding excludes a namespace', SYSTEM, ['excluded-namespace']],
+  [
+    'the webhooks exclude a namespace',
+    SYSTEM,
+    ['excluded-namespace'],
+    {},
+    [validatingPolicy('p', 'true')],
+  ],
+  [
+    'another pass does not hide what the score leaves out',
+    SYSTEM,
+    ['excluded-namespace'],
+    {},
+    [...LIBRARY, policy('q', 'true')],
+  ],
+  [
+    'a database is left to its operator, whatever it passes',
+    resource('postgresql.cnpg.io/v1 Cluster'),
+    ['operator'],
+    {},
+    [policy('p', 'true')],
+  ],
+  [
+    'the settings of a Pod show an unknown operator',
+    resource('example.com/v1 Cache', { tolerations: [] }),
+    ['operator'],
+  ],
+  ['a template without replicas is not judged', deployment({ replicas: 0 }), ['no-pods']],
+  [
+    'a policy on Deployments judges one without replicas',
+    deployment({ replicas: 0 }),
+    ['judged'],
+    {},
+    [policy('p', 'true')],
+  ],
+  [
+    'a policy on Services judges no workload',
+    deployment(),
+    ['no-policy'],
+    {},
+    [policy('p', 'true', about(['services']))],
+  ],
+  ['a skipped kind is counted', deployment(), ['skipped-kind'], { skipKinds: ['Deployment'] }],
+  ['a skipped release is counted', RELEASE, ['skipped-kind'], { skipKinds: ['HelmRelease'] }],
+  [
+    'a workload that cannot be sent is counted',
+    { ...deployment(), apiVersion: 'apps/v9' },
+    ['input-error'],
+  ],
+  ['a release without an entry is not rendered', RELEASE, ['no-render']],
+  ['a rendered release is not counted itself', RELEASE, [], leftOut(RELEASE)],
+  [
+    'each source of a release counts',
+    RELEASE,
+    ['other-repository', 'remote-chart'],
+    leftOut(RELEASE, REMOTE, OTHER),
+  ],
+  ['a Flux Kustomization needs no entry', FLUX, []],
+  [
+    'a Flux Kustomization of another repository counts',
+    FLUX,
+    ['other-repository'],
+    leftOut(FLUX, OTHER),
+  ],
+  [
+    'a chart without output counts',
+    FLUX,
+    ['not-rendered'],
+    { unrendered: [{ from: CHART, message: 'helm failed' }] },
+  ],
+])('%s', async (_, object, expected, more = {}, policies = LIBRARY) => {
+  const reasons = expected
+    .filter((each) => each !== 'judged')
+    .map((reason) => ({ reason, count: 1 }))
+  const { coverage } = await scanned(yamlOf(object), policies, more)
+  expect(coverage).toEqual({
+    judged: expected.length - reasons.length,
+    notJudged: reasons.length,
+    reasons,
+  })
+})
+
+test('an exempt image is no pass, and does not fail --strict', async () => {
+  expect(
+    await scanned(yamlOf(deployment()), [OWN_IMAGES, EXCEPTION], { isStrict: true }),
+  ).toMatchObject({
+    exitCode: 0,
+    counts: { pass: 0, skip: 1 },
+    coverage: { reasons: [{ reason: 'exempt' }] },
+  })
+})
+
+test.each([
+  ['a release is a notice', RELEASE, false, 0],
+  ['under --complete a release is unknown, also without its CRD', RELEASE, true, 1],
+  ['under --complete an excluded namespace stays a notice', SYSTEM, true, 0],
+])('%s', async (_, object, isComplete, unknown) => {
+  const account = {
+    apiVersion: 'v1',
+    kind: 'ServiceAccount',
+    metadata: { name: 'default', namespace: 'kube-system' },
+  }
+  const report = await scanned(yamlOf(object), [...LIBRARY, account], { isComplete })
+  expect(report).toMatchObject({ exitCode: unknown * 2, counts: { unknown } })
+  expect(report.notices.filter(({ type }) => type === 'not-judged')).toHaveLength(1 - unknown)
+})
+
+test('many releases are one notice in the text', async () => {
+  const text = await rendered('text', await sample(yamlOf(...Array(9).fill(RELEASE)), LIBRARY))
+  expect(text.match(/not judged: .*/g)).toEqual([expect.stringContaining('and 8 more')])
+})
+
+describe.each(REPORT_FORMATS)('the format %s', (format) => {
+  test('has the coverage, and the notice', async () => {
+    const text = await rendered(format, await sample(yamlOf(deployment(), SYSTEM), LIBRARY))
+    expect(text).toMatch(
+      /1 judged, 1 not judged \(1 in an excluded namespace\)|"judged":1,"notJudged":1/,
+    )
+    expect(text).toContain('leave out namespace kube-system')
+  })
+
+  test('leads from a finding to each release of a chart', async () => {
+    const lines = [101, 102, 103, 104, 105, 106, 107, 108]
+    const inChart = { file: 'agent/templates/a.yaml', line: 1, column: 1, endColumn: 2 }
+    const files = lines.map((line): ScanFile => {
+      const place = { ...inChart, file: 'releases.yaml', line }
+      const release = { kind: 'HelmRelease', name: `r${line}`, namespace: 'shop', place }
+      const from = { ...CHART, name: `agent (HelmRelease shop/r${line})`, release }
+      return {
+        name: from.name,
+        text: yamlOf(BAD),
+        rendered: {
+          from,
+          sources: [],
+          trace: (each) => ({ ...each, renderedFrom: from, locate: () => inChart }),
+        },
+      }
+    })
+    const text = await rendered(format, await sample({}, LIBRARY, { files }))
+    const lead =
+      format === 'json' ? '"line":' : format === 'sarif' ? '"startLine":' : 'releases.yaml:'
+    for (const line of lines) {
+      expect(text).toContain(`HelmRelease shop/r${line}`)
+      expect(text).toContain(`${lead}${line}`)
+    }
+  })
+})
