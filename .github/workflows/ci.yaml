@@ -43,7 +43,7 @@ jobs:
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/countersign/programs
-          key: programs-bookworm-${{ hashFiles('.ci/programs', 'test/cluster/parts/flux-envsubst/*', 'test/clients/parts/aws-signer-judge/*') }}
+          key: programs-bookworm-${{ hashFiles('.ci/programs', 'test/clients/parts/aws-signer-judge/*') }}
       # The checkout belongs to another user than the container's, and the package suite clones it.
       - run: git config --global --add safe.directory '*'
       - run: .ci/run "$JOB"

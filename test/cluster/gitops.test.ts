@@ -16,11 +16,11 @@ const blockOf = (start: string) => GUIDE.find(({ text }) => text.startsWith(star
 const SERVER_SIDE = '--server-side --force-conflicts --field-manager=gitops -f -'
 
 describeCluster('GitOps', () => {
-  describe.skipIf(['kustomize', 'flux-envsubst'].some(isMissing))('webhooks from Git', () => {
+  describe.skipIf(['kustomize', 'flux'].some(isMissing))('webhooks from Git', () => {
     const read = (name: string) => readFileSync(path.join(stage.workspace.folder, name), 'utf8')
     const flux = (variable: string) =>
       stage.project.shell(
-        `kustomize build deploy/prod-eu | ${variable}=$(cat cluster.token) flux-envsubst`,
+        `kustomize build deploy/prod-eu | ${variable}=$(cat cluster.token) flux envsubst --strict`,
       )
     const argo = (application: string) => {
       const { command, args } = parse(blockOf('# argocd/plugin.yaml')).spec.generate
