@@ -5,8 +5,12 @@ import { MIB } from '#shared/limits/units.ts'
 /** What the values may add to one build, characters. Further variables stay, and are unknown. */
 const MAX_ADDED_CHARS = 16 * MIB
 
-/** `${name}`, `${name:=default}` and `${name:-default}`, or `$$`, which escapes a dollar sign. */
-const VARIABLE = /\$\$|\$\{([A-Za-z_]\w*)(?::[=-]([^${}\\\n]*))?\}/g
+/** Defaults within defaults. Real files have two or three. */
+const MAX_DEPTH = 16
+
+/** `$$`, which escapes a dollar sign, `${name}`, the start of `${name:=default}`, or its end. */
+const TOKEN = /(\$\$|\$\{[A-Za-z_]\w*(?:\}|:[=-])|\$\{|[}\n])/
+const VARIABLE = /^\$\{(\w+)/
 
 const OPTED_OUT = /^ {4}kustomize\.toolkit\.fluxcd\.io\/substitute: disabled$/m
 
@@ -23,16 +27,39 @@ export function substituteVariables(output: string, postBuild: JsonValue | undef
   const hasOthers = objectsAt(postBuild, 'substituteFrom').length > 0
   let charsLeft = MAX_ADDED_CHARS
 
-  function getValue(found: string, name: string | undefined, fallback: string | undefined): string {
-    if (name === undefined) return found
+  function getValue(opening: string, fallback?: string): string | undefined {
+    const name = VARIABLE.exec(opening)?.[1]
+    if (name === undefined || fallback?.includes('\\')) return undefined
     const given = fieldAt(values, name)
-    if (given === undefined) return hasOthers ? found : (fallback ?? found)
-    if (typeof given !== 'string') return found
+    if (given === undefined) return hasOthers ? undefined : fallback
+    if (typeof given !== 'string') return undefined
     charsLeft -= given.length
-    return charsLeft < 0 ? found : given.replaceAll('\n', '') || (fallback ?? '')
+    return charsLeft < 0 ? undefined : given.replaceAll('\n', '') || (fallback ?? '')
   }
   return output
     .split(BEFORE_DOCUMENT)
-    .map((text) => (OPTED_OUT.test(text) ? text : text.replaceAll(VARIABLE, getValue)))
+    .map((text) => (OPTED_OUT.test(text) ? text : replaceVariables(text, getValue)))
     .join('')
+}
+
+/** A default can hold variables, so the innermost come first. One without a value stays. */
+function replaceVariables(
+  text: string,
+  getValue: (opening: string, fallback?: string) => string | undefined,
+): string {
+  const done: string[] = []
+  let open: number[] = []
+  for (const token of text.split(TOKEN)) {
+    const start = token === '}' ? open.pop() : undefined
+    if (start !== undefined) {
+      const [opening = '', ...rest] = done.splice(start)
+      done.push(getValue(opening, rest.join('')) ?? `${opening}${rest.join('')}}`)
+    } else if (token.startsWith('${') && token.endsWith('}')) done.push(getValue(token) ?? token)
+    else {
+      if (token.startsWith('${')) open.push(done.length)
+      if (token === '\n' || open.length > MAX_DEPTH) open = []
+      done.push(token)
+    }
+  }
+  return done.join('')
 }
