@@ -13,8 +13,9 @@ const MAX_TOOL_MS = 120_000
 /** What one run may print, bytes. A bundle of an operator's CRDs has about 15 MiB. */
 const MAX_OUTPUT_BYTES = 64 * MIB
 
-/** How much of a tool's error output is quoted, characters. */
-const MAX_ERROR_CHARS = 2 * KIB
+/** How much of a tool's error output is read, and quoted, characters. Helm can quote a whole template. */
+const MAX_KEPT_CHARS = 64 * KIB
+const MAX_ERROR_CHARS = 800
 
 /** Each run takes a core and up to a few hundred MiB. */
 const TOOLS_AT_ONCE = Math.min(availableParallelism(), 4)
@@ -121,7 +122,7 @@ export class ToolRunner {
         else chunks.push(chunk)
       })
       child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
-        errors = (errors + chunk).slice(-MAX_ERROR_CHARS)
+        errors = (errors + chunk).slice(-MAX_KEPT_CHARS)
       })
       child.on('error', (thrown) => stop(`could not be run: ${fileReason(thrown)}`))
       child.on('close', (code, killedBy) => {
@@ -151,5 +152,7 @@ function isProgram(file: string): boolean {
 function summarize(errors: string): string {
   const start = errors.search(/^error: /im)
   const text = start < 0 ? errors : errors.slice(start + 'error: '.length)
-  return text.trim().replaceAll(/\s+/g, ' ')
+  const line = text.trim().replaceAll(/\s+/g, ' ')
+  if (line.length <= MAX_ERROR_CHARS) return line
+  return `${line.slice(0, MAX_ERROR_CHARS / 4)} … ${line.slice(-MAX_ERROR_CHARS / 2)}`
 }
