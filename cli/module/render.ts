@@ -21,8 +21,6 @@ export async function render(
     const { formatBaseline } = await import('#shared/tools/scan/suppressions/baseline.ts')
     return formatBaseline(report)
   }
-  // A baseline needs no coverage, but no score is shown without it.
-  if (report.coverage === undefined) refuse('report', 'the result of scan', report)
   const settings = { files, hasColor, version: manifest.version, now: Date.now() }
   return [...(await renderReport(chosen, report, settings))].join('')
 }

@@ -119,3 +119,10 @@ test('an empty file is no error', async () => {
   const report = await scan([MAP, { name: 'later.yaml', text: '' }], { policies: rule('true') })
   expect(report.exitCode).toBe(0)
 })
+
+test.each(REPORT_FORMATS)('a stored report without coverage is rendered as %s', async (format) => {
+  const stored = JSON.stringify({ ...(await scan(MAP, { policies })), coverage: undefined })
+  const text = await render(JSON.parse(stored), format)
+  if (format === 'json') expect(JSON.parse(text).coverage).toBeNull()
+  else expect(text).toContain('not counted')
+})

@@ -21,7 +21,7 @@ function* renderLines(report: ScanReport, { version, now }: ReportSettings): Gen
     time: new Date(now).toISOString(),
     exitCode: report.exitCode,
     summary: { outcome, text: sentence, findings, ...(controls.length > 0 && { score, controls }) },
-    coverage: report.coverage,
+    coverage: report.coverage ?? null,
     counts: report.counts,
     unlisted: report.unlisted,
   }

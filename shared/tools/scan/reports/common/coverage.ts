@@ -19,7 +19,10 @@ const REASONS: Readonly<Record<NotJudgedReason, [one: string, many?: string]>> =
 }
 
 /** `Workloads: 3 judged, 1 not judged (1 in an excluded namespace).` */
-export function formatCoverage({ judged, notJudged, reasons }: ScanCoverage): string {
+export function formatCoverage(coverage: ScanCoverage | undefined): string {
+  // The module also renders the reports that earlier versions stored.
+  if (coverage === undefined) return 'Workloads: not counted by the version that made this report.'
+  const { judged, notJudged, reasons } = coverage
   const parts = reasons.map(({ reason, count }) => {
     const [one, many = one] = REASONS[reason]
     return counted(count, one, many)
@@ -28,6 +31,9 @@ export function formatCoverage({ judged, notJudged, reasons }: ScanCoverage): st
   return `Workloads: ${numberText(judged)} judged, ${numberText(notJudged)} not judged${why}.`
 }
 
-export function countNotJudged({ reasons }: ScanCoverage, wanted: NotJudgedReason): number {
-  return reasons.find(({ reason }) => reason === wanted)?.count ?? 0
+export function countNotJudged(
+  coverage: ScanCoverage | undefined,
+  wanted: NotJudgedReason,
+): number {
+  return coverage?.reasons.find(({ reason }) => reason === wanted)?.count ?? 0
 }
