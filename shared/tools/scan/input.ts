@@ -1,22 +1,23 @@
 import type { UserInfo } from '../../admission/types.ts'
 import type { JsonObject } from '../../json.ts'
 import type { InputError, InputObject, InputPlace } from '../apiserver/source.ts'
-import type { SkippedRelease } from './releases.ts'
 import type { FieldSteps, RenderSource, ScanNotice, ScanRegion } from './report.ts'
 
 /** YAML or JSON, with any line ends and with or without a byte order mark. */
 export interface ScanFile {
   name: string
   text: string
-  /** Present if a tool printed the text. The name is then `rendered.from.name`. */
+  /** Present if a release applies the file, or if a tool printed it under `rendered.from.name`. */
   rendered?: Rendering | undefined
 }
 
 /** Where the output of kustomize or Helm came from. */
 export interface Rendering {
   from: RenderSource
-  /** The files that `trace` can name. Baselines and excerpts need them. */
-  sources: readonly ScanFile[]
+  /** The files that `trace` can name. Baselines and excerpts need them. Absent for a file on disk. */
+  sources?: readonly ScanFile[]
+  /** The apply that holds the release. */
+  parent?: string | undefined
   /** Gives a rendered object the places and the comments of its source. */
   trace(manifest: ScanManifest): ScanManifest
   /** Moves the place of an error in the text to its source. */
@@ -27,6 +28,13 @@ export interface Rendering {
 export interface Unrendered {
   from: RenderSource
   /** Why it was not rendered, and the command to run. */
+  message: string
+}
+
+/** A release, or one source of it, that the scan did not try to render. */
+export interface SkippedRelease {
+  reason: 'no-render' | 'remote-chart' | 'other-repository' | 'unsupported-source'
+  /** Why, and what to do. It does not name the release, so that many can share one notice. */
   message: string
 }
 
@@ -47,6 +55,20 @@ export interface ScanManifest {
   renderedFrom?: RenderSource | undefined
   /** The object as its source file has it, if it was rendered from a whole one. */
   original?: JsonObject | undefined
+  /** The object's name if its source is rendered by itself, and the name of that apply. */
+  withoutRelease?: { name: string; namespace: string; apply: string | undefined } | undefined
+  /** Present if a release installs the object. Flux substitutes nothing in it. */
+  unknownValues?: UnknownValues | undefined
+}
+
+/** What the values of a release that only the cluster has do to one object. */
+export interface UnknownValues {
+  /** The variables that stand for them in the object, each with the message of an unknown check. */
+  variables: ReadonlyMap<string, string>
+  /** Other fields that they decide. */
+  fields?: readonly { path: FieldSteps; reason: string }[] | undefined
+  /** Present if they may change any field, or leave the object out. */
+  doubt?: { reason: string; isCertain(path: FieldSteps): boolean; keepsPasses: boolean } | undefined
 }
 
 /** What is scanned, against what, and as which request. */

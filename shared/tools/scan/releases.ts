@@ -9,13 +9,6 @@ export const RELEASE_KINDS: ReadonlyMap<string, string> = new Map([
   ['ApplicationSet', 'argoproj.io/'],
 ])
 
-/** A release, or one source of it, that the scan did not try to render. */
-export interface SkippedRelease {
-  reason: 'no-render' | 'remote-chart' | 'other-repository' | 'unsupported-source'
-  /** Why, and what to do. It does not name the release, so that many can share one notice. */
-  message: string
-}
-
 export function isRelease(object: JsonObject): boolean {
   const group = RELEASE_KINDS.get(stringAt(object, 'kind'))
   return group !== undefined && stringAt(object, 'apiVersion').startsWith(group)
@@ -23,7 +16,7 @@ export function isRelease(object: JsonObject): boolean {
 
 /** Tells a release from all others of a scan. Two overlays can render it from the same file. */
 export function getReleaseKey({ object, renderedFrom, locate }: ScanManifest): string {
-  const { file, line } = locate([])
+  const { file } = locate([])
   const namespace = stringAt(object, 'metadata', 'namespace')
-  return JSON.stringify([renderedFrom?.name, file, line, object.kind, namespace, getName(object)])
+  return JSON.stringify([renderedFrom?.name, file, object.kind, namespace, getName(object)])
 }

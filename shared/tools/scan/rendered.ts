@@ -19,7 +19,7 @@ export function listSourceNames(files: readonly ScanFile[]): string[] {
 
 /** One unknown object stands for all that a kustomization or chart would have rendered. */
 export function toUnknownObject({ from, message }: Unrendered): Omit<ScannedObject, 'verdict'> {
-  const place = placeInFile(from.file)
+  const place = from.release?.place ?? placeInFile(from.file)
   const isChart = from.type === 'chart'
   return {
     apiVersion: isChart ? 'v2' : 'kustomize.config.k8s.io/v1beta1',

@@ -79,12 +79,12 @@ export function describeUnmetCondition(condition: string): Omit<SkippedPolicy, '
   return { reason: `match condition ${condition} is false`, condition }
 }
 
-/** A kustomization or a chart. What it renders is one apply. */
+/** A kustomization, a chart, or a plain folder of an Application. What it renders is one apply. */
 export interface RenderSource {
-  type: 'kustomization' | 'chart'
+  type: 'kustomization' | 'chart' | 'folder'
   /** Its folder, or whatever else tells it from the others of the scan. */
   name: string
-  /** Its `kustomization.yaml` or `Chart.yaml`. */
+  /** Its `kustomization.yaml` or `Chart.yaml`, or the file of its release. */
   file: string
   /** The HelmRelease, Application or ApplicationSet that it is rendered for. */
   release?: ScanRelease | undefined

@@ -15,9 +15,9 @@ export interface GivenObject extends InputObject {
   apply?: string
 }
 
-/** Each rendered file is one apply, which has its name. All plain files are the apply without one. */
-export function getApply({ name, rendered }: ScanFile): string {
-  return rendered ? name : ''
+/** What one source renders is one apply, with its name. All plain files are the apply without one. */
+export function getApply({ rendered }: ScanFile): string {
+  return rendered?.from.name ?? ''
 }
 
 /** `resource.Get` or `resource.List`, up to the resource that it names. */

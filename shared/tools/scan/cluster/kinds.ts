@@ -12,13 +12,17 @@ const RULE_KINDS = [POLICY, BINDING, 'MutatingAdmissionPolicy', 'MutatingAdmissi
 export const WEBHOOK_KINDS = ['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration']
 export const RBAC_KINDS = ['Role', 'RoleBinding', 'ClusterRole', 'ClusterRoleBinding']
 
-/** The kinds that admission reads regardless of the policies. */
-export const CLUSTER_KINDS: ReadonlySet<string> = new Set([
+export const RULE_AND_POLICY_KINDS: ReadonlySet<string> = new Set([
   ...RULE_KINDS,
-  ...WEBHOOK_KINDS,
-  DEFINITION,
   ...Object.keys(POLICY_SCOPES),
   'PolicyException',
+])
+
+/** The kinds that admission reads regardless of the policies. */
+export const CLUSTER_KINDS: ReadonlySet<string> = new Set([
+  ...RULE_AND_POLICY_KINDS,
+  ...WEBHOOK_KINDS,
+  DEFINITION,
   'Namespace',
   'ServiceAccount',
   'LimitRange',

@@ -13,11 +13,11 @@ import { getIdentity, placed } from '../../apiserver/input/cluster.ts'
 import { updateQuotaStatus } from '../../apiserver/input/quota-ledger.ts'
 import { hasLastApplied, lastApplied } from '../../apiserver/merge/last-applied.ts'
 import type { InputObject } from '../../apiserver/source.ts'
-import { groupsOf, type NonEmpty } from '../../grouped.ts'
+import { grouped, groupsOf, type NonEmpty } from '../../grouped.ts'
 import { getControl } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
-import type { ScanInput } from '../input.ts'
-import { createParamTest, type GivenObject, getScanned } from './gather.ts'
+import type { ScanFile, ScanInput } from '../input.ts'
+import { createParamTest, type GivenObject, getApply, getScanned } from './gather.ts'
 import { CLUSTER_KINDS, getKind, isAdmissionRule, POLICY } from './kinds.ts'
 
 /** Kustomize and Helm put a namespace on these too, which the API server ignores. */
@@ -50,13 +50,14 @@ const READ_ANNOTATION = /\/(is-default-class|enforce-mountable-secrets)$/
  */
 export function withoutNameConflicts(
   given: readonly GivenObject[],
-  { namespace, old = [] }: ScanInput,
+  { namespace, old = [], files }: ScanInput,
   diagnostics: ScanDiagnostics,
 ): ResolvedObjects {
   const isParam = createParamTest(given.filter(isAdmissionRule))
   const scoped = (each: GivenObject) => ({ ...each, object: inScope(each, namespace) })
   const oldNamespaces = [...getScanned(old, new Set(['Namespace']), () => true)].map(scoped)
   const previous = new Map(oldNamespaces.map((each) => [getIdentity(each.object), each.object]))
+  const children = grouped(files, ({ rendered }) => rendered?.parent)
   const { shared, own, disputes }: ResolvedObjects = { shared: [], own: new Map(), disputes: [] }
   for (const group of groupsOf(given.map(scoped), ({ object }) => getIdentity(object))) {
     const resolve = (versions: readonly GivenObject[]) =>
@@ -70,7 +71,7 @@ export function withoutNameConflicts(
     if (applies.length === 0) shared.push(...resolve(held))
     else if (first && !rival) shared.push(first)
     if (!first || !rival) continue
-    const versions: NonEmpty<GivenObject> = [first, ...others]
+    const versions = withInherited([first, ...others], children)
     for (const each of versions) {
       const list = own.get(each.apply ?? '') ?? []
       own.set(each.apply ?? '', list)
@@ -84,6 +85,22 @@ export function withoutNameConflicts(
     }
   }
   return { shared: withoutSharedControls(shared, diagnostics), own, disputes }
+}
+
+/** A release installs into the cluster of the apply that it is in. */
+function withInherited(
+  given: NonEmpty<GivenObject>,
+  children: ReadonlyMap<string | undefined, readonly ScanFile[]>,
+): NonEmpty<GivenObject> {
+  const versions: NonEmpty<GivenObject> = [...given]
+  const applies = new Set(given.map(({ apply }) => apply))
+  for (const each of versions) {
+    for (const apply of children.get(each.apply ?? '')?.map(getApply) ?? []) {
+      if (!applies.has(apply)) versions.push({ ...each, apply })
+      applies.add(apply)
+    }
+  }
+  return versions
 }
 
 /** The object without the labels and annotations that overlays and charts put on everything. */

@@ -38,6 +38,8 @@ export async function fixFiles(
     const why = `it is rendered by the ${rendered?.from.type} ${rendered?.from.name}; edit it yourself`
     for (const { name } of rendered?.sources ?? []) closed.set(name, why)
   }
+  for (const [name, copies] of grouped(input.files, (file) => file.name))
+    if (copies.length > 1) closed.set(name, 'it is applied more than once; edit it yourself')
   const fileOf = ({ index }: Repair) => before.objects[index]?.place.file ?? ''
   const trials = new Trials({ files: input.files, report: before }, (files) =>
     scan(withFiles(input, files)),

@@ -15,7 +15,7 @@ export interface Apply {
   charges: ManifestCharges
 }
 
-/** The applies of a scan. A rendered one is a single file, so only the latest is kept. */
+/** The applies of a scan. The files of a rendered one are together, so only the latest is kept. */
 export class Applies {
   readonly #cluster: ScanCluster
   readonly #stored: StoredCharges

@@ -2,8 +2,8 @@ import { fieldAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { isWorkload } from '../../apiserver/input/controllers.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
-import type { ScanInput, ScanManifest, Unrendered } from '../input.ts'
-import { getReleaseKey, isRelease, type SkippedRelease } from '../releases.ts'
+import type { ScanInput, ScanManifest, SkippedRelease, Unrendered } from '../input.ts'
+import { getReleaseKey, isRelease } from '../releases.ts'
 import { toUnknownObject } from '../rendered.ts'
 import {
   API_SERVER,

@@ -30,7 +30,7 @@ type Asks = JudgedRequest['asks']
 /** Evaluates the policies on a request. Undefined if the request does not reach them. */
 type Ask = (served: ServedRequest, asks: Asks, hear: Hear) => Promise<JudgedRequest | undefined>
 
-type FollowedCluster = Pick<ScanCluster, 'chain' | 'policies' | 'flux'>
+type FollowedCluster = Pick<ScanCluster, 'chain' | 'policies'>
 
 interface FollowSettings {
   now: number
@@ -111,8 +111,8 @@ export class PodFollower {
   }
 
   #createView() {
-    const { chain, flux } = this.#cluster
-    return { cluster: chain.cluster, flux, startedAt: this.#settings.now, random: fixedRandom() }
+    const { chain } = this.#cluster
+    return { cluster: chain.cluster, startedAt: this.#settings.now, random: fixedRandom() }
   }
 
   #plan(workload: JsonObject, rollout: Rollout): PodPlan {

@@ -1,9 +1,10 @@
 import type { JsonObject } from '../../../json.ts'
+import type { ServedKind } from '../../apiserver/catalog.ts'
 import { splitFieldPath } from '../../apiserver/input/objects.ts'
 import { type FieldError, fieldErrorText } from '../../apiserver/status.ts'
 import { formatField } from '../names.ts'
 import type { PolicyJudgement, UnplacedFinding } from '../ports.ts'
-import { type FluxSubstitution, listVariables } from '../read/flux.ts'
+import { describeVariable, type FluxSubstitution, listVariables } from '../read/flux.ts'
 import { fillPlaceholders, type Placeholder } from '../read/placeholders.ts'
 import { API_SERVER, type FieldSteps } from '../report.ts'
 import { type GuessedFields, withWatchedFields } from './watch.ts'
@@ -51,6 +52,17 @@ export class Placeholders {
       return startsWith(path, template) ? [{ ...each, path: path.slice(template.length) }] : []
     })
     return new Placeholders(inside, this)
+  }
+
+  /** For the Pod of a custom workload. Only its schema may tell that a variable stands for a boolean. */
+  inPod(pod: JsonObject, kind: ServedKind, template: FieldSteps) {
+    const variables = new Map([...this.#variables].map(([name, each]) => [name, describe(each)]))
+    const settings = { flux: undefined, unknownValues: { variables }, kind, isStored: true }
+    const { object, placeholders } = fillPlaceholders(pod, settings)
+    const inherited = this.inTemplate(template)
+    if (!placeholders.some(({ isReplaced }) => isReplaced)) return { object, open: inherited }
+    const decided = inherited.#written.filter((each) => each.reason && each.variables.length === 0)
+    return { object, open: new Placeholders([...placeholders, ...decided]) }
   }
 
   listGuesses(): GuessedFields[] {
@@ -122,10 +134,11 @@ export class Placeholders {
   }
 }
 
-function describe({ variables: [name], path }: Placeholder): string {
+function describe({ variables: [name], path, reason }: Placeholder): string {
+  if (reason !== undefined) return reason
   return name === undefined
     ? `it depends on ${formatField(path)}, which SOPS has encrypted; scan the output of "sops decrypt"`
-    : `it depends on the Flux variable ${name}; scan the output of "flux envsubst"`
+    : describeVariable(name)
 }
 
 function listDerived(placeholder: Placeholder): Placeholder[] {

@@ -55,12 +55,16 @@ export class ScanClient {
 
   /** Undefined, and an error, if the manifest cannot be sent. */
   requestOf(
-    { object, input }: ScanManifest,
+    manifest: ScanManifest,
     isFromHelm: boolean,
     assumed?: Catalog,
   ): ScanRequest | undefined {
+    const { object, input } = manifest
     try {
-      return this.#checkSize(this.#request(object, isFromHelm, assumed), input)
+      const request = this.#request(manifest, isFromHelm, assumed)
+      // Flux installs a chart without kubectl's annotation.
+      const isOfFlux = manifest.renderedFrom?.release?.kind === 'HelmRelease'
+      return isOfFlux ? request : this.#checkSize(request, input)
     } catch (thrown) {
       const hasPath = thrown instanceof Unsendable || thrown instanceof DecodeError
       if (!hasPath && !(thrown instanceof StatusError)) throw thrown
@@ -89,15 +93,21 @@ export class ScanClient {
     return (error instanceof UnknownKind ? new UnknownKind(object, false) : error).message
   }
 
-  #request(manifest: JsonObject, isFromHelm: boolean, assumed: Catalog | undefined): ScanRequest {
+  #request(
+    { object: manifest, unknownValues, renderedFrom }: ScanManifest,
+    isFromHelm: boolean,
+    assumed: Catalog | undefined,
+  ): ScanRequest {
     const { operation, user } = this.#input
     const resource = servedAs(manifest, assumed ?? this.#catalog)
     const { kind } = resource
-    const fill = (object: JsonObject) => fillPlaceholders(object, { flux: this.#flux, kind })
+    const fill = (object: JsonObject) =>
+      fillPlaceholders(object, { flux: this.#flux, unknownValues, kind })
     const { object: written, placeholders: found } = fill(manifest)
     const placeholders = found.length > 0 ? new Placeholders(found) : undefined
-    // Unlike kubectl, Helm lets an object name another namespace than the command line does.
-    const own = isFromHelm ? stringAt(written, 'metadata', 'namespace') : ''
+    // Unlike kubectl, Helm and releases let an object name another namespace than the command line does.
+    const own =
+      isFromHelm || renderedFrom?.release ? stringAt(written, 'metadata', 'namespace') : ''
     const namespace = resource.isNamespaced
       ? own || getNamespace(written, this.#input.namespace)
       : ''

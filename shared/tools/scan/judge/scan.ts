@@ -14,6 +14,7 @@ import { isFailing, type ScanReport } from '../report.ts'
 import { loadSuppressions, type Suppressions } from '../suppressions/load.ts'
 import { Applies, type Apply } from './applies.ts'
 import { CoverageCounter } from './coverage.ts'
+import { applyDoubt } from './doubt.ts'
 import { identify, placeFindings } from './place.ts'
 import { ScanClient } from './requests.ts'
 import type { ScanRequest, ServedRequest } from './server.ts'
@@ -145,7 +146,9 @@ async function judgeAll(
     if (deadEnd) diagnostics.notice('info', deadEnd.message, manifest.locate(deadEnd.path))
     const object = identify(manifest, served.sent.namespace ?? '')
     const placed = placeFindings(verdicts.findings, manifest, served.sent.stored)
-    const findings = suppressions.apply(manifest, object, placed, asked)
+    const { passed, skipped } = verdicts.others
+    const sure = applyDoubt(manifest, placed, passed)
+    const findings = suppressions.apply(manifest, object, sure.findings, asked)
     // Whoever suppresses a failure means to run the object, so the others must leave it room.
     close?.(findings.some(({ verdict, waiver }) => verdict === 'fail' && !waiver))
     const scanned = {
@@ -153,7 +156,8 @@ async function judgeAll(
       ...object,
       template: manifest.template,
       renderedFrom: manifest.renderedFrom,
-      ...verdicts.others,
+      passed: sure.passed,
+      skipped,
     }
     tally.add(coverage.add(manifest, scanned, result))
   }

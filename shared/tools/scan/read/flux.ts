@@ -57,6 +57,10 @@ export function isSubstituted(object: JsonObject): boolean {
   )
 }
 
+export function describeVariable(name: string): string {
+  return `it depends on the Flux variable ${name}; scan the output of "flux envsubst"`
+}
+
 /** The names of the variables in a text. */
 export function listVariables(text: string): string[] {
   return text.includes('${') ? [...text.matchAll(VARIABLE)].flatMap(([, name]) => name ?? []) : []

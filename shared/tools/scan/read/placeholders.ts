@@ -3,6 +3,7 @@ import { fieldAt, withFields } from '../../../json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '../../../json.ts'
 import type { TypeSchema } from '../../../schema/types.ts'
 import type { ServedKind } from '../../apiserver/catalog.ts'
+import type { UnknownValues } from '../input.ts'
 import { formatField } from '../names.ts'
 import type { FieldSteps } from '../report.ts'
 import {
@@ -19,6 +20,9 @@ const ENCRYPTED = 'ENC[AES256_GCM,'
 const FREE_TEXT =
   /^(data|stringData)\b|\b(annotations[.[].*|env\[\d+\]\.value|(command|args)\[\d+\]|description)$/
 
+/** Where charts add passwords and their checksums. No admission plugin decides by these. */
+const UNVALIDATED = /^(data|stringData|annotations|env|envFrom|command|args|caBundle)$/
+
 /** The fields of a custom resource that are read whatever its schema says. */
 const ALWAYS_READ = /^metadata\.(?!annotations)|\bimage$/
 
@@ -33,10 +37,13 @@ export interface Placeholder {
   isValidated: boolean
   /** True if the path is that of a map, and the placeholder one of its keys. */
   isKey: boolean
+  /** The message of an unknown check, if the value is one of a release. */
+  reason?: string | undefined
 }
 
 interface Settings {
   flux: FluxSubstitution | undefined
+  unknownValues?: UnknownValues | undefined
   /** Without it, only the data of a Secret is replaced. */
   kind?: ServedKind
   /** True for an object that the API server has decoded, whose `stringData` is now in base64. */
@@ -46,21 +53,36 @@ interface Settings {
 /** Finds the values that are only known when the object is applied, and makes it decodable. */
 export function fillPlaceholders(
   written: JsonObject,
-  { flux: given, kind, isStored = false }: Settings,
+  { flux: given, unknownValues, kind, isStored = false }: Settings,
 ): { object: JsonObject; placeholders: Placeholder[] } {
-  const placeholders: Placeholder[] = []
+  const placeholders = (unknownValues?.fields ?? []).map(toPlaceholder)
   const hasSops = typeof fieldAt(written, 'sops', 'mac') === 'string'
   const isSecret = written.kind === 'Secret' && written.apiVersion === 'v1'
-  const flux = given && isSubstituted(written) ? given : undefined
-  if (!hasSops && !isSecret && !flux && !isStored) return { object: written, placeholders }
+  const flux = given && !unknownValues && isSubstituted(written) ? given : undefined
+  const reasons = unknownValues?.variables
+  if (!hasSops && !isSecret && !flux && !reasons?.size && !isStored)
+    return { object: written, placeholders }
   const isCustom = kind?.custom !== undefined
   const path: (string | number)[] = []
 
+  function listNames(text: string): string[] {
+    return listVariables(text).filter((name) => flux || reasons?.has(name))
+  }
+
+  function add(found: Omit<Placeholder, 'path'>): void {
+    placeholders.push({ ...found, path: [...path], reason: reasons?.get(found.variables[0] ?? '') })
+  }
+
   function findVariables(text: string, owner: JsonObject): string[] {
-    const names = flux ? listVariables(text) : []
-    if (names.length === 0 || hasUnclosedVariable(text) || !isShellScript(text, path, owner))
+    const names = listNames(text)
+    if (
+      !flux ||
+      names.length === 0 ||
+      hasUnclosedVariable(text) ||
+      !isShellScript(text, path, owner)
+    )
       return names
-    return names.filter((name) => flux?.defined.has(name))
+    return names.filter((name) => flux.defined.has(name))
   }
 
   function visitText(text: string, type: TypeSchema | undefined, owner: JsonObject): JsonValue {
@@ -78,7 +100,7 @@ export function fillPlaceholders(
       isReplaced ||
       hasUnclosedVariable(text) ||
       (isCustom ? ALWAYS_READ.test(field) : !FREE_TEXT.test(field))
-    placeholders.push({ path: [...path], variables, isReplaced, isValidated, isKey: false })
+    add({ variables, isReplaced, isValidated, isKey: false })
     return value
   }
 
@@ -87,10 +109,9 @@ export function fillPlaceholders(
     if (Array.isArray(value))
       return value.map((item, index) => visitAt(index, item, type?.items, owner))
     if (!isJsonObject(value)) return value
-    const variables = flux ? Object.keys(value).flatMap(listVariables) : []
+    const variables = flux || reasons ? Object.keys(value).flatMap(listNames) : []
     if (variables.length > 0)
-      placeholders.push({
-        path: [...path],
+      add({
         variables,
         isReplaced: false,
         isValidated: !isCustom || path[0] === 'metadata',
@@ -114,6 +135,12 @@ export function fillPlaceholders(
   const plain = hasSops ? withFields(written, { sops: undefined }) : written
   const filled = visit(plain, kind?.schema, plain)
   return { object: placeholders.length > 0 && isJsonObject(filled) ? filled : plain, placeholders }
+}
+
+/** A field that a chart prints or leaves out, depending on an unknown value. */
+function toPlaceholder({ path, reason }: { path: FieldSteps; reason: string }): Placeholder {
+  const isValidated = !path.some((step) => UNVALIDATED.test(String(step)))
+  return { path, reason, variables: [], isReplaced: true, isValidated, isKey: false }
 }
 
 /** A workload keeps its Pod with these: it has a replica, and is neither paused nor suspended. */

@@ -25,7 +25,7 @@ export interface BaselineEntry
   extends Pick<ScanFinding, 'policy' | 'check' | 'binding' | 'param' | 'via' | 'verdict'> {
   /** The paths have no list indices, so a path occurs once for each failing item. */
   fields: string[]
-  /** The kustomizations that had the finding. Without it, the entry counts in all of them. */
+  /** The kustomizations or releases that had the finding. Without it, the entry counts in all of them. */
   renderedFrom?: string[] | undefined
 }
 
@@ -93,9 +93,10 @@ function entriesByFile(report: ScanReport): Map<string, Map<string, BaselineEntr
     const [file, key] = [toFileKey(scanned.place.file), toObjectKey(scanned)]
     const objects = files.get(file) ?? new Map<string, BaselineEntry[]>()
     const entries = objects.get(key) ?? []
-    const { type, name } = scanned.renderedFrom ?? {}
+    const { type, name, release } = scanned.renderedFrom ?? {}
     for (const added of findings.map(toEntry)) {
-      if (type === 'kustomization' && name !== undefined) addRendered(entries, added, name)
+      if ((type === 'kustomization' || release) && name !== undefined)
+        addRendered(entries, added, name)
       else entries.push(added)
     }
     files.set(file, objects.set(key, entries))

@@ -1,6 +1,5 @@
 import { getName, stringAt } from '../../../json/fields.ts'
-import type { JsonObject } from '../../../json.ts'
-import type { ScanFile } from '../input.ts'
+import type { ScanFile, ScanManifest } from '../input.ts'
 import { formatObject } from '../names.ts'
 import type { ScanFinding, ScanNotice, Suppression } from '../report.ts'
 import {
@@ -30,17 +29,17 @@ export function createBaselineSuppressions(
   const known = new Map(withinScope(entries, scope))
   const unjudged = new Set<SuppressionTarget>()
   return {
-    open({ renderedFrom, original }, object, asked) {
-      const findings = [object, ...listWrittenNames(object, original, scope)]
+    open(manifest, object, asked) {
+      const { renderedFrom, withoutRelease } = manifest
+      const findings = [object, ...listEarlierNames(object, manifest, scope)]
         .map((each) => known.get(`${toObjectKey(each)} in ${toFileKey(object.place.file)}`))
         .find(Boolean)
       if (findings === undefined) return undefined
       // Several overlays can render one source, and an entry counts in each one that it names.
+      const isOwn = (name: string) => name === renderedFrom?.name || name === withoutRelease?.apply
       const own =
         renderedFrom &&
-        new KnownFindings(
-          findings.entries.filter((each) => each.renderedFrom?.includes(renderedFrom.name) ?? true),
-        )
+        new KnownFindings(findings.entries.filter((each) => each.renderedFrom?.some(isOwn) ?? true))
       return (finding) => {
         const isListed = findings.take(finding)
         if (!(own ? own.take(finding) : isListed)) return undefined
@@ -61,15 +60,21 @@ export function createBaselineSuppressions(
   }
 }
 
-/** A baseline that was written without rendering has the name that the source gives an object. */
-function listWrittenNames(
+/** A baseline that was written without the release, or without rendering, has another name. */
+function listEarlierNames(
   object: SuppressionTarget,
-  original: JsonObject | undefined,
+  { original, withoutRelease }: ScanManifest,
   scope: SuppressionScope,
 ): SuppressionTarget[] {
-  if (original === undefined) return []
-  const written = stringAt(original, 'metadata', 'namespace') || (scope.namespace ?? 'default')
-  return [{ ...object, name: getName(original), namespace: object.namespace && written }]
+  const written = original && {
+    name: getName(original),
+    namespace: stringAt(original, 'metadata', 'namespace'),
+  }
+  return [withoutRelease ?? [], written ?? []].flat().map(({ name, namespace }) => ({
+    ...object,
+    name: name || object.name,
+    namespace: object.namespace && (namespace || (scope.namespace ?? 'default')),
+  }))
 }
 
 /** Entries outside the scope of this scan must not be reported as stale. */

@@ -19,10 +19,7 @@ import { planRollout, type Rollout } from '../../../apiserver/input/rollout.ts'
 import { servedAs } from '../../../apiserver/input/target.ts'
 import { userNamed } from '../../../apiserver/input/user.ts'
 import { formatField } from '../../names.ts'
-import type { FluxSubstitution } from '../../read/flux.ts'
-import { fillPlaceholders } from '../../read/placeholders.ts'
 import type { FieldSteps } from '../../report.ts'
-import { Placeholders } from '../placeholders.ts'
 import type { ScanRequest, ServedRequest } from '../server.ts'
 import type { GuessedFields } from '../watch.ts'
 import { getKnownWorkload, getQualifiedKind, REPLICA_SET } from './kinds.ts'
@@ -54,7 +51,7 @@ export function planCustomPods(
   owner: JsonObject,
   path: FieldSteps,
   served: ServedRequest,
-  view: ControllerView & { flux: FluxSubstitution | undefined },
+  view: ControllerView,
 ): PodPlan | undefined {
   if (stringAt(owner, 'metadata', 'namespace') === '') return undefined
   const known = getKnownWorkload(owner)
@@ -69,14 +66,10 @@ export function planCustomPods(
   if (made === undefined) return { workload, rollout, requests: [] }
   const { object: pod, request } = known?.through ? made : fromOperator(made, owner)
   const { kind } = servedAs(pod, view.cluster.catalog)
-  // Only the Pod's schema may tell that a placeholder stands for a number or a boolean.
-  const filled =
-    served.placeholders && fillPlaceholders(pod, { flux: view.flux, kind, isStored: true })
+  const filled = served.placeholders?.inPod(pod, kind, path)
   const object = filled?.object ?? pod
   if (known === undefined && !isDecodable(object, kind)) return undefined
-  const placeholders = filled?.placeholders.some(({ isReplaced }) => isReplaced)
-    ? new Placeholders(filled.placeholders)
-    : served.placeholders?.inTemplate(path)
+  const placeholders = filled?.open
   const open = { placeholders, isCompleted, unknownImages: listUnknownImages(owner, object) }
   const requests = [{ object, template: formatField(path), request: { ...request, object }, open }]
   const assumption =

@@ -34,22 +34,26 @@ export function formatSubject(object: ScannedObject, finding?: MergedFinding): s
   if (renderedFrom === undefined) return formatObject(object) + (template ? ` (${template})` : '')
   const { release, file, name } = renderedFrom
   // The object that stands for a chart without output has the chart's name already.
-  if (release && object.name === name)
-    return `${formatObject(object)} at ${formatPlace(release.place)}`
+  if (release && object.name === name) return formatObject(object)
   const names = (finding?.objects ?? [object]).flatMap(({ renderedFrom: from }) =>
-    from ? from.name + (from.release ? ` at ${formatPlace(from.release.place)}` : '') : [],
+    from ? from.name + formatOtherPlace(from.release?.place, place) : [],
   )
   const shown = takeFirstFew(names)
   const rest = names.length > shown.length ? ` and ${names.length - shown.length} more` : ''
-  const isElsewhere = place.file === file || place.file === release?.place.file
+  const isElsewhere = place.file === file || /(Chart\.yaml|\.tgz)$/.test(place.file)
   const source = template && isElsewhere ? `${template}, ` : ''
   const type = renderedFrom.type + (names.length > 1 ? 's' : '')
   return `${formatObject(object)} (${source}${type} ${shown.join(', ')}${rest})`
 }
 
-/** `HelmRelease shop/agent at apps/agent.yaml:2:1`. */
-export function formatRelease(release: ScanRelease): string {
-  return `${formatObject(release)} at ${formatPlace(release.place)}`
+/** `HelmRelease shop/agent at apps/agent.yaml:2:1`, without a place that is `shown` already. */
+export function formatRelease(release: ScanRelease, shown?: InputPlace): string {
+  return formatObject(release) + formatOtherPlace(release.place, shown)
+}
+
+function formatOtherPlace(place: InputPlace | undefined, shown: InputPlace | undefined): string {
+  const isShown = place?.file === shown?.file && place?.line === shown?.line
+  return place === undefined || isShown ? '' : ` at ${formatPlace(place)}`
 }
 
 /** The names of the kustomizations or charts that rendered these objects. */

@@ -48,7 +48,9 @@ export function* renderUndecided(causes: readonly Cause[], printer: Printer): Ge
 /** Several releases of one chart fail to render at the same place. */
 function formatReleaseOf({ found }: CauseItem, printer: Printer): string {
   const release = found[0].object.renderedFrom?.release
-  return release ? printer.quote('dim', `, for ${formatRelease(release)}`) : ''
+  return release
+    ? printer.quote('dim', `, for ${formatRelease(release, found[0].finding.place)}`)
+    : ''
 }
 
 /** Renders each check that failed once, with its images or its first places. */
