@@ -110,7 +110,7 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
     const known = await scan('web/values.yaml --baseline known.json')
     expect(known).toMatchObject({ code: 0, faults: [] })
     expect(known.said).not.toContain('no longer has')
-    workspace.write('web/templates/twice.yaml', `${bad('twice')}immutable: true\n`)
+    workspace.write('web/templates/twice.yaml', `${bad('twice')}items: true\n`)
     const { findings, faults } = await scan('. --exclude tests --exclude charts')
     expect(faults).toMatchObject([{ place: { file: 'web/templates/twice.yaml', line: 6 } }])
     expect(findings.filter((each) => /tests|charts/.test(each))).toEqual([])
@@ -149,6 +149,27 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
     )
     expect(result.said).toMatch(/set the domain.*add --values shop=FILE/)
     expect(result.said).toContain('web is rendered without values-dev.yaml')
+  })
+
+  test('a chart is told which versions the cluster serves', async () => {
+    const old = 'apiVersion: policy/v1beta1\nkind: PodSecurityPolicy\nmetadata: { name: a }\n'
+    const ask = (test: string, name: string) =>
+      `{{ if ${test} }}\n${old}{{ else }}\n${bad(name)}{{ end }}`
+    const { scan } = open(helm, {
+      'web/Chart.yaml': chartYaml('web'),
+      'web/templates/a.yaml': ask('$.Capabilities.APIVersions.Has "policy/v1beta1"', 'a'),
+      'web/templates/b.yaml': ask('has "policy/v1beta1" .Capabilities.APIVersions', 'b'),
+      'web/templates/c.yaml': `{{ $all := .Capabilities.APIVersions }}${ask('"apiregistration.k8s.io/v1" | $all.Has | not', 'c')}`,
+      'web/charts/db.tgz': await packed({
+        'db/Chart.yaml': chartYaml('db'),
+        'db/templates/d.yaml': ask('.Capabilities.APIVersions.Has "batch/v1beta1"', 'd'),
+      }),
+      'web/templates/always.yaml': old,
+    })
+    const { objects, faults, said } = await scan('.')
+    expect(objects.map(({ name }) => name).sort()).toEqual(['a', 'b', 'c', 'd'])
+    expect(faults).toMatchObject([{ place: { file: 'web/templates/always.yaml' } }])
+    expect(said).toContain('does not serve policy/v1beta1')
   })
 
   test('no schema, repository, cluster or name server is asked', async () => {

@@ -51,8 +51,8 @@ export async function readScanInput(
   const libraries = await io.killable(() => getLibraries(job))
   const minor = settings.minor ?? parseMinor(project.kubernetes)
   // Rendering is not killable, because it has temporary folders to remove.
-  const rendered = await renderSources(job, gatherer, found.files, { watch, minor })
-  const { files, unrendered, notices = [] } = rendered
+  const rendered = await renderSources(job, gatherer, found, { watch, minor })
+  const { files, unrendered, releases, notices = [] } = rendered
   refuseInterrupted(io.signal)
   const sources = [gatherer.kustomizations, listSources(files)].flat()
   const read = [...Object.values(found), sources, project.policies, libraries.files].flat()
@@ -62,6 +62,7 @@ export async function readScanInput(
     ...settings,
     files,
     unrendered,
+    releases,
     policies: [...project.policies, ...found.policies],
     mixedFiles: project.isMixed ? project.policies.map(({ name }) => name) : [],
     old: flags.old && found.old,

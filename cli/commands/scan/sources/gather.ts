@@ -124,6 +124,14 @@ export class SourceGatherer {
     return isExcluded
   }
 
+  /** True if a folder is excluded, or the chart or kustomization in it. */
+  excludesFolder({ absolute }: DiskPath): boolean {
+    return ['', 'templates', 'Chart.yaml', 'kustomization.yaml'].some((name) => {
+      const stats = statIfThere(path.join(absolute, name))
+      return stats && this.#exclusions.has(path.join(absolute, name), stats.isDirectory())
+    })
+  }
+
   /** Watches every file of a folder that a tool reads. */
   watchFolder(real: string): void {
     this.#watch?.folder(

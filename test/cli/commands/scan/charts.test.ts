@@ -147,7 +147,7 @@ describe('before helm runs', () => {
         ...chartIn('web', dependsOn('db', 'repository: "file://../db"')),
         'db/Chart.yaml': chartYaml('db', 'type: library'),
       },
-      'run "helm dependency build web"',
+      'helm is not on the PATH',
     ],
     [
       'outside the repository',

@@ -8,8 +8,8 @@ export function repositoryWith(files: Files, PATH = '') {
   const folder = folderWith({ '.git/config': '', ...files })
 
   /** Each object is `name verdict place`, where the place is that of its first finding. */
-  async function judge(line: string, path = PATH) {
-    const { code, out, err } = await folder.scan(`${line} -o json`, { env: { PATH: path } })
+  async function judge(line: string, path = PATH, env = {}) {
+    const { code, out, err } = await folder.scan(`${line} -o json`, { env: { PATH: path, ...env } })
     if (out === '') throw new Error(err)
     const report: ScanReport = JSON.parse(out)
     const objects = report.objects.map(

@@ -164,7 +164,7 @@ describe('without --render', () => {
 
   test('the finding names the command, and a notice names the files', async () => {
     const { said } = await repositoryWith(PATCHED).judge('app')
-    expect(said).toMatch(/--render.*"kustomize build app \| countersign scan -"/)
+    expect(said).toMatch(/--render.*"kustomize build app \| countersign scan - --policies rules"/)
     expect(said).toMatch(/app\/edit\.yaml \(patches.*app\/map\.yaml \(changed by/)
   })
 

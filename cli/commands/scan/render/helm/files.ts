@@ -23,8 +23,15 @@ const MAX_CHART_DEPTH = 32
 
 const PACKED_SUBCHART = /(^|\/)charts\/[^/_.][^/]*\.tgz$/
 
-/** Says why helm is not run on a chart. */
-export class ChartRefusal extends Error {}
+/** Says why a chart is not rendered. */
+export class ChartRefusal extends Error {
+  readonly reason: 'refused' | 'missing' | 'unlisted-host' | 'no-helm' | 'helm'
+
+  constructor(message: string, reason: ChartRefusal['reason'] = 'refused') {
+    super(message)
+    this.reason = reason
+  }
+}
 
 export interface ChartFile {
   /** The path from the chart's folder, with slashes. */
@@ -56,6 +63,11 @@ export class ChartReader {
   async read(folder: DiskPath): Promise<ChartFile[]> {
     const files = this.#readEntry(folder, [], new Set())
     return this.#unpackSubcharts(files, 0)
+  }
+
+  /** Reads a fetched archive, within the same bounds. Throws `ChartRefusal`. */
+  async readPacked(bytes: Uint8Array, disk: DiskPath): Promise<ChartFile[]> {
+    return this.#unpackSubcharts(await this.#unpack({ bytes, disk }, 0), 1)
   }
 
   #readEntry(entry: DiskPath, steps: string[], ignored: ReadonlySet<string>): ChartFile[] {
@@ -123,7 +135,10 @@ export class ChartReader {
     return files
   }
 
-  async #unpack({ bytes, disk }: ChartFile, depth: number): Promise<ChartFile[]> {
+  async #unpack(
+    { bytes, disk }: Pick<ChartFile, 'bytes' | 'disk'>,
+    depth: number,
+  ): Promise<ChartFile[]> {
     const entries = await this.#readArchive(bytes).catch((thrown: unknown) => {
       if (thrown instanceof RangeError) throw createSizeRefusal()
       throw new ChartRefusal(`${disk.name} is a damaged archive`)
@@ -160,6 +175,16 @@ export function toText(file: ChartFile | undefined): string {
 /** Lists the files of a chart, with those of its packed subcharts. */
 export function withContents(files: readonly ChartFile[]): ChartFile[] {
   return files.flatMap((file) => (file.contents ? withContents(file.contents) : file))
+}
+
+/** Edits or drops the files of a chart, also within its packed subcharts. */
+export function mapFiles(
+  files: readonly ChartFile[],
+  edit: (file: ChartFile) => ChartFile | undefined,
+): ChartFile[] {
+  return files.flatMap((file) =>
+    file.contents ? { ...file, contents: mapFiles(file.contents, edit) } : (edit(file) ?? []),
+  )
 }
 
 export async function writeChart(files: readonly ChartFile[], folder: string): Promise<void> {

@@ -4,6 +4,7 @@ import { isRecord } from '#shared/json.ts'
 export interface ChartDependency {
   name: string
   alias: string
+  version: string
   repository: string
 }
 
@@ -24,6 +25,7 @@ export function parseMetadata(...texts: string[]): ChartMetadata {
     dependencies: listed.map((each) => ({
       name: asString(each.name),
       alias: asString(each.alias),
+      version: asString(each.version),
       repository: asString(each.repository),
     })),
   }

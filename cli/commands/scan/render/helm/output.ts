@@ -1,5 +1,7 @@
+import type { JsonObject } from '#shared/json.ts'
 import type { InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { Rendering, ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
+import { readManifests } from '#shared/tools/scan/read/manifests.ts'
 import { placeInFile } from '#shared/tools/scan/rendered.ts'
 import type { RenderSource, ScanRegion } from '#shared/tools/scan/report.ts'
 import { type Chart, findSource } from './chart.ts'
@@ -30,6 +32,12 @@ export function splitOutput(output: string, chart: Chart): OutputPart[] {
     else parts.push({ source, file, text })
   }
   return parts
+}
+
+export function listObjects(text: string): JsonObject[] {
+  return [...readManifests({ name: '', text })].flatMap((each) =>
+    'object' in each ? [each.object] : [],
+  )
 }
 
 /** All that one template printed. A subchart with two aliases has two of these for each file. */
@@ -64,7 +72,10 @@ class TemplateOutput {
 }
 
 /** Joins the parts to a file whose objects lead back to their templates. */
-export function toRenderedFile(parts: readonly OutputPart[], from: RenderSource): ScanFile {
+export function toRenderedFile(
+  parts: readonly OutputPart[],
+  from: RenderSource,
+): ScanFile & { rendered: Rendering } {
   const outputs = new Map<string, TemplateOutput>()
   // For each line of the text, the template and the line of its output.
   const owners: { output: TemplateOutput; line: number }[] = []

@@ -1,6 +1,6 @@
-import { type ChartFile, ChartRefusal, toText, withContents } from './files.ts'
+import { type ChartFile, ChartRefusal, mapFiles, toText, withContents } from './files.ts'
 
-const SCHEMA_FILE = /(^|\/)values\.schema\.json$/
+const SCHEMA_FILE = /(^|\/)values\.schema\.json$/i
 const REFERENCES = ['$ref', '$dynamicRef', '$recursiveRef']
 
 /** Helm has these built in. It loads any other `$schema` from its address. */
@@ -20,6 +20,10 @@ export function refuseOutsideSchemas(files: readonly ChartFile[]): void {
         `${where} refers to ${JSON.stringify(reference)}, which helm would load`,
       )
   }
+}
+
+export function withoutSchemas(files: readonly ChartFile[]): ChartFile[] {
+  return mapFiles(files, (file) => (SCHEMA_FILE.test(file.name) ? undefined : file))
 }
 
 function parseSchema(file: ChartFile, where: string): unknown {

@@ -52,14 +52,17 @@ export function resolveLocal(
 }
 
 /** Throws `Refusal`. */
-export function readDocuments({ real }: LocalPath): JsonValue[] {
-  let text: string
+export function readText({ real }: LocalPath): string {
   try {
-    text = decodeText(readFileSync(real))
+    return decodeText(readFileSync(real))
   } catch (thrown) {
     throw new Refusal(`cannot be read: ${path.basename(real)}: ${fileReason(thrown)}`)
   }
-  return parseDocuments(path.basename(real), text)
+}
+
+/** Throws `Refusal`. */
+export function readDocuments(file: LocalPath): JsonValue[] {
+  return parseDocuments(path.basename(file.real), readText(file))
 }
 
 /** Resolves anchors and merge keys. Throws `Refusal`. */

@@ -1,9 +1,10 @@
 import path from 'node:path'
 import { isWithin, statIfThere } from '#cli/files/paths.ts'
-import { fieldAt, getName, objectAt, stringAt } from '#shared/json/fields.ts'
+import { fieldAt, getName, objectAt, stringAt, withFields } from '#shared/json/fields.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { readManifests } from '#shared/tools/scan/read/manifests.ts'
+import type { SourceFile } from '../../sources/gather.ts'
 import { FLUX_GROUP, findKustomizationFiles } from '../../sources/kustomizations.ts'
 import { toPathFromTop } from '../../sources/repository.ts'
 import { toYaml } from './files.ts'
@@ -35,6 +36,9 @@ const CHANGING_FIELDS = [
 /** A Kustomization of Flux: it builds a path of a source, with changes of its own. */
 export interface FluxKustomization {
   name: string
+  namespace: string
+  /** The file that it is written in, unless it is rendered. */
+  file: string | undefined
   /** The kind and name of its `sourceRef`. */
   source: string
   path: string
@@ -42,20 +46,28 @@ export interface FluxKustomization {
   changes: JsonObject
 }
 
-export function listFluxKustomizations(file: ScanFile): FluxKustomization[] {
-  if (!file.text.includes(FLUX_GROUP)) return []
-  return [...readManifests({ name: file.name, text: file.text }, KINDS)].flatMap((each) => {
-    if (!('object' in each) || !stringAt(each.object, 'apiVersion').startsWith(FLUX_GROUP))
-      return []
-    const spec = objectAt(each.object, 'spec')
-    const changes = CHANGING_FIELDS.flatMap((name) => (spec[name] ? [[name, spec[name]]] : []))
-    return {
-      name: getName(each.object),
-      source: `${stringAt(spec, 'sourceRef', 'kind')}/${stringAt(spec, 'sourceRef', 'name')}`,
-      path: toPathFromTop(stringAt(spec, 'path')),
-      changes: Object.fromEntries(changes),
-    }
-  })
+export function listFluxKustomizations({ name, text, real }: SourceFile): FluxKustomization[] {
+  if (!text.includes(FLUX_GROUP)) return []
+  return [...readManifests({ name, text }, KINDS)].flatMap((each) =>
+    'object' in each ? (toFluxKustomization(each.object, real && name) ?? []) : [],
+  )
+}
+
+export function toFluxKustomization(
+  object: JsonObject,
+  file?: string,
+): FluxKustomization | undefined {
+  if (!stringAt(object, 'apiVersion').startsWith(FLUX_GROUP)) return undefined
+  const spec = objectAt(object, 'spec')
+  const changes = CHANGING_FIELDS.flatMap((name) => (spec[name] ? [[name, spec[name]]] : []))
+  return {
+    name: getName(object),
+    namespace: stringAt(object, 'metadata', 'namespace'),
+    file,
+    source: `${stringAt(spec, 'sourceRef', 'kind')}/${stringAt(spec, 'sourceRef', 'name')}`,
+    path: toPathFromTop(stringAt(spec, 'path')),
+    changes: Object.fromEntries(changes),
+  }
 }
 
 /** Returns a test for the hidden folders that hold a path of Flux, or that one takes in. */
@@ -102,13 +114,19 @@ export function applyChanges(written: JsonObject, changes: JsonObject, folder: s
     const images = get('images')
     const index = images.findIndex((each) => fieldAt(each, 'name') === image.name)
     if (index < 0) append('images', [image])
-    else set('images', images.with(index, { ...objectAt(images[index]), ...image }))
+    else set('images', images.with(index, mergeImage(objectAt(images[index]), image)))
   }
   append('transformers', [
     ...toMetadataTransformer('LabelTransformer', 'labels', changes),
     ...toMetadataTransformer('AnnotationsTransformer', 'annotations', changes),
   ])
   return amended
+}
+
+/** A new tag drops the old digest, and a new digest the old tag. */
+function mergeImage(old: JsonObject, image: JsonObject): JsonObject {
+  const { newTag, digest } = image.newTag || image.digest ? image : old
+  return withFields({ ...old, ...image }, { newTag, digest })
 }
 
 /** Unlike `commonLabels`, `commonMetadata` leaves selectors and Pod templates alone. */

@@ -1,13 +1,17 @@
 import { readFileSync } from 'node:fs'
 import { decodeText } from '#cli/files/encoding.ts'
+import { isWithin } from '#cli/files/paths.ts'
+import type { JsonObject } from '#shared/json.ts'
 import { MAX_SCAN_BYTES } from '#shared/limits/scan.ts'
 import { MIB } from '#shared/limits/units.ts'
 import { grouped } from '#shared/tools/grouped.ts'
-import type { ScanFile, Unrendered } from '#shared/tools/scan/input.ts'
+import type { ScanFile } from '#shared/tools/scan/input.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
 import { FLUX_GROUP } from '../../sources/kustomizations.ts'
 import type { PassedOver } from '../../sources/omissions.ts'
+import { quotePath } from '../command.ts'
+import { joinOutputs, type RenderedSources } from '../output.ts'
 import type { ToolResult, ToolRunner } from '../tools.ts'
 import { type ArgoPath, listArgoPaths } from './argo.ts'
 import { build, findKustomize, NO_KUSTOMIZE } from './build.ts'
@@ -26,9 +30,11 @@ import {
 /** How deeply Flux Kustomizations may patch each other. Real repositories need three rounds. */
 const MAX_FLUX_ROUNDS = 8
 
-export interface RenderedSources {
-  files: SourceFile[]
-  unrendered: Unrendered[]
+export interface BuiltKustomizations extends RenderedSources {
+  /** Leaves out the folders and files that only these releases apply, by real path. */
+  without(installed: ReadonlySet<string>): RenderedSources
+  /** The Flux Kustomizations whose path is not here. */
+  elsewhere: readonly FluxKustomization[]
 }
 
 interface Settings {
@@ -37,40 +43,36 @@ interface Settings {
   /** Under `--fix`, files that nothing changes are not rendered, so that they can be edited. */
   isFixing: boolean
   omissions: PassedOver
+  /** The command that scans what a user builds by hand. */
+  pipedScan: string
   /** False for a file that the paths of the command line do not lead to. */
   isSeen(real: string): boolean
   onPath(absolute: string): void
 }
 
 /** Replaces the files that kustomizations use by what these build, or by an unknown result. */
-export function renderKustomizations(
-  found: FoundSources,
-  settings: Settings,
-): Promise<RenderedSources> {
-  return new Renderer(found, settings).render()
-}
-
-class Renderer {
+export class KustomizationRenderer {
   readonly #files: readonly SourceFile[]
   readonly #settings: Settings
   readonly #tree: KustomizationTree
   readonly #argo: readonly ArgoPath[]
   readonly #texts = new Map<string, ScanFile>()
   readonly #builds = new Map<string, Promise<ToolResult>>()
+  readonly #tracer = new Tracer((real) => this.#read(real))
   #bytesLeft = MAX_SCAN_BYTES
 
   constructor(found: FoundSources, settings: Settings) {
     this.#files = found.files
     this.#settings = settings
     this.#tree = new KustomizationTree(found, settings.onPath)
-    this.#argo = found.files.flatMap(listArgoPaths)
+    this.#argo = settings.tools ? [] : found.files.flatMap(listArgoPaths)
     for (const file of found.files) if (file.real) this.#texts.set(file.real, file)
   }
 
-  async render(): Promise<RenderedSources> {
+  async render(): Promise<BuiltKustomizations> {
     const { omissions, isFixing, isSeen, tools } = this.#settings
-    const { roots, plain, elsewhere } = await this.#settleRoots()
-    for (const { name } of elsewhere)
+    const { roots, plain, applied, elsewhere } = await this.#settleRoots()
+    for (const { name } of tools ? [] : elsewhere)
       omissions.pass(
         'Flux Kustomizations whose source or path is not among the scanned files',
         name,
@@ -81,28 +83,48 @@ class Renderer {
       !isRefused(root) &&
       listFiles(root.parts).every(isSeen) &&
       (!tools || (isFixing && !listFiles(root.parts).some((real) => changed.has(real))))
-    const results = await Promise.all(
+    const outputs = await Promise.all(
       withSources(roots).map(async ({ root, from }) => ({
         root,
-        from,
-        result: isLeftPlain(root) ? undefined : await this.#build(root),
+        ...(isLeftPlain(root) ? { files: [], unrendered: [] } : await this.#render(root, from)),
       })),
     )
-    const tracer = new Tracer((real) => this.#read(real))
-    const rendered: SourceFile[] = []
-    const unrendered: Unrendered[] = []
-    const [built, unbuilt]: [Root[], Root[]] = [[], []]
-    for (const { root, from, result } of results) {
-      if (result && 'output' in result) {
-        built.push(root)
-        const rendering = tracer.toRendering(root, from)
-        rendered.push({ name: from.name, text: result.output, rendered: rendering })
-        continue
-      }
-      unbuilt.push(root)
-      if (result) unrendered.push({ from, message: explain(root, result.failure) })
+    const built = outputs.filter(({ files }) => files.length > 0).map(({ root }) => root)
+    const unbuilt = outputs.filter(({ files }) => files.length === 0).map(({ root }) => root)
+    const written = this.#listPlainFiles({ built, unbuilt, plain })
+    const ofFlux = new Set([...plain, ...[...applied].flatMap(({ parts }) => listFiles(parts))])
+    const without = (installed: ReadonlySet<string>) => {
+      const files = written.filter(({ real = '' }) => ofFlux.has(real) || !installed.has(real))
+      const kept = outputs.filter(({ root }) => applied.has(root) || !installed.has(root.key))
+      return joinOutputs([{ files, unrendered: [] }, ...kept])
     }
-    return { files: [...this.#listPlainFiles({ built, unbuilt, plain }), ...rendered], unrendered }
+    return { ...without(new Set()), without, elsewhere }
+  }
+
+  /** Builds a folder for an Application. `used` has the real paths of the files that went into it. */
+  async renderApplication(
+    folder: string,
+    overrides: JsonObject,
+  ): Promise<RenderedSources & { used: string[] }> {
+    const { isFixing, omissions } = this.#settings
+    const root = this.#tree.toArgoRoot(folder, overrides)
+    const used = listFiles(root.parts)
+    if (isFixing && !isChanging(root) && !isRefused(root))
+      return { files: used.map((real) => this.#read(real)), unrendered: [], used }
+    const output = await this.#render(root, root.from)
+    for (const real of [...used, ...root.parts.map(({ file }) => file)])
+      omissions.forget('parts of a Component that nothing includes', this.#tree.nameOf(real))
+    return { ...output, used: output.files.length > 0 ? used : [] }
+  }
+
+  async #render(root: Root, from: RenderSource): Promise<RenderedSources> {
+    const result = await this.#build(root)
+    if ('failure' in result) {
+      const message = explain(root, result.failure, this.#settings.pipedScan)
+      return { files: [], unrendered: [{ from, message }] }
+    }
+    const rendered = this.#tracer.toRendering(root, from)
+    return { files: [{ name: from.name, text: result.output, rendered }], unrendered: [] }
   }
 
   /** One Flux Kustomization can patch another, so those that count are the rendered ones. */
@@ -216,15 +238,20 @@ function withSources(roots: readonly Root[]): { root: Root; from: RenderSource }
   })
 }
 
-function explain(root: Root, why: string): string {
-  const { from, parts, flux } = root
-  const folder = /^[\w./][\w./-]*$/.test(from.name)
-    ? from.name
-    : `'${from.name.replace(/^-/, './-').replaceAll("'", "'\\''")}'`
-  const helm = parts.some(({ needsHelm }) => needsHelm) ? ' --enable-helm' : ''
-  const command = flux
-    ? `flux build kustomization ${flux.name.replaceAll(/[^\w.-]/g, '_')} --path ${folder}`
-    : `kustomize build${helm} ${folder}`
+function explain(root: Root, why: string, pipedScan: string): string {
   const when = isRefused(root) ? 'If you trust it' : 'To build it yourself'
-  return `the kustomization is not built because ${why}. What it applies is unknown. ${when}, run "${command} | countersign scan -"`
+  return `the kustomization is not built because ${why}. What it applies is unknown. ${when}, run "${formatBuild(root)} | ${pipedScan}"`
+}
+
+function formatBuild({ from, parts, flux }: Root): string {
+  const folder = quotePath(from.name)
+  if (flux) {
+    const namespace = flux.namespace && ` -n ${quotePath(flux.namespace)}`
+    // Without the file, Flux asks the cluster for the Kustomization.
+    const file = flux.file ? ` --kustomization-file ${quotePath(flux.file)} --dry-run` : ''
+    return `flux build kustomization ${quotePath(flux.name)} --path ${folder}${namespace}${file}`
+  }
+  const helm = parts.some(({ needsHelm }) => needsHelm) ? ' --enable-helm' : ''
+  const climbs = parts.some((part) => part.files.some(({ real }) => !isWithin(real, part.folder)))
+  return `kustomize build${helm}${climbs ? ' --load-restrictor LoadRestrictionsNone' : ''} ${folder}`
 }

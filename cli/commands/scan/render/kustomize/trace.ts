@@ -75,7 +75,7 @@ export class Tracer {
 }
 
 /** Returns the file that an object's annotation names, and removes that unless the user wants it. */
-function takeOrigin(object: JsonObject, isKept: boolean): string {
+export function takeOrigin(object: JsonObject, isKept: boolean): string {
   const metadata = objectAt(object, 'metadata')
   const annotations = objectAt(metadata, 'annotations')
   const text = annotations[ORIGIN]

@@ -6,11 +6,11 @@ import {
   toDiskPath,
   withSlashes,
 } from '#cli/files/paths.ts'
-import { canonicalJson } from '#shared/json.ts'
+import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { RenderSource } from '#shared/tools/scan/report.ts'
 import type { SourceFile } from '../../sources/gather.ts'
 import { findKustomizationFiles } from '../../sources/kustomizations.ts'
-import type { ArgoPath } from './argo.ts'
+import { type ArgoPath, applyOverrides } from './argo.ts'
 import { applyChanges, type FluxKustomization, OWN_SOURCE } from './flux.ts'
 import { checkKustomization, type Kustomization } from './guard.ts'
 
@@ -40,6 +40,8 @@ export interface FoundRoots {
   roots: Root[]
   /** The real paths of files that Flux or Argo CD applies as they are. */
   plain: Set<string>
+  /** The roots that Flux or Argo CD applies. */
+  applied: ReadonlySet<Root>
   /** The Flux Kustomizations whose path is not here. */
   elsewhere: FluxKustomization[]
 }
@@ -136,7 +138,16 @@ export class KustomizationTree {
       for (const { folder } of root.parts) covered.add(folder)
       roots.push(root)
     }
-    return { roots, plain, elsewhere }
+    return { roots, plain, applied, elsewhere }
+  }
+
+  /** The root that an Application builds, also outside the scanned paths. */
+  toArgoRoot(folder: string, overrides: JsonObject): Root {
+    if (Object.keys(overrides).length === 0) return this.#toRoot(this.#get(folder), folder)
+    const top = checkKustomization(folder, this.#getScope(folder), (written = {}) =>
+      applyOverrides(written, overrides, folder),
+    )
+    return this.#toRoot(top, `${folder}\0\0${canonicalJson(overrides)}`)
   }
 
   /** A refused kustomization that only lists others does not keep those from being built. */

@@ -2,14 +2,13 @@ import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
 import { readInput } from '#cli/common/input.ts'
 import type { Io } from '#cli/common/io.ts'
-import { quoteForShell } from '#cli/common/shell.ts'
 import { type DiskPath, isWithin, toDiskPath } from '#cli/files/paths.ts'
 import { isChart, splitChartOption } from '../../sources/charts.ts'
 import { isInRepository } from '../../sources/repository.ts'
 import { RELEASE_NAME, type RootChart } from './roots.ts'
 
-/** How one chart would be installed. */
-export interface Release {
+/** What the command line says about one chart. */
+export interface ChartOptions {
   chart: RootChart
   name: string
   /** Later files win. */
@@ -17,12 +16,12 @@ export interface Release {
 }
 
 /** Gives each `--values` and `--release` to its chart. Throws `CONFIG_INVALID`. */
-export async function planReleases(
+export async function readChartOptions(
   io: Io,
   charts: readonly RootChart[],
   flags: { values?: string[]; release?: string[] },
-): Promise<Release[]> {
-  const releases = charts.map((chart): Release => ({ chart, name: chart.release, values: [] }))
+): Promise<ChartOptions[]> {
+  const releases = charts.map((chart): ChartOptions => ({ chart, name: chart.release, values: [] }))
   for (const typed of flags.release ?? []) {
     const { chart, value } = splitChartOption(typed)
     const option = `--release ${typed}`
@@ -49,11 +48,11 @@ export async function planReleases(
  * Undefined for a chart outside the scanned paths, which vary when a hook names changed files.
  */
 function pickRelease(
-  releases: readonly Release[],
+  releases: readonly ChartOptions[],
   folder: string | undefined,
   option: string,
   what: string,
-): Release | undefined {
+): ChartOptions | undefined {
   const real = folder === undefined ? undefined : toDiskPath(folder).real
   const [only, second] = releases.filter(({ chart }) => !real || chart.folder.real === real)
   if (only && !second) return only
@@ -86,15 +85,4 @@ function refuseLinkOut({ absolute, real }: DiskPath, repository: string, option:
       throw badInput(`${option}: it is a link that leaves the repository's files`)
     folder = path.dirname(folder)
   }
-}
-
-/** The command with which a user renders and scans the chart. */
-export function formatCommand({ chart, name, values }: Release): string {
-  const options = values.map(({ file }) => ` -f ${quotePath(file.name)}`).join('')
-  return `helm template ${name} ${quotePath(chart.folder.name)}${options} --include-crds | countersign scan -`
-}
-
-/** A folder's name must not become an option of the command. */
-export function quotePath(name: string): string {
-  return quoteForShell(name.replace(/^-/, './-'))
 }

@@ -1,0 +1,45 @@
+import { quoteForShell } from '#cli/common/shell.ts'
+import { isRule, RULE_AND_POLICY_KINDS } from '#shared/tools/scan/cluster/kinds.ts'
+import { readManifests } from '#shared/tools/scan/read/manifests.ts'
+import type { ScanFlags } from '../options.ts'
+import type { SourceFile } from '../sources/gather.ts'
+
+/** A folder's name must not become an option of the command. */
+export function quotePath(name: string): string {
+  return quoteForShell(name.replace(/^-/, './-'))
+}
+
+/** The command that checks piped manifests against the policies of this scan. */
+export function formatPipedScan(flags: ScanFlags, files: readonly SourceFile[]): string {
+  const scanned = files.filter((file) => file.real && hasPolicy(file)).map(({ name }) => name)
+  const options = {
+    '--policies': [...(flags.policies ?? []), ...scanned],
+    '--library': flags.library,
+    '--only': flags.only,
+    '--skip': flags.skip,
+    '--skip-kind': flags.skipKind,
+    '--config': flags.config,
+    '--cluster': flags.cluster,
+    '--no-project': !flags.project,
+    '--verify-images': flags.images,
+    '--registry': flags.registry,
+    '--kubernetes': flags.kubernetes,
+    '--namespace': flags.namespace,
+    '--user': flags.user,
+    '--group': flags.group,
+  }
+  const words = Object.entries(options).flatMap(([option, given]) =>
+    [given || []].flat().map((value) => (value === true ? option : `${option} ${quote(value)}`)),
+  )
+  return ['countersign scan -', ...words].join(' ')
+}
+
+function quote(value: string): string {
+  return /^builtin:[\w-]+$/.test(value) ? value : quoteForShell(value)
+}
+
+function hasPolicy(file: SourceFile): boolean {
+  return [...readManifests(file, RULE_AND_POLICY_KINDS)].some(
+    (each) => 'object' in each && isRule(each.input),
+  )
+}

@@ -1,0 +1,162 @@
+import type { JsonObject } from '#shared/json.ts'
+import type { SkippedRelease } from '#shared/tools/scan/input.ts'
+import type { ScanNotice } from '#shared/tools/scan/report.ts'
+import type { ScanFlags } from '../../options.ts'
+import type { SourceFile, SourceGatherer } from '../../sources/gather.ts'
+import { toRenderedFile } from '../helm/output.ts'
+import type { Release } from '../helm/release.ts'
+import type { ChartRenderer, RenderedChart } from '../helm/render.ts'
+import { toRootChart } from '../helm/roots.ts'
+import { Refusal } from '../kustomize/files.ts'
+import type { KustomizationRenderer } from '../kustomize/render.ts'
+import type { RenderedSources } from '../output.ts'
+import type { Checkout } from './checkout.ts'
+import { readDirectory } from './directory.ts'
+import type { Install, LocalFolder, MissingValues } from './install.ts'
+import type { Plan } from './plan.ts'
+import { toReleaseFile } from './trace.ts'
+import { findEffectsOfFile, findEffectsOfVariables } from './unknown-values.ts'
+
+export interface SourceSettings {
+  flags: ScanFlags
+  gatherer: SourceGatherer
+  /** By real path. */
+  scanned: ReadonlyMap<string | undefined, SourceFile>
+  checkout: Checkout
+  kustomizations: KustomizationRenderer
+  helm: ChartRenderer
+}
+
+export interface RenderedSource extends RenderedSources {
+  /** The real paths of the folder and the files that need not be judged by themselves. */
+  installed: string[]
+  skipped?: SkippedRelease
+}
+
+const NOTHING: RenderedSource = { files: [], unrendered: [], installed: [] }
+
+const FIRST_INSTALL: ScanNotice = {
+  type: 'assumed',
+  message:
+    'the charts of releases are rendered as first installs, into an empty cluster with the custom resources of this scan',
+}
+
+/** Renders the sources of releases. Planning repeats, so each result is kept. */
+export class SourceRenderer {
+  readonly #settings: SourceSettings
+  readonly #done = new Map<string, { chart?: RenderedChart; result: RenderedSource }>()
+
+  constructor(settings: SourceSettings) {
+    this.#settings = settings
+  }
+
+  async render(plan: Plan): Promise<RenderedSource> {
+    const { planned, key } = plan
+    if ('skipped' in planned) return { ...NOTHING, ...planned }
+    if ('failure' in planned) return fail(plan, planned.failure)
+    const { source } = planned
+    if ('helm' in source) return this.#renderChart(plan, planned, source.helm, source.missingValues)
+    const result =
+      this.#done.get(key)?.result ??
+      ('kustomize' in source
+        ? await this.#build(plan, planned, source)
+        : this.#read(plan, planned, source))
+    this.#done.set(key, { result })
+    return result
+  }
+
+  #read(plan: Plan, install: Install, source: LocalFolder & { directory: JsonObject }) {
+    try {
+      const { files, hasJsonnet } = readDirectory(source, this.#settings)
+      const skipped = { reason: 'unsupported-source', message: 'the scan runs no Jsonnet' } as const
+      return {
+        files: files.map((file) => toReleaseFile(file, install, plan)),
+        unrendered: [],
+        installed: files.flatMap(({ real }) => real ?? []),
+        ...(hasJsonnet && { skipped }),
+      }
+    } catch (thrown) {
+      if (thrown instanceof Refusal) return fail(plan, `it ${thrown.message}`)
+      throw thrown
+    }
+  }
+
+  async #build(plan: Plan, install: Install, source: LocalFolder & { kustomize: JsonObject }) {
+    const { kustomizations, flags } = this.#settings
+    const { real } = source.folder
+    const built = await kustomizations.renderApplication(real, source.kustomize)
+    const former = flags.baseline ? await kustomizations.renderApplication(real, {}) : undefined
+    return {
+      files: built.files.map((file) =>
+        toReleaseFile(file, install, plan, { former: file.rendered && former?.files }),
+      ),
+      unrendered: built.unrendered.map(({ message }) => ({ from: plan.from, message })),
+      installed: [real, ...built.used],
+    }
+  }
+
+  async #renderChart(
+    plan: Plan,
+    install: Install,
+    given: Release,
+    missing: MissingValues | undefined,
+  ): Promise<RenderedSource> {
+    const { key, variables } = plan
+    const unknownChart = variables.findReason(JSON.stringify(given.chart))
+    if (unknownChart) return skip(`the chart is remote, and ${unknownChart}`)
+    const unknown =
+      missing?.reason ?? variables.findReason(JSON.stringify([given.values, given.parameters]))
+    // A schema would refuse a stand-in, or miss a value that the cluster has.
+    const release = unknown ? { ...given, skips: { ...given.skips, schema: true } } : given
+    const installed = 'folder' in release.chart ? [release.chart.folder.real] : []
+    const chart = await this.#settings.helm.render(release)
+    if ('failure' in chart) {
+      if (chart.cause === 'unlisted-host') return skip(chart.failure)
+      const hint = unknown && chart.cause === 'helm' ? `; ${unknown}` : ''
+      return { ...fail(plan, chart.failure + hint), installed }
+    }
+    const known = this.#done.get(key)
+    if (known?.chart === chart) return known.result
+    const result = { ...(await this.#trace(plan, install, release, chart, missing)), installed }
+    this.#done.set(key, { chart, result })
+    return result
+  }
+
+  async #trace(
+    plan: Plan,
+    install: Install,
+    release: Release,
+    chart: RenderedChart,
+    missing: MissingValues | undefined,
+  ): Promise<RenderedSources> {
+    const { helm, flags } = this.#settings
+    const { from, variables } = plan
+    async function renderAgain(other: Release) {
+      const result = await helm.render(other)
+      return 'parts' in result ? toRenderedFile(result.parts, from) : undefined
+    }
+    const file = toRenderedFile(chart.parts, from)
+    const effects = await (missing
+      ? findEffectsOfFile({ release, file, renderAgain }, missing)
+      : findEffectsOfVariables({ release, file, renderAgain }, variables))
+    const root = flags.baseline && 'folder' in release.chart && toRootChart(release.chart)
+    const namespace = flags.namespace ?? 'default'
+    const alone =
+      root && (await renderAgain({ chart: root, name: root.release, namespace, values: [] }))
+    const message = `the chart may install more than was judged: ${effects.reason}`
+    return {
+      files: [toReleaseFile(file, install, plan, { effects, former: alone ? [alone] : undefined })],
+      unrendered: effects.reason ? [{ from, message }] : [],
+      notices: chart.asksCluster ? [FIRST_INSTALL, ...chart.notices] : chart.notices,
+    }
+  }
+}
+
+function skip(message: string): RenderedSource {
+  return { ...NOTHING, skipped: { reason: 'remote-chart', message } }
+}
+
+function fail({ from, variables }: Plan, why: string): RenderedSource {
+  const message = `the release is not rendered: ${variables.unmaskText(why)}`
+  return { ...NOTHING, unrendered: [{ from, message }] }
+}

@@ -1,0 +1,74 @@
+import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { Rendering, ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
+import type { Install } from './install.ts'
+import { listManifests } from './objects.ts'
+import { getManifestKey, pairManifests } from './pairs.ts'
+import type { Plan } from './plan.ts'
+import type { Effects } from './unknown-values.ts'
+
+/** These are shared between applies, where the labels of a release would set equal ones apart. */
+const SHARED_KINDS = ['Namespace', 'CustomResourceDefinition']
+
+interface Extras {
+  effects?: Effects | undefined
+  /** What the source renders without the release. Older baselines list those objects. */
+  former?: readonly ScanFile[] | undefined
+}
+
+/** Makes a file a part of its release: in its namespace, with its labels and ignore comments. */
+export function toReleaseFile(
+  file: ScanFile,
+  install: Install,
+  { from, manifests: [release], variables }: Plan,
+  { effects, former }: Extras = {},
+): ScanFile {
+  const { source } = install
+  const isRemote = 'helm' in source && !('folder' in source.helm.chart)
+  const { place } = from.release
+  const names = former && listFormerNames(file, former)
+
+  function trace(read: ScanManifest): ScanManifest {
+    const manifest = file.rendered?.trace(read) ?? read
+    const key = names || effects ? getManifestKey(manifest) : ''
+    const object = variables.unmask(toInstalled(manifest.object, install))
+    const traced = {
+      ...manifest,
+      object,
+      input: { ...manifest.input, object },
+      directives: [...release.directives, ...manifest.directives],
+      original: file.rendered ? manifest.original : manifest.object,
+      withoutRelease: names?.get(key),
+      unknownValues: { variables: variables.reasons, ...effects?.objects.get(key) },
+    }
+    if (!isRemote) return traced
+    // Nobody can open the templates of a remote chart, and its authors suppress nothing here.
+    const locate = () => place
+    return { ...traced, locate, input: { object, locate }, directives: release.directives }
+  }
+  const own = isRemote ? { sources: [], tracePlace: () => place } : file.rendered
+  const parent = release.renderedFrom?.name
+  const rendered: Rendering = { ...(own ?? { tracePlace: (it) => it }), from, parent, trace }
+  return { name: file.rendered ? from.name : file.name, text: file.text, rendered }
+}
+
+/** The API server ignores the namespace of an object that has none. */
+function toInstalled(object: JsonObject, { namespace, metadata = {} }: Install): JsonObject {
+  if (SHARED_KINDS.includes(stringAt(object, 'kind'))) return object
+  const added = Object.keys(metadata).map((field) => [
+    field,
+    { ...objectAt(object, 'metadata', field), ...objectAt(metadata, field) },
+  ])
+  const own = stringAt(object, 'metadata', 'namespace')
+  return withMetadata(object, { namespace: own || namespace, ...Object.fromEntries(added) })
+}
+
+function listFormerNames(file: ScanFile, former: readonly ScanFile[]) {
+  const names = new Map<string, ScanManifest['withoutRelease']>()
+  for (const [own, twin] of pairManifests(listManifests([file]), listManifests(former))) {
+    if (twin === undefined) continue
+    const [name, namespace] = [getName(twin.object), stringAt(twin.object, 'metadata', 'namespace')]
+    names.set(getManifestKey(own), { name, namespace, apply: twin.renderedFrom?.name })
+  }
+  return names
+}

@@ -1,0 +1,64 @@
+import type { DiskWatch } from '#cli/common/watch.ts'
+import type { DiskPath } from '#cli/files/paths.ts'
+import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import type { ScanJob } from '../job.ts'
+import type { SourceFile, SourceGatherer } from '../sources/gather.ts'
+import { formatPipedScan } from './command.ts'
+import { ScannedCharts } from './helm/charts.ts'
+import { ChartRenderer } from './helm/render.ts'
+import { createHiddenFilter } from './kustomize/flux.ts'
+import { KustomizationRenderer } from './kustomize/render.ts'
+import { joinOutputs, type RenderedSources } from './output.ts'
+import { renderReleases } from './releases/render.ts'
+import type { ChartStore } from './remote/store.ts'
+import { ToolRunner } from './tools.ts'
+
+interface Found extends Record<'files' | 'policies' | 'flux', readonly SourceFile[]> {
+  above: readonly DiskPath[]
+  watch: DiskWatch | undefined
+  minor: number | undefined
+}
+
+/** Builds the kustomizations, then the charts and releases. Throws `CONFIG_INVALID`. */
+export async function renderRepository(
+  job: ScanJob,
+  gatherer: SourceGatherer,
+  { files, policies, above, flux, watch, minor = TYPES_MINOR }: Found,
+): Promise<RenderedSources> {
+  const { io, flags } = job
+  const { repositories, omissions } = gatherer
+  const tools = flags.render && new ToolRunner({ env: io.env, signal: io.signal, repositories })
+  const all = [...files, ...(await gatherer.gatherHidden(createHiddenFilter(flux, repositories)))]
+  const onPath = (absolute: string) => watch?.file(absolute)
+  const pipedScan = formatPipedScan(flags, all)
+  const kustomizations = new KustomizationRenderer(
+    { files: all, kustomizations: gatherer.kustomizations, above, repositories },
+    {
+      tools,
+      omissions,
+      pipedScan,
+      isFixing: flags.fix === true,
+      isSeen: (real) => gatherer.isSeen(real),
+      onPath,
+    },
+  )
+  const charts = new ScannedCharts(job, gatherer, pipedScan)
+  if (!tools) return joinOutputs([await kustomizations.render(), charts.listUnrendered()])
+  await charts.readOptions()
+  let store: Promise<ChartStore> | undefined
+  const helm = new ChartRenderer({
+    tools,
+    minor,
+    isExcluded: (file) => gatherer.exclude(file),
+    onFolder: (real) => gatherer.watchFolder(real),
+    async fetch(chart) {
+      store ??= import('./remote/store.ts').then(
+        (loaded) => new loaded.ChartStore(io, flags.chartHost ?? [], repositories),
+      )
+      return (await store).get(chart)
+    },
+  })
+  const scanned = new Map(all.map((file) => [file.real, file]))
+  const renderers = { tools, kustomizations, charts, helm }
+  return renderReleases({ flags, gatherer, scanned, policies, onPath, ...renderers })
+}
