@@ -43,6 +43,7 @@ const RUN_ELSEWHERE = [
   'Preview the changes',
   'Remove a cluster',
   'Render and scan',
+  'Scan what a release installs',
   'Sign the images that you trust',
   'Sign them with the new key',
   'Stop trusting the old key',

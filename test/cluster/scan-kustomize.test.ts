@@ -48,12 +48,17 @@ describe.skipIf(['kustomize', 'kubectl'].some(isMissing))('scan --render', () =>
 
   test("the guide's repository gives the result that the guide shows", async () => {
     const blocks = blocksOf(readPage('docs/guides/scan-repository.md'))
-    const files = blocks.filter(isProjectFile).map(({ text }) => [/^# (\S+)/.exec(text)![1], text])
     const workspace = new Workspace()
     onTestFinished(() => workspace.close())
     const terminal = openTerminal(workspace, { NO_COLOR: '1' })
-    workspace.write('.cwd', scratch(Object.fromEntries(files)).at('.'))
-    await terminal.paste(blocks.find(({ heading }) => heading === 'Render and scan')!, 1)
+    const scans = blocks.filter(({ text }) => text.startsWith('countersign scan . '))
+    expect(scans).toHaveLength(2)
+    for (const scan of scans) {
+      const saved = blocks.slice(0, blocks.indexOf(scan)).filter(isProjectFile)
+      const files = saved.map(({ text }) => [/^# (\S+)/.exec(text)![1], text])
+      workspace.write('.cwd', scratch(Object.fromEntries(files)).at('.'))
+      await terminal.paste(scan, 1)
+    }
   })
 
   test.each(['kustomize', 'kubectl'])('%s leads back to the line or the file', async (tool) => {
