@@ -65,7 +65,8 @@ describeCluster('GitOps', () => {
       ['the plugin with an empty token', () => argo('empty')],
     ])('are not rendered by %s', async (_, render) => {
       const { code, stdout } = await render()
-      expect([code === 0, stdout]).toEqual([false, ''])
+      // Flux's command prints the lines before the one that fails.
+      expect([code === 0, stdout.includes('url:')]).toEqual([false, false])
     })
   })
 
