@@ -150,6 +150,17 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
       { ...SUBSTITUTED, ...printing(`  labels: { a: '${variable('A')}' }\nimmutable: true`) },
     ],
     [
+      "two releases can install one of Kyverno's cluster-wide policies",
+      `${helmRelease({ values: FROZEN })}---\n${helmRelease({ values: FROZEN }, 'shop/red')}`,
+      [PASS, 'shop/red-web fail'],
+      {
+        'web/templates/policy.yaml': policyOf("object.metadata.name == 'blue-web'")
+          .replace('admissionregistration.k8s.io', 'policies.kyverno.io')
+          .replace('Admission', '')
+          .replace('name: immutable', 'name: blue'),
+      },
+    ],
+    [
       'post-renderers apply',
       helmRelease({ postRenderers: [{ kustomize: { patches: [{ ...FREEZE, path: '/a' }] } }] }),
       [PASS],

@@ -1,5 +1,8 @@
 import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { isPolicyKind } from '#shared/policy/document/kinds.ts'
+import { isNamespacedScope, POLICY_SCOPES } from '#shared/policy/types.ts'
+import { isImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
 import type { Rendering, ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
 import type { Install } from './install.ts'
 import { listManifests } from './objects.ts'
@@ -54,13 +57,19 @@ export function toReleaseFile(
 
 /** The API server ignores the namespace of an object that has none. */
 function toInstalled(object: JsonObject, { namespace, metadata = {} }: Install): JsonObject {
-  if (SHARED_KINDS.includes(stringAt(object, 'kind'))) return object
+  const kind = stringAt(object, 'kind')
+  if (SHARED_KINDS.includes(kind)) return object
+  const placed = stringAt(object, 'metadata', 'namespace') || namespace
+  // Kyverno's policies are shared too, and their loader refuses a namespace on a cluster-wide one.
+  if (isImagePolicy({ object })) {
+    const isClusterWide = isPolicyKind(kind) && !isNamespacedScope(POLICY_SCOPES[kind])
+    return withMetadata(object, { namespace: isClusterWide ? undefined : placed })
+  }
   const added = Object.keys(metadata).map((field) => [
     field,
     { ...objectAt(object, 'metadata', field), ...objectAt(metadata, field) },
   ])
-  const own = stringAt(object, 'metadata', 'namespace')
-  return withMetadata(object, { namespace: own || namespace, ...Object.fromEntries(added) })
+  return withMetadata(object, { namespace: placed, ...Object.fromEntries(added) })
 }
 
 function listFormerNames(file: ScanFile, former: readonly ScanFile[]) {
