@@ -161,6 +161,17 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
       },
     ],
     [
+      'a later file wins over a targetPath',
+      helmRelease({
+        valuesFrom: [
+          ...from({ valuesKey: 'a', targetPath: 'frozen' }).valuesFrom,
+          ...from().valuesFrom,
+        ],
+      }),
+      [FAIL],
+      secret({ stringData: { a: 'true', 'values.yaml': 'frozen: false' } }),
+    ],
+    [
       'post-renderers apply',
       helmRelease({ postRenderers: [{ kustomize: { patches: [{ ...FREEZE, path: '/a' }] } }] }),
       [PASS],

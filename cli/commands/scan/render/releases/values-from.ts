@@ -1,5 +1,6 @@
 import { fieldAt, objectAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { readInputDocuments } from '#shared/tools/apiserver/input/documents.ts'
 import type { Parameter, ValuesFile } from '../helm/release.ts'
 import { Refusal, toYaml } from '../kustomize/files.ts'
 import type { ReleaseContext } from './context.ts'
@@ -15,7 +16,7 @@ export function readValues(
 ) {
   const inline = objectAt(spec, 'values')
   const values = [...files]
-  const parameters: Parameter[] = []
+  let parameters: Parameter[] = []
   let missingValues: MissingValues | undefined
   for (const reference of objectsAt(spec, 'valuesFrom')) {
     const name = `${stringAt(reference, 'kind')} ${stringAt(reference, 'name')}`
@@ -23,11 +24,20 @@ export function readValues(
     const path = stringAt(reference, 'targetPath')
     if (found === undefined) continue
     if (path !== '') parameters.push(toParameter(path, found, inline, context))
-    else if ('text' in found) values.push({ name, text: found.text })
-    else missingValues = { reason: found.reason, after: values.length }
+    else if ('text' in found) {
+      values.push({ name, text: found.text })
+      parameters = parameters.filter((each) => !setsPath(found.text, each.path))
+    } else missingValues = { reason: found.reason, after: values.length }
   }
   values.push({ name: 'spec.values', text: toYaml(inline) })
   return { values, parameters, missingValues }
+}
+
+/** In Flux, a file overrides an earlier `targetPath`. It replaces a list as a whole. */
+function setsPath(text: string, path: string): boolean {
+  const steps = path.replace(/\[.*/s, '').split(/(?<!\\)\./)
+  const value = readInputDocuments('values.yaml', text).documents[0]?.value
+  return fieldAt(value, ...steps.map((each) => each.replaceAll('\\', ''))) !== undefined
 }
 
 /** Undefined for an optional reference that certainly has nothing. */
