@@ -172,6 +172,16 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
       secret({ stringData: { a: 'true', 'values.yaml': 'frozen: false' } }),
     ],
     [
+      'an overlay does not take the values of another one',
+      helmRelease(from()),
+      [PASS, UNKNOWN, 'not-rendered'],
+      {
+        ...secret({ stringData: { 'values.yaml': 'frozen: true' } }),
+        'dev/kustomization.yaml': 'resources: [../cluster/release.yaml, ../secret.yaml]',
+        'prod/kustomization.yaml': 'resources: [../cluster/release.yaml]',
+      },
+    ],
+    [
       'post-renderers apply',
       helmRelease({ postRenderers: [{ kustomize: { patches: [{ ...FREEZE, path: '/a' }] } }] }),
       [PASS],

@@ -30,12 +30,23 @@ export class ObjectIndex {
       ...scopes.map((scope) => `${namespace}/${name} ${scope}`),
       ...(getNamespace(release) ? [] : scopes).map((scope) => `/${name} ${scope}`),
     ]
-    const [first, ...others] = keys.map((key) => index.get(key)).find(Boolean) ?? []
+    const holdsValues = kind === 'ConfigMap' || kind === 'Secret'
+    const counts = ({ manifest }: { manifest: ScanManifest }) =>
+      !holdsValues || !this.#isOfOtherCluster(manifest, release)
+    const nearest = keys.map((key) => index.get(key)).find((each) => each?.some(counts))
+    const [first, ...others] = nearest?.filter(counts) ?? []
     if (first === undefined) return 'missing'
     const getContent = ({ manifest }: typeof first) =>
       withFields(manifest.object, { metadata: undefined })
     const isAgreed = others.every((each) => isJsonEqual(getContent(each), getContent(first)))
     return isAgreed ? first.manifest : 'ambiguous'
+  }
+
+  /** A cluster has a release only once, so another apply with that release is another cluster's. */
+  #isOfOtherCluster({ renderedFrom }: ScanManifest, release: ScanManifest): boolean {
+    if (!renderedFrom || renderedFrom.name === release.renderedFrom?.name) return false
+    const name = `${getNamespace(release)}/${getName(release.object)}`
+    return this.#read(stringAt(release.object, 'kind')).has(`${name} apply ${renderedFrom.name}`)
   }
 
   #read(kind: string) {
