@@ -181,6 +181,16 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
         'prod/kustomization.yaml': 'resources: [../cluster/release.yaml]',
       },
     ],
+    ...Object.entries({ ChartVersion: PASS, Revision: FAIL }).map(
+      ([reconcileStrategy, expected]): [string, string, string[], Files] => [
+        `a label gets the version that Flux gives a chart under ${reconcileStrategy}`,
+        helmRelease({
+          chart: { spec: { chart: 'web', sourceRef: OWN_SOURCE, reconcileStrategy } },
+        }),
+        [expected],
+        printing('  labels: { version: "{{ .Chart.Version }}" }\nimmutable: true'),
+      ],
+    ),
     [
       'post-renderers apply',
       helmRelease({ postRenderers: [{ kustomize: { patches: [{ ...FREEZE, path: '/a' }] } }] }),

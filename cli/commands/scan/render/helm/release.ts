@@ -19,6 +19,8 @@ export interface Release {
   parameters?: Parameter[]
   /** True if the chart's own values.yaml does not count. */
   replacesValues?: boolean
+  /** What the controller puts after a `+` in the chart's version. */
+  build?: string
   skips?: Partial<Record<'crds' | 'tests' | 'hooks' | 'schema', boolean>>
   /** What the chart is told instead of the cluster's version and APIs. */
   kubeVersion?: string

@@ -24,7 +24,9 @@ export async function runTemplate(
 ): Promise<OutputPart[]> {
   const { tools, folder, apiVersions } = settings
   const options = [...listOptions(release, settings), ...writeValues(release, files, folder)]
-  const own = files.filter(({ name }) => !(release.replacesValues && name === 'values.yaml'))
+  const own = files
+    .filter(({ name }) => !(release.replacesValues && name === 'values.yaml'))
+    .map((file) => withBuild(file, release))
   await writeChart(withExactVersions(own, apiVersions), path.join(folder, 'chart'))
   const chart = toChart(files)
 
@@ -59,6 +61,12 @@ export async function runHelm(
   const env = { ...homes, HELM_NO_PLUGINS: '1' }
   const result = await tools.run({ program, args: ['template', ...args], folder, env })
   return 'output' in result ? result : { failure: result.failure.replace(/ ?Use --debug .*/, '') }
+}
+
+function withBuild(file: ChartFile, { build }: Release): ChartFile {
+  if (!build || file.name !== 'Chart.yaml') return file
+  const text = toText(file).replace(/^(version: +["']?[\w.-]+)(\+[\w.-]+)?/m, `$1+${build}`)
+  return { ...file, bytes: Buffer.from(text) }
 }
 
 function listOptions({ namespace, kubeVersion, skips = {} }: Release, settings: Settings) {

@@ -14,4 +14,6 @@ export interface ReleaseContext {
   checkout: Checkout
   templates: GoTemplates
   isComplete: boolean
+  /** False if Flux is set not to add the digest of an OCIRepository to its chart's version. */
+  tracksDigests: boolean
 }

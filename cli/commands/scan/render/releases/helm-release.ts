@@ -18,7 +18,10 @@ import { readValues } from './values-from.ts'
 /** Helm's limit. Flux ends a longer name with a hash. */
 const MAX_NAME_CHARS = 53
 
-type ChartSource = Pick<Release, 'chart' | 'values' | 'replacesValues'>
+/** Stands for a commit or digest in a chart's version. It is fixed, so that baselines match. */
+const REVISION = 'abcdef012345'
+
+type ChartSource = Pick<Release, 'chart' | 'build' | 'values' | 'replacesValues'>
 
 /** Says what Flux installs for a HelmRelease. Throws `Skipped` or `Refusal`. */
 export function planHelmRelease(object: JsonObject, context: ReleaseContext): Install {
@@ -85,7 +88,7 @@ function findChart(spec: JsonObject, context: ReleaseContext): ChartSource {
     semverFilter: textAt(source, 'ref', 'semverFilter'),
     mediaType: textAt(source, 'layerSelector', 'mediaType'),
   }
-  return { chart, values: [] }
+  return { chart, values: [], build: context.tracksDigests ? REVISION : '' }
 }
 
 /** Reads the spec of a HelmChart, or its template in a release. */
@@ -94,10 +97,18 @@ function readChartSpec(spec: JsonObject, context: ReleaseContext): ChartSource {
   const name = stringAt(spec, 'chart')
   const files = [textAt(spec, 'valuesFile') ?? [], stringsAt(spec, 'valuesFiles')].flat()
   const [isOptional, replacesValues] = [spec.ignoreMissingValuesFiles === true, files.length > 0]
+  const hasRevision = reference.kind === 'GitRepository' && spec.reconcileStrategy === 'Revision'
+  // With values files, Flux adds the generation of the HelmChart.
+  const build = [hasRevision && REVISION, replacesValues && '1'].filter(Boolean).join('.')
   if (reference.kind === 'HelmRepository') {
     const url = stringAt(getSpec(reference, context), 'url')
     const chart = { type: 'repository' as const, url, name, version: readVersion(spec.version) }
-    return { chart, values: files.map((file) => ({ name: file, isOptional })), replacesValues }
+    return {
+      chart,
+      values: files.map((file) => ({ name: file, isOptional })),
+      replacesValues,
+      build,
+    }
   }
   if (reference.kind !== 'GitRepository') throw createKindError(reference)
   const { checkout } = context
@@ -111,7 +122,7 @@ function readChartSpec(spec: JsonObject, context: ReleaseContext): ChartSource {
   const values = files
     .filter((file) => !isOptional || checkout.has(top, file))
     .map((file) => checkout.read(top, file))
-  return { chart: checkout.enter(top, name), values, replacesValues: values.length > 0 }
+  return { chart: checkout.enter(top, name), values, replacesValues: values.length > 0, build }
 }
 
 function findSpec(reference: JsonObject, context: ReleaseContext) {

@@ -45,6 +45,9 @@ export async function renderReleases(settings: Settings): Promise<RenderedSource
     templates: new GoTemplates(settings.tools),
     namespace: flags.namespace ?? 'default',
     isComplete: flags.complete === true,
+    tracksDigests: ![...built.files, ...policies].some(({ text }) =>
+      text.includes('DisableChartDigestTracking=true'),
+    ),
     hasFlux: findSubstitution(built.files) !== undefined,
   }
   let files: readonly ScanFile[] = built.files
