@@ -164,10 +164,14 @@ describe.skipIf(['helm', 'helm3'].some(isMissing)).each(['helm', 'helm3'])('with
         'db/Chart.yaml': chartYaml('db'),
         'db/templates/d.yaml': ask('.Capabilities.APIVersions.Has "batch/v1beta1"', 'd'),
       }),
+      'web/templates/e.yaml': `{{ with .Capabilities.APIVersions }}${ask('.Has "batch/v1beta1"', 'e')}{{ end }}`,
+      'web/templates/f.yaml': ask('(.Capabilities.APIVersions).Has "batch/v1beta1"', 'f'),
+      'web/templates/g.yaml': '{{ include "g" (dict "all" .Capabilities.APIVersions) }}',
+      'web/templates/_g.tpl': `{{ define "g" }}${ask('or $.Has (.all.Has "batch/v1beta1")', 'g')}{{ end }}`,
       'web/templates/always.yaml': old,
     })
     const { objects, faults, said } = await scan('.')
-    expect(objects.map(({ name }) => name).sort()).toEqual(['a', 'b', 'c', 'd'])
+    expect(objects.map(({ name }) => name).sort()).toEqual([...'abcdefg'])
     expect(faults).toMatchObject([{ place: { file: 'web/templates/always.yaml' } }])
     expect(said).toContain('does not serve policy/v1beta1')
   })

@@ -10,9 +10,17 @@ const TESTED_VERSION = /\.Has\s+"(([a-z\d.-]+)\/v\d[a-z\d]*)"/g
 
 /** An action of a template, with the strings in it, which may hold braces. */
 const ACTION = /\{\{(?:"(?:[^"\\\n]|\\.)*"|`[^`]*`|[^"`{}])*\}\}/g
-/** A string, or else the list of API versions or its only method, also through a variable. */
-const USE =
-  /"(?:[^"\\\n]|\\.)*"|`[^`]*`|(?<![\w.)$])(?:((?:[$\w.]*\.APIVersions|\$\w+)\.Has)|([$\w.]*\.Capabilities\.APIVersions))(?![\w.])/g
+const STRING = /"(?:[^"\\\n]|\\.)*"|`[^`]*`/.source
+/** Fields of the dot, of a variable or of something in parentheses. */
+const CHAIN = /(?:\([^()\n]*\))?[$\w.]*/.source
+const COMMAND_START = /(?<=(?:[{(=-]|\bif|\bwith)\s{0,99})/.source
+/** Only a method takes an argument, and only the list of API versions has one of this name. */
+const CALL = String.raw`(?<=\|\s{0,99})${CHAIN}\.Has|${COMMAND_START}${CHAIN}\.Has(?=\s+["\x60$.(])`
+/** A string, or else a call of that method, or else the list. */
+const USE = new RegExp(
+  String.raw`${STRING}|(?<![\w.)$])(?:(${CALL})|(${CHAIN}\.Capabilities\.APIVersions))(?![\w.])`,
+  'g',
+)
 const SERVED = '(include "countersign.apiVersions" 0 | fromJson)'
 
 /** What the cluster serves, as Helm lists it: `apps/v1` and `apps/v1/Deployment`. */
@@ -103,7 +111,7 @@ export function withExactVersions(
     method ? `hasKey ${SERVED}` : list ? `(keys ${SERVED} | sortAlpha)` : found
   const copies = mapFiles(files, (file) => {
     const text = TEMPLATE.test(file.name) ? toText(file) : ''
-    if (!text.includes('.APIVersions')) return file
+    if (!/\.(APIVersions|Has)\b/.test(text)) return file
     const exact = text.replaceAll(ACTION, (action) => action.replaceAll(USE, replace))
     edited = { ...file, bytes: Buffer.from(exact) }
     return edited
