@@ -356,6 +356,16 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
     })
   })
 
+  test.each([
+    ['a,hunter2', { targetPath: 'password' }],
+    ['password: *hunter2', {}],
+  ])("Helm's error about the Secret %j does not quote it", async (text, more) => {
+    const files = secret({ stringData: { 'values.yaml': text } })
+    const { report, said } = await open(helmRelease(from(more)), files).judge('. --render')
+    expect(said).toContain('***')
+    expect(JSON.stringify(report)).not.toContain('hunter2')
+  })
+
   test('a baseline from before the releases matches, and a new one only in its own release', async () => {
     const kustomized = application({ path: 'app', kustomize: { nameSuffix: '-b' } })
     const repository = open(`${helmRelease({})}---\n${kustomized}`, {

@@ -113,7 +113,8 @@ export class SourceRenderer {
     if ('failure' in chart) {
       if (chart.cause === 'unlisted-host') return skip(chart.failure)
       const hint = unknown && chart.cause === 'helm' ? `; ${unknown}` : ''
-      return { ...fail(plan, chart.failure + hint), installed }
+      const said = chart.cause === 'helm' ? variables.hideSecrets(chart.failure) : chart.failure
+      return { ...fail(plan, said + hint), installed }
     }
     const known = this.#done.get(key)
     if (known?.chart === chart) return known.result

@@ -23,6 +23,7 @@ export function readValues(
     const found = readReference(reference, name, context)
     const path = stringAt(reference, 'targetPath')
     if (found === undefined) continue
+    if ('text' in found && reference.kind === 'Secret') context.variables.addSecret(found.text)
     if (path !== '') parameters.push(toParameter(path, found, inline, context))
     else if ('text' in found) {
       values.push({ name, text: found.text })

@@ -9,11 +9,15 @@ const ENCRYPTED = /ENC\[AES256_GCM,[^[\]]*\]/g
 /** It is a valid name, label and host, and plain YAML wherever a template prints it. */
 const STAND_IN = /xcsv(\d+)x/gi
 
+/** A word that is long enough to give away a password. */
+const WORD = /[\p{L}\d_]{4,}/gu
+
 /** The values of one release that only the cluster has. Tools get a stand-in for each. */
 export class ReleaseVariables {
   /** Why a check is unknown that reads the variable of this name. */
   readonly reasons = new Map<string, string>()
   readonly #names: string[] = []
+  readonly #secretWords = new Set<string>()
   readonly #hasFlux: boolean
 
   /** `hasFlux` is true if a Flux Kustomization substitutes variables in the scanned files. */
@@ -55,6 +59,17 @@ export class ReleaseVariables {
     return text.replaceAll(STAND_IN, (found, at) =>
       this.#names[at] ? `\${${this.#names[at]}}` : found,
     )
+  }
+
+  /** Remembers the values in a text from a Secret, but not their keys. */
+  addSecret(text: string): void {
+    const values = this.unmaskText(text).replaceAll(/^[ -]*\w[\w.-]*:(?!\S)|\$\{\w+\}/gm, '')
+    for (const word of values.match(WORD) ?? []) this.#secretWords.add(word)
+  }
+
+  /** Helm's errors quote values, or the part of one that it could not parse. */
+  hideSecrets(text: string): string {
+    return text.replaceAll(WORD, (word) => (this.#secretWords.has(word) ? '***' : word))
   }
 
   /** The reason of the first stand-in within a text. */
