@@ -1,8 +1,8 @@
-import { symlinkSync } from 'node:fs'
+import { mkdirSync, symlinkSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type Files, scratch } from '../simulate/scratch.ts'
 import { chartIn } from './charts.ts'
-import { repositoryWith } from './kustomizations.ts'
+import { fluxKustomization, repositoryWith } from './kustomizations.ts'
 import {
   application,
   applicationSet,
@@ -81,6 +81,12 @@ describe('plain folders that Argo CD applies', () => {
       { 'c/main.jsonnet': '{}' },
     ],
     [
+      'may hold a Flux Kustomization that is not built',
+      application({ path: '.c' }),
+      [...UNAPPLIED, 'other-repository'],
+      { '.c/flux.yaml': fluxKustomization({ path: 'gone' }) },
+    ],
+    [
       'come from a list',
       applicationSet(LIST, '{{ env }}', 'apps/a'),
       ['default/two pass', 'dev/one fail', 'prod/one fail'],
@@ -155,6 +161,19 @@ describe('plain folders that Argo CD applies', () => {
     )
     expect(summarize(report)).toEqual(['shop/web fail'])
     expect(said).toContain('violates PodSecurity')
+  })
+
+  test.each([
+    [application({ path: 'module' }), 'if it is a submodule'],
+    [application({ path: 'apps' }), 'selects no file'],
+    [
+      applicationSet(git({ directories: [{ path: 'apps/z*' }] }), 'a', '{{path}}'),
+      'generates no Application',
+    ],
+  ])('get a notice if there is nothing to apply (%#)', async (release, notice) => {
+    const repository = repositoryWith({ ...FOLDERS, 'release.yaml': release })
+    mkdirSync(repository.at('module'))
+    expect((await repository.judge('. --render')).said).toContain(notice)
   })
 
   test('match a baseline of the plain files, and can be fixed', async () => {

@@ -24,6 +24,8 @@ export async function planApplicationSet(
   const planned: Planned[][] = []
   for (const generator of objectsAt(spec, 'generators'))
     planned.push(await attempt(() => generators.plan(generator)))
+  if (planned.every(({ length }) => length === 0))
+    context.checkout.assumptions.add(`ApplicationSet ${getName(object)} generates no Application`)
   return planned.flat()
 }
 

@@ -63,6 +63,12 @@ export class Checkout {
     const folder = toDiskPath(found.real)
     if (this.#gatherer.excludesFolder(folder))
       throw new Skipped('unsupported-source', `${folder.name} is excluded from the scan`)
+    // Git keeps no other empty folder.
+    if (this.#readFolder(folder.real).length === 0)
+      throw new Skipped(
+        'other-repository',
+        `${folder.name} is empty; if it is a submodule, check it out`,
+      )
     return { folder, repository }
   }
 

@@ -28,6 +28,10 @@ export function readDirectory(
   const names = checkout
     .list(source, directory.recurse === true ? Infinity : 1)
     .files.filter((name) => isIncluded(name) && !isExcluded(name))
+  if (!names.some((name) => /\.(ya?ml|json|jsonnet)$/.test(name)))
+    checkout.assumptions.add(
+      `an Application of ${folder.name} selects no file, and installs nothing`,
+    )
   const files = names
     .filter((name) => /\.(ya?ml|json)$/.test(name) && !gatherer.exclude(joinChild(folder, name)))
     .flatMap((name) => {

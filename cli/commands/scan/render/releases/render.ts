@@ -50,6 +50,7 @@ export async function renderReleases(settings: Settings): Promise<RenderedSource
     ),
     hasFlux: findSubstitution(built.files) !== undefined,
   }
+  const followed = listFollowed(reader.list(built.files), built.elsewhere)
   let files: readonly ScanFile[] = built.files
   for (let count = 1; ; count++) {
     const objects = new ObjectIndex([...files, ...policies])
@@ -68,7 +69,7 @@ export async function renderReleases(settings: Settings): Promise<RenderedSource
       gatherer.omissions.addError(
         `the releases still install other releases after ${MAX_ROUNDS} rounds; leave some out with --exclude`,
       )
-    const releases = listSkipped(reader.list(files), sources, built.elsewhere)
+    const releases = listSkipped(reader.list(files), sources, followed)
     return { ...join({ others, sources }, objects, checkout, settings), releases }
   }
 }
@@ -129,14 +130,30 @@ function join(
   return joinOutputs([{ ...others, files }, ...installed, { files: [], unrendered: [], notices }])
 }
 
+/** The paths of Flux Kustomizations that were built. A release may bring in others. */
+function listFollowed(
+  manifests: readonly ScanManifest[],
+  elsewhere: readonly FluxKustomization[],
+): Set<string> {
+  const all = manifests.flatMap(({ object }) => toFluxKustomization(object) ?? [])
+  const followed = new Set(all.map(toPathKey))
+  for (const each of elsewhere) followed.delete(toPathKey(each))
+  return followed
+}
+
+function toPathKey({ source, path }: FluxKustomization): string {
+  return `${source} ${path}`
+}
+
 /** Makes `ScanInput.releases`. */
 function listSkipped(
   manifests: readonly ScanManifest[],
   sources: Round['sources'],
-  elsewhere: readonly FluxKustomization[],
+  followed: ReadonlySet<string>,
 ): Map<string, SkippedRelease[]> {
-  const paths = new Set(elsewhere.map(({ source, path }) => `${source} ${path}`))
-  const skipped = new Map(manifests.map((each) => [getReleaseKey(each), listUnbuilt(each, paths)]))
+  const skipped = new Map(
+    manifests.map((each) => [getReleaseKey(each), listUnbuilt(each, followed)]),
+  )
   for (const { plan, rendered } of sources) {
     if (rendered.skipped === undefined) continue
     const message = plan.variables.unmaskText(rendered.skipped.message)
@@ -148,14 +165,14 @@ function listSkipped(
 
 function listUnbuilt(
   { object, renderedFrom }: ScanManifest,
-  elsewhere: ReadonlySet<string>,
+  followed: ReadonlySet<string>,
 ): SkippedRelease[] {
   const flux = toFluxKustomization(object)
   if (flux && renderedFrom?.type === 'chart') {
     const message = 'the scan does not build a Flux Kustomization that a chart prints'
     return [{ reason: 'unsupported-source', message }]
   }
-  if (!flux || !elsewhere.has(`${flux.source} ${flux.path}`)) return []
+  if (!flux || followed.has(toPathKey(flux))) return []
   const message = 'the source or path of the Flux Kustomization is not among the scanned files'
   return [{ reason: 'other-repository', message }]
 }
