@@ -176,6 +176,25 @@ describe('plain folders that Argo CD applies', () => {
     expect((await repository.judge('. --render')).said).toContain(notice)
   })
 
+  test.each([{ path: 'apps/b' }, { chart: 'remote' }])(
+    'meet the labels that an Application of %j gives their Namespace',
+    async (source) => {
+      const syncOptions = ['CreateNamespace=true']
+      const { report, said } = await repositoryWith({
+        ...FOLDERS,
+        'app/pod.yaml': POD,
+        'a.yaml': application({ path: 'app' }, { syncPolicy: { syncOptions } }),
+        'b.yaml': application(
+          source,
+          { syncPolicy: { syncOptions, managedNamespaceMetadata: LOCKED } },
+          'red',
+        ),
+      }).judge('. --render --complete --skip-kind Application')
+      expect(report.faults).toEqual([])
+      expect(said).toContain('violates PodSecurity')
+    },
+  )
+
   test('match a baseline of the plain files, and can be fixed', async () => {
     const repository = repositoryWith({
       ...FOLDERS,

@@ -6,19 +6,31 @@ import { listManifests, type ObjectIndex } from './objects.ts'
 import type { Plan } from './plan.ts'
 
 /**
- * Returns the Namespace that a controller creates for a release. A bare one counts only under
- * `--complete`, because otherwise the cluster may have it already, with any labels.
+ * A bare Namespace counts only under `--complete`, because otherwise the cluster may have it
+ * already, with any labels. It takes away none of the labels that another release sets.
  */
+export function createBareTest(plans: readonly Plan[], isComplete: boolean) {
+  const managed = new Set(
+    plans.flatMap(({ planned }) =>
+      'source' in planned && Object.keys(planned.namespaceMetadata ?? {}).length > 0
+        ? planned.namespace
+        : [],
+    ),
+  )
+  return (name: string) => isComplete && !managed.has(name)
+}
+
+/** Returns the Namespace that a controller creates for a release. */
 export function createNamespace(
   { planned, from, manifests: [release], variables }: Plan,
   files: readonly ScanFile[],
   objects: ObjectIndex,
-  isComplete: boolean,
+  needsBare: (name: string) => boolean,
 ): ScanFile[] {
-  if (!('source' in planned) || !planned.namespaceMetadata || files.length === 0) return []
+  if (!('source' in planned) || !planned.namespaceMetadata) return []
   const { namespace: name, namespaceMetadata } = planned
   const isBare = Object.keys(namespaceMetadata).length === 0
-  if (isBare && !isComplete) return []
+  if (isBare && (files.length === 0 || !needsBare(name))) return []
   const given = objects.find('Namespace', '', name, release)
   if (isBare && given !== 'missing') return []
   if (listManifests(files, ['Namespace']).some(({ object }) => getName(object) === name)) return []

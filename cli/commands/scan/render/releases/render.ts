@@ -7,7 +7,7 @@ import { type FluxKustomization, toFluxKustomization } from '../kustomize/flux.t
 import { joinOutputs, type RenderedSources } from '../output.ts'
 import type { ToolRunner } from '../tools.ts'
 import { Checkout } from './checkout.ts'
-import { createNamespace } from './namespaces.ts'
+import { createBareTest, createNamespace } from './namespaces.ts'
 import { listApis, listManifests, ObjectIndex } from './objects.ts'
 import { type Plan, planReleases } from './plan.ts'
 import { type RenderedSource, SourceRenderer, type SourceSettings } from './source.ts'
@@ -123,8 +123,12 @@ function join(
   // The output of a chart holds the CRDs that Helm would install.
   const files = others.files.filter(({ real }) => !helm.rendered.has(charts.getChartOfCrd(real)))
   const notices = [...assumptions].map((message) => ({ type: 'assumed' as const, message }))
+  const needsBare = createBareTest(
+    sources.map(({ plan }) => plan),
+    flags.complete === true,
+  )
   const installed = sources.map(({ plan, rendered }) => {
-    const namespace = createNamespace(plan, rendered.files, objects, flags.complete === true)
+    const namespace = createNamespace(plan, rendered.files, objects, needsBare)
     return { ...rendered, files: [...namespace, ...rendered.files] }
   })
   return joinOutputs([{ ...others, files }, ...installed, { files: [], unrendered: [], notices }])
