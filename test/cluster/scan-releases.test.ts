@@ -366,6 +366,18 @@ describe.skipIf(['helm', 'kustomize'].some(isMissing))('with Helm and kustomize'
     expect(JSON.stringify(report)).not.toContain('hunter2')
   })
 
+  test('a release that two Flux Kustomizations fill in is named after each', async () => {
+    const flux = (name: string, A: string) =>
+      manifest('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', name, {
+        spec: { path: 'cluster', sourceRef: OWN_SOURCE, postBuild: { substitute: { A } } },
+      })
+    const { report } = await open(helmRelease({ values: { frozen: variable('A') } }), {
+      'flux.yaml': `${flux('dev', 'true')}---\n${flux('prod', 'false')}`,
+    }).judge('. --render')
+    const failed = report.objects.find(({ verdict }) => verdict === 'fail')
+    expect(failed?.renderedFrom?.name).toContain('(Flux: prod)')
+  })
+
   test('a baseline from before the releases matches, and a new one only in its own release', async () => {
     const kustomized = application({ path: 'app', kustomize: { nameSuffix: '-b' } })
     const repository = open(`${helmRelease({})}---\n${kustomized}`, {

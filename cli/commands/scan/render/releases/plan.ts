@@ -53,8 +53,12 @@ export async function planReleases(
   const distinct = groupsOf(plans, ({ key }) => key).map(([first, ...others]): Plan => {
     return { ...first, manifests: [...first.manifests, ...others.flatMap((it) => it.manifests)] }
   })
-  const byFile = withDistinctNames(distinct, ({ from }) => `in ${from.release.place.file}`)
-  return withDistinctNames(byFile, (_, at) => `#${at + 1}`)
+  return withDistinctNames(withDistinctNames(distinct, describeOrigin), (_, at) => `#${at + 1}`)
+}
+
+/** The name of a release that installs itself would grow with each round. */
+function describeOrigin({ from, manifests: [{ renderedFrom: parent }] }: Plan): string {
+  return `in ${parent && !parent.release ? parent.name : from.release.place.file}`
 }
 
 function planRelease(given: ReleaseContext): Promise<Planned[]> {
