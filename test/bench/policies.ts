@@ -2,7 +2,6 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
-import { formatDeployment, parseDeployment } from '#functions/deployment/deployment.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { toLambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
@@ -119,8 +118,7 @@ async function startFunction(texts: readonly string[], registry: string) {
   const env = { SEAL: 'A'.repeat(44) }
   const log = (line: object) => JSON.stringify(line)
   const platform = { env, log, fetch, hash: nodeHash, maxBodyBytes: MAX_BODY_BYTES }
-  // A built function parses its policies from JSON. The compiler's own objects are slower to read.
-  const deployment = parseDeployment(formatDeployment(await createDeployment(config, policies)))
+  const deployment = await createDeployment(config, policies)
   const handler = toLambdaHandler(createApp(deployment, platform, ALL_PHASES))
   return (route: string, object: JsonObject) => {
     const request = requestFor(object)

@@ -96,7 +96,7 @@ class Loader {
         ),
     )
     for (const policy of policies) this.#addWriteNotes(policy, policies)
-    return { policies, errors: this.#errors, warnings: this.#warnings }
+    return { policies: policies.map(toSharedShape), errors: this.#errors, warnings: this.#warnings }
   }
 
   /**
@@ -254,6 +254,15 @@ class Loader {
     })
     into.push(...errors.sort((a, b) => a.line - b.line || a.column - b.column))
   }
+}
+
+/**
+ * In Node 20, nearly every `{ ...policy, more }` that adds a member gets a hidden class of its own,
+ * which slows each loop over all policies. Copies made member by member share theirs.
+ */
+function toSharedShape(policy: CompiledPolicy): CompiledPolicy {
+  // The same members, whose types `fromEntries` loses.
+  return Object.fromEntries(Object.entries(policy)) as CompiledPolicy
 }
 
 function fileError(file: string, { message, place }: FileError): PolicyError {
