@@ -11,7 +11,7 @@ updates:
         patterns: ["*"]
 
   - package-ecosystem: npm
-    directories: [/, /infra, /test/clients/sdks]
+    directories: [/, /infra, /test/clients/sdks, /test/contract/runtimes/aws-client]
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
     versioning-strategy: increase

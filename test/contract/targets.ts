@@ -11,6 +11,7 @@ import type { ReviewPhase } from '#shared/engine/types.ts'
 import { LAMBDA_MAX_BODY_BYTES, MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { review } from '#test/fakes/review.ts'
 import { ENV, type Served, TOKEN } from './deploy.ts'
+import { awsClient, USES_AWS_CLIENT } from './runtimes/aws-client.ts'
 import { type FrontDoor, startLambda } from './runtimes/lambda.ts'
 import { node24 } from './runtimes/node24.ts'
 import { startWorker } from './runtimes/workerd.ts'
@@ -75,12 +76,14 @@ export function saidIn(text: string): string {
 }
 
 async function lambda(world: Served, frontDoor: FrontDoor, node?: string): Promise<Target> {
+  const client = node !== undefined && USES_AWS_CLIENT && { client: await awsClient(node) }
   const start = (phase: ReviewPhase) =>
     startLambda({
       entry: world.bundles[`lambda/${phase}`],
       frontDoor,
       env: { ...ENV, ...world.env, [STAGE_VARIABLE]: STAGE },
       ...(node !== undefined && { node, stage: 'v2' }),
+      ...client,
     })
   const functions = new Map([
     ['mutate', await start('mutate')],

@@ -1,5 +1,7 @@
 // What AWS runs around a function: asks the Runtime API for the next event, calls the handler, reports what came of it. Plain JavaScript,
 // because it runs on whichever Node the emulator was given, against a bundle as it would be deployed.
+import { pathToFileURL } from 'node:url'
+
 const api = `http://${process.env.AWS_LAMBDA_RUNTIME_API}/2018-06-01/runtime`
 
 async function report(path, error) {
@@ -9,7 +11,9 @@ async function report(path, error) {
 
 async function load() {
   try {
-    const { handler } = await import(process.env.ENTRY)
+    const { LAMBDA_TASK_ROOT, _HANDLER } = process.env
+    const file = `${LAMBDA_TASK_ROOT}/${_HANDLER.replace(/handler$/, 'mjs')}`
+    const { handler } = await import(pathToFileURL(file).href)
     if (typeof handler !== 'function') throw new TypeError('the bundle exports no handler')
     return handler
   } catch (error) {

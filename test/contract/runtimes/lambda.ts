@@ -3,7 +3,8 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { dirname, parse } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import type { HttpEvent, HttpResult } from '#functions/runtimes/lambda/handler.ts'
 
 /** What AWS puts in front of a function. They differ in how they report a function that failed. */
@@ -15,6 +16,8 @@ export interface LambdaOptions {
   frontDoor: FrontDoor
   /** The Node to run it on; this one when absent. */
   node?: string
+  /** The runtime client, such as `awsClient`'s; a small one of our own when absent. */
+  client?: string
   env?: Record<string, string>
   /** Timeout of the function, milliseconds. */
   timeoutMs?: number
@@ -44,6 +47,15 @@ export type Outcome =
 const MAX_PAYLOAD_BYTES = 6 * 1024 * 1024
 const RUNTIME = fileURLToPath(new URL('./lambda-runtime.mjs', import.meta.url))
 const PREFIX = '/2018-06-01/runtime'
+const ARN = 'arn:aws:lambda:eu-central-1:111122223333:function:countersign'
+/** AWS's client refuses an event without these. */
+const FUNCTION_ENV = {
+  AWS_LAMBDA_FUNCTION_NAME: 'countersign',
+  AWS_LAMBDA_FUNCTION_VERSION: '$LATEST',
+  AWS_LAMBDA_FUNCTION_MEMORY_SIZE: '1024',
+  AWS_LAMBDA_LOG_GROUP_NAME: '/aws/lambda/countersign',
+  AWS_LAMBDA_LOG_STREAM_NAME: 'emulator',
+}
 
 /**
  * A small AWS Lambda: a front door that makes events of HTTP requests, and the Runtime API that hands them to a process
@@ -149,6 +161,7 @@ class Environment {
     this.#asking.writeHead(200, {
       'content-type': 'application/json',
       'lambda-runtime-aws-request-id': invocation.id,
+      'lambda-runtime-invoked-function-arn': ARN,
       'lambda-runtime-deadline-ms': String(Date.now() + timeoutMs),
     })
     this.#asking.end(invocation.body)
@@ -158,9 +171,10 @@ class Environment {
   }
 
   #start(): void {
-    const { node = process.execPath, entry, env = {} } = this.#options
-    const child = spawn(node, [RUNTIME], {
-      env: { ...env, AWS_LAMBDA_RUNTIME_API: this.api, ENTRY: pathToFileURL(entry).href },
+    const { node = process.execPath, client = RUNTIME, entry, env = {} } = this.#options
+    const task = { LAMBDA_TASK_ROOT: dirname(entry), _HANDLER: `${parse(entry).name}.handler` }
+    const child = spawn(node, [client], {
+      env: { ...FUNCTION_ENV, ...env, ...task, AWS_LAMBDA_RUNTIME_API: this.api },
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     this.#process = child
@@ -208,11 +222,11 @@ function toOutcome(kind: string | undefined, body: string): Outcome {
 }
 
 /** The front door: event in, response out, and the errors the two of them give. */
-async function answer(
+export async function answer(
   request: IncomingMessage,
   response: ServerResponse,
   options: LambdaOptions,
-  environment: Environment,
+  environment: Pick<Lambda, 'invoke'>,
 ): Promise<void> {
   const outcome = await environment.invoke(toEvent(request, await bodyOf(request), options))
   if (outcome.status === 'result') {
