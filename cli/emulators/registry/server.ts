@@ -6,6 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { closeServer, listenLocally, readRequestBody } from '#cli/http/loopback.ts'
 import { type RegistryAuth, RegistryGate } from './auth.ts'
 import { InjectedFailures } from './failures.ts'
@@ -42,6 +43,8 @@ export interface LocalRegistryOptions {
   referrersApi?: boolean
   /** Referrers on one page; all of them unless given. */
   referrersPageSize?: number
+  /** Added to every request, as a network would. */
+  delayMs?: number
   /** Default 0, any free port. */
   port?: number
 }
@@ -61,6 +64,7 @@ export async function startRegistry(options: LocalRegistryOptions = {}): Promise
     const body = await readRequestBody(request)
     const { method = 'GET', url: target = '/', headers } = request
     requests.push({ method, url: target, headers, body: body.toString('latin1') })
+    if (options.delayMs !== undefined) await sleep(options.delayMs)
     const { pathname, searchParams } = new URL(target, 'http://registry')
     const failure = failures.take(`${method} ${pathname}`)
     const reply = (): RegistryReply =>

@@ -8,26 +8,33 @@ import type { Images } from './images.ts'
 
 export type Role = 'countersign' | 'ratify' | 'cosign' | 'bare' | 'floor'
 
-/** A running webhook server. */
-export interface Contender {
+/** Webhooks that an API server can call. */
+export interface Webhooks {
   name: string
   role: Role
   /** Only the Pods of this namespace reach it. */
   namespace: string
+  /** Its mutating and its validating webhook configuration. */
+  configurations: { kind: string }[]
+}
+
+/** A running webhook server. */
+export interface Contender extends Webhooks {
   /** The process whose CPU and memory count. */
   pid: number
   /** A process in its path that does not count. */
   adapterPid?: number
-  /** Its mutating and its validating webhook configuration. */
-  configurations: { kind: string }[]
 }
 
 /** What every contender starts with. */
 export interface Ground {
   workspace: Workspace
   tls: DevCertificates
-  images: Images
+  images: Pick<Images, 'host' | 'keyFile'>
 }
+
+/** What the work gives. If it fails, its name and the reason are printed and the rest goes on. */
+export type Attempt = <T>(name: string, work: () => Promise<T>) => Promise<T | undefined>
 
 export function onlyNamespace(name: string): object {
   return {

@@ -9,22 +9,48 @@ import { type Contender, type Ground, onlyNamespace, serveLogged } from './conte
 import { CLI, type NodeProgram } from './programs.ts'
 
 /** `countersign serve` with one policy and the default settings, and the webhooks that the command generates. */
-export async function startCountersign(
-  { workspace, images, tls }: Ground,
-  node: NodeProgram,
-): Promise<Contender> {
+export async function startCountersign(ground: Ground, node: NodeProgram): Promise<Contender> {
+  const { workspace, images, tls } = ground
   const port = await freePort()
+  const { config, namespace, configurations } = await writeProject(ground, {
+    node: node.file,
+    cli: CLI,
+    port,
+    spec: { attestors: trusting({ data: readFileSync(images.keyFile, 'utf8') }) },
+    settings: { outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] } } },
+  })
+  const pem = (name: 'cert' | 'key') => workspace.write(`${namespace}/${name}.pem`, tls[name])
+  const pid = await serveLogged(workspace, port, [
+    ...['env', `SEAL_SECRET=${randomBytes(32).toString('base64')}`, node.file, CLI, 'serve'],
+    ...[`--config=${config}`, '--host=127.0.0.1', `--port=${port}`, '--shutdown-delay=0'],
+    ...[`--tls-cert=${pem('cert')}`, `--tls-key=${pem('key')}`],
+  ])
+  const name = `Countersign, Node ${node.version}`
+  return { name, role: 'countersign', namespace, pid, configurations }
+}
+
+interface Project {
+  node: string
+  cli: string
+  /** Where the webhooks call. */
+  port: number
+  /** Members of the policy's spec, and of the config. */
+  spec: object
+  settings: object
+}
+
+/** Writes a config with one policy, and generates its webhooks for a namespace of their own. */
+export async function writeProject(
+  { workspace, images, tls }: Ground,
+  { node, cli, port, spec, settings }: Project,
+) {
   const namespace = `countersign-${port}`
   const token = newToken()
-  const attestors = trusting({ data: readFileSync(images.keyFile, 'utf8') })
-  workspace.write(
-    `${namespace}/policies/signed.yaml`,
-    stringify(signedPolicy('signed', { attestors })),
-  )
+  workspace.write(`${namespace}/policies/signed.yaml`, stringify(signedPolicy('signed', spec)))
   const config = workspace.write(`${namespace}/countersign.yaml`, {
     policies: 'policies',
     endpoint: `https://127.0.0.1:${port}`,
-    outcomes: { key: { secrets: [{ id: '1', env: 'SEAL_SECRET' }] } },
+    ...settings,
     registries: { allow: [images.host], plainHttp: [images.host] },
     clusters: [
       {
@@ -35,19 +61,12 @@ export async function startCountersign(
       },
     ],
   })
-  const pem = (name: 'ca' | 'cert' | 'key') =>
-    workspace.write(`${namespace}/${name}.pem`, tls[name])
-  const pid = await serveLogged(workspace, port, [
-    ...['env', `SEAL_SECRET=${randomBytes(32).toString('base64')}`, node.file, CLI, 'serve'],
-    ...[`--config=${config}`, '--host=127.0.0.1', `--port=${port}`, '--shutdown-delay=0'],
-    ...[`--tls-cert=${pem('cert')}`, `--tls-key=${pem('key')}`],
-  ])
+  const ca = workspace.write(`${namespace}/ca.pem`, tls.ca)
   const webhooks = [
     ...['webhooks', `--config=${config}`, '--cluster=bench', '--token-file=-'],
-    ...[`--ca-bundle=${pem('ca')}`, `--base-name=${namespace}.example.com`],
+    ...[`--ca-bundle=${ca}`, `--base-name=${namespace}.example.com`],
   ]
-  const { stdout } = succeeded(await workspace.run(node.file, [CLI, ...webhooks], { input: token }))
+  const { stdout } = succeeded(await workspace.run(node, [cli, ...webhooks], { input: token }))
   const configurations = parseAllDocuments(stdout).map((document) => document.toJS())
-  const name = `Countersign, Node ${node.version}`
-  return { name, role: 'countersign', namespace, pid, configurations }
+  return { config, namespace, configurations }
 }

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit'
 import type { Api } from '#test/cluster/parts/api.ts'
 import { type Case, MOST_CONTAINERS } from './cases.ts'
-import type { Contender } from './contender.ts'
+import type { Contender, Webhooks } from './contender.ts'
 import type { Images, TaggedImage } from './images.ts'
 import { checkPinned, createPod } from './pods.ts'
 import { cpuMs } from './proc.ts'
@@ -27,7 +27,7 @@ const GO_WARM_UP_PODS = 300
 const WARM_UP_NEW_IMAGES = 100
 const WARM_UP_SIZES = [1, 1, 3, 1, 1, 3, 1, 1, 3, MOST_CONTAINERS]
 
-const times = <T>(length: number, make: (i: number) => T) =>
+export const times = <T>(length: number, make: (i: number) => T) =>
   Array.from({ length }, (_, i) => make(i))
 
 /** Sends every contender Pods of the kinds that the cases have. */
@@ -92,7 +92,7 @@ async function roundsOf({ images, known, scale }: Field, shape: Case): Promise<P
 }
 
 /** The latency of each Pod. Throws unless all are admitted and pinned, since a denial may be quicker. */
-async function send(api: Api, contender: Contender, pods: Pods, connections: number) {
+export async function send(api: Api, contender: Webhooks, pods: Pods, connections: number) {
   const answers = await pLimit(connections).map(pods, async (images) => {
     const start = performance.now()
     const pod = await createPod(api, contender, images)

@@ -6,18 +6,22 @@ export interface PeerOptions {
   hasCel: boolean
   hasAudit: boolean
   hasScan: boolean
+  hasLambda: boolean
+  /** Another built checkout, whose Lambda functions are measured too. */
+  beside: string | undefined
   /** Paths of Node binaries, or `24` for a Node 24 from npm. */
   nodes: readonly string[]
   /** The share of the admissions and rounds of a full run. */
   scale: number
 }
 
-const NAMES = [...CASES.map(({ name }) => name), 'cel', 'audit', 'scan']
+const NAMES = [...CASES.map(({ name }) => name), 'cel', 'audit', 'scan', 'lambda']
 
-export const USAGE = `Usage: npm run bench -- --peers [--short] [--case NAME]… [--node PATH|24]…
-  --short  a fifth of the admissions, and too few to warm a JIT: for a first look
-  --case   ${NAMES.join(', ')}; warm is all six (default: all)
-  --node   the Node that runs Countersign (default: this one and 24)`
+export const USAGE = `Usage: npm run bench -- --peers [--short] [--case NAME]… [--node PATH|24]… [--beside CHECKOUT]
+  --short   a fifth of the admissions, and too few to warm a JIT: for a first look
+  --case    ${NAMES.join(', ')}; warm is all six (default: all)
+  --node    the Node that runs countersign serve (default: this one and 24)
+  --beside  another built checkout to measure in the case lambda`
 
 /** Throws what is wrong with the arguments. */
 export function peerOptions(args: string[]): PeerOptions {
@@ -26,12 +30,15 @@ export function peerOptions(args: string[]): PeerOptions {
     options: {
       peers: { type: 'boolean' },
       short: { type: 'boolean' },
+      beside: { type: 'string' },
       case: { type: 'string', multiple: true, default: NAMES },
       node: { type: 'string', multiple: true, default: [process.execPath, '24'] },
     },
   })
   const unknown = values.case.find((name) => name !== 'warm' && !NAMES.includes(name))
   if (unknown !== undefined) throw new Error(`There is no case ${unknown}`)
+  const hasLambda = values.case.includes('lambda')
+  if (values.beside !== undefined && !hasLambda) throw new Error('--beside needs the case lambda')
   return {
     cases: CASES.filter(
       ({ name, kind }) => values.case.includes(name) || values.case.includes(kind),
@@ -39,6 +46,8 @@ export function peerOptions(args: string[]): PeerOptions {
     hasCel: values.case.includes('cel'),
     hasAudit: values.case.includes('audit'),
     hasScan: values.case.includes('scan'),
+    hasLambda,
+    beside: values.beside,
     nodes: values.node,
     scale: values.short ? 0.2 : 1,
   }

@@ -5,9 +5,10 @@ import { Workspace } from '#test/cluster/parts/workspace.ts'
 import { compareAudit } from './audit.ts'
 import { MOST_CONTAINERS } from './cases.ts'
 import { compareCel } from './cel-go.ts'
-import type { Contender, Ground } from './contender.ts'
+import type { Attempt, Contender, Ground } from './contender.ts'
 import { startCountersign } from './countersign.ts'
 import { startImages } from './images.ts'
+import { compareLambda } from './lambda/compare.ts'
 import { runCase, warmUp } from './load.ts'
 import { type PeerOptions, peerOptions, USAGE } from './options.ts'
 import { startBareNode, startCosignWebhook, startFloor, startRatify } from './others.ts'
@@ -38,20 +39,18 @@ export async function benchPeers(args: string[]): Promise<number> {
       return undefined
     }
   }
-  const { hasCel, hasAudit, hasScan, cases, scale } = options
+  const { hasCel, hasAudit, hasScan, hasLambda, cases, scale } = options
   const met = [
     // First, while this process has no garbage of the load to collect.
     !hasCel || (await attempt('cel-go', () => compareCel(ownProgram('cel-go'), scale))),
     !hasAudit || (await attempt('audit', () => compareAudit(scale))),
     !hasScan || (await attempt('scan', () => compareScan(scale))),
+    !hasLambda || (await attempt('lambda', () => compareLambda(options, attempt))),
     cases.length === 0 || (await attempt('admission', () => admission(options, attempt))),
   ]
   if (failed.length > 0) console.log(`\nNOT MEASURED: ${failed.join(', ')}`)
   return failed.length === 0 && met.every(Boolean) ? 0 : 1
 }
-
-/** What the work gives. If it fails, its name and the reason are printed and the rest goes on. */
-type Attempt = <T>(name: string, work: () => Promise<T>) => Promise<T | undefined>
 
 async function admission({ cases, nodes, scale }: PeerOptions, attempt: Attempt): Promise<boolean> {
   if (process.platform !== 'linux') throw new Error('CPU and memory are read from /proc of Linux')

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Api } from '#test/cluster/parts/api.ts'
-import type { Contender } from './contender.ts'
+import type { Webhooks } from './contender.ts'
 import type { TaggedImage } from './images.ts'
 
 const IN_FORCE_MS = 20_000
@@ -8,7 +8,7 @@ const IN_FORCE_MS = 20_000
 /** Creates a Pod of these images as a dry run, and returns it as JSON. Throws a denial. */
 export function createPod(
   api: Api,
-  { namespace }: Contender,
+  { namespace }: Webhooks,
   images: readonly TaggedImage[],
 ): Promise<string> {
   const containers = images.map(({ tag }, i) => ({ name: `c${i}`, image: tag }))
@@ -18,7 +18,7 @@ export function createPod(
 
 /** Throws unless the contender has pinned each image to its digest. The floor pins nothing. */
 export function checkPinned(
-  { name, role }: Pick<Contender, 'name' | 'role'>,
+  { name, role }: Pick<Webhooks, 'name' | 'role'>,
   images: readonly TaggedImage[],
   pod: string,
 ): void {
@@ -29,7 +29,7 @@ export function checkPinned(
 }
 
 /** Gives the contender its namespace and its webhooks, and waits until the API server calls both. */
-export async function install(api: Api, contender: Contender, signed: TaggedImage): Promise<void> {
+export async function install(api: Api, contender: Webhooks, signed: TaggedImage): Promise<void> {
   const { namespace, configurations } = contender
   await api('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
   await api('POST', `/api/v1/namespaces/${namespace}/serviceaccounts`, {
@@ -54,7 +54,7 @@ export async function install(api: Api, contender: Contender, signed: TaggedImag
 /** Throws unless the contender admits and pins the signed image, and denies the other for its signature. */
 export async function prove(
   api: Api,
-  contender: Contender,
+  contender: Webhooks,
   signed: TaggedImage,
   unsigned: TaggedImage,
 ): Promise<void> {

@@ -21,12 +21,16 @@ export interface Verdict {
 
 const MOST_BURST_REQUESTS = 6
 
+export function p99(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.ceil(values.length * 0.99) - 1] ?? Number.NaN
+}
+
 /** Milliseconds and requests for one Pod. */
 export function figuresOf({ latenciesMs, requestsByTurn, cpuMs, adapterCpuMs }: Sample) {
   const pods = latenciesMs.length
   return {
     median: median(latenciesMs),
-    p99: latenciesMs.toSorted((a, b) => a - b)[Math.ceil(pods * 0.99) - 1] ?? Number.NaN,
+    p99: p99(latenciesMs),
     cpu: cpuMs / pods,
     adapterCpu: adapterCpuMs / pods,
     requests: requestsByTurn.reduce((sum, count) => sum + count, 0) / pods,

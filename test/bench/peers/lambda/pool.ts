@@ -1,0 +1,61 @@
+import {
+  type Lambda,
+  type LambdaOptions,
+  type Outcome,
+  startLambda,
+} from '#test/contract/runtimes/lambda.ts'
+
+/** What AWS would count. */
+export interface Meter {
+  instances: number
+  invocations: number
+  /** Init phases included. */
+  billedMs: number
+}
+
+/** The instances of one function. Each takes one event at a time, and an event that finds none idle starts another. */
+export class Pool {
+  readonly options: LambdaOptions
+  readonly #meter: Meter
+  readonly #all: Lambda[] = []
+  readonly #idle: Lambda[] = []
+  /** For the warm-up, which has to reach every instance. */
+  takesTurns = false
+
+  constructor(options: LambdaOptions, meter: Meter) {
+    this.options = options
+    this.#meter = meter
+  }
+
+  async invoke(event: unknown): Promise<Outcome> {
+    // Otherwise the one that finished last. AWS promises no order.
+    const idle = this.takesTurns ? this.#idle.shift() : this.#idle.pop()
+    const instance = idle ?? (await this.#add())
+    const start = performance.now()
+    const outcome = await instance.invoke(event)
+    this.#meter.invocations++
+    this.#meter.billedMs += Math.ceil(performance.now() - start)
+    // All that the API server tells of a function that failed is "unknown".
+    if (outcome.status === 'error') console.error(outcome.reason, instance.lines.slice(-20))
+    this.#idle.push(instance)
+    return outcome
+  }
+
+  /** Adds instances up to this count. Each starts with its first event. */
+  async fill(count: number): Promise<void> {
+    while (this.#all.length < count) this.#idle.push(await this.#add())
+  }
+
+  /** Ends every instance. */
+  async clear(): Promise<void> {
+    this.#idle.length = 0
+    await Promise.all(this.#all.splice(0).map(({ close }) => close()))
+  }
+
+  async #add(): Promise<Lambda> {
+    const instance = await startLambda(this.options)
+    this.#all.push(instance)
+    this.#meter.instances++
+    return instance
+  }
+}
