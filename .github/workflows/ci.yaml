@@ -44,6 +44,9 @@ jobs:
         with:
           path: ~/.cache/countersign/programs
           key: programs-bookworm-${{ hashFiles('.ci/programs', 'test/clients/parts/aws-signer-judge/*') }}
+      # The contract suite compiles AWS's runtime client.
+      - if: matrix.job == 'bundles'
+        run: apt-get -qq update && apt-get -qq install --no-install-recommends cmake
       # The checkout belongs to another user than the container's, and the package suite clones it.
       - run: git config --global --add safe.directory '*'
       - run: .ci/run "$JOB"
