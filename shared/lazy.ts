@@ -9,3 +9,9 @@ export function lazy<Module extends object>(load: () => Promise<Module>): () => 
     return loaded
   }
 }
+
+/** For a call that starts before its result is known to be needed. Only who awaits it gets its error. */
+export function startEarly<T>(call: Promise<T>): Promise<T> {
+  call.catch(() => undefined)
+  return call
+}

@@ -3,7 +3,7 @@ import { admitted } from '../admission/response.ts'
 import type { AdmissionRequest, Decision, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toAdmissionError, toPublicError } from '../errors.ts'
 import { pinPatches } from '../image/pin.ts'
-import { lazy } from '../lazy.ts'
+import { lazy, startEarly } from '../lazy.ts'
 import { decide } from '../policy/decide.ts'
 import { createView, type RequestView } from '../policy/request-view.ts'
 import { isMutatingScope } from '../policy/types.ts'
@@ -38,7 +38,7 @@ import {
   writePins,
 } from './pinning.ts'
 import { requireEvidence } from './required.ts'
-import { type Sealed, sealFindings } from './sealing.ts'
+import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
 
 const loadMutating = lazy(() => import('./mutating/request.ts'))
@@ -93,10 +93,11 @@ async function pinAndSeal(view: RequestView, run: EngineRun): Promise<EngineDeci
   const matched = await matchPolicies(view, run)
   if (matched === undefined) return admitted()
   const incoming = await openEarlierSeal(view.request, run)
+  const key = startFetchingKey(matched, incoming, run)
   const callCache = new CallCache(incoming.facts, { isSealed: () => false })
   const pinned = await pinTags(matched, view, incoming, { ...run, callCache })
   const evaluation = await evaluatePolicies(matched, pinned, incoming, { ...run, callCache })
-  const sealed = await sealFacts(evaluation, pinned, incoming, run)
+  const sealed = await sealFacts(evaluation, pinned, { incoming, key }, run)
   return respond({ pinned, findings: evaluation.findings, sealed, incoming }, run)
 }
 
@@ -116,6 +117,16 @@ async function openEarlierSeal(
   const seal = await withEarlierWebhooks(await openIncomingSeal(request, call, options), request)
   resolver.noteUnresponsive(seal.opened)
   return dropIfAging(seal, options.now(), options.outcomes.lifetimeMs)
+}
+
+/** Asks for the sealing key beside the registry's calls. An open seal may be reused, and needs none. */
+function startFetchingKey(
+  { policies }: Applied,
+  { opened }: IncomingSeal,
+  { call, instance: { options } }: EngineRun,
+): SealingOptions['key'] {
+  if (policies.length === 0 || opened !== undefined) return undefined
+  return options.keyRing && startEarly(options.keyRing.current(options.now(), call.signal))
 }
 
 interface Pinned extends Pinning {
@@ -161,13 +172,14 @@ async function evaluatePolicies(
 function sealFacts(
   { findings, callCache }: Evaluation,
   { view, pins, digests }: Pinned,
-  incoming: IncomingSeal,
+  { incoming, key }: Pick<SealingOptions, 'incoming' | 'key'>,
   { call, instance, resolver: { silent } }: EngineRun,
 ): Promise<Sealed> {
   const tags = toTagFacts(pins, digests)
   return sealFindings(findings, view.request, call, {
     callCache,
     incoming,
+    key,
     silent,
     tags,
     ...instance.options,

@@ -32,6 +32,8 @@ export interface SealingOptions {
   incoming: IncomingSeal
   policies: readonly CompiledPolicy[]
   keyRing?: KeyRing
+  /** The ring's current key, if it has been asked for already. */
+  key: ReturnType<KeyRing['current']> | undefined
   outcomes: EngineOptions['outcomes']
   now: () => number
 }
@@ -81,7 +83,7 @@ export async function sealFindings(
       silent: options.silent.slice(0, MAX_UNRESPONSIVE_TARGETS),
     }
     const proven = provenBy(evaluated, options, others)
-    const key = () => keyRing.current(options.now(), call.signal)
+    const key = () => options.key ?? keyRing.current(options.now(), call.signal)
     const seal = await sealed(proven, beside, context, key, options).catch((thrown) => {
       const isTooLarge = thrown instanceof AdmissionError && thrown.code === 'SEAL_TOO_LARGE'
       if (!isTooLarge || isEmpty(others)) throw thrown

@@ -1,5 +1,6 @@
 import type { Cache } from '../cache.ts'
 import { AdmissionError, toAdmissionError } from '../errors.ts'
+import { startEarly } from '../lazy.ts'
 import type { SignedContent } from './content.ts'
 import { importVerifyingKey, type SignatureAlgorithm, type VerifyingKey } from './keys/key.ts'
 import type { KmsKeys } from './keys/kms.ts'
@@ -33,17 +34,19 @@ export interface KeySources {
 
 /**
  * The check for one cosign attestor in one request: the signer, the Sigstore evidence, then the
- * signed annotations.
+ * signed annotations. A key service is asked at once, while the signatures are being fetched.
  */
 export function createSignatureCheck(
   attestor: CosignAttestor,
   sources: KeySources,
 ): SignatureCheck {
+  const check: SignatureCheck =
+    attestor.kind === 'cosign-key'
+      ? createKeyCheck(attestor, sources)
+      : (content) => checkBySigstore(content, attestor, undefined, sources)
   return async (content) => {
     try {
-      const result = await (attestor.kind === 'cosign-key'
-        ? checkByKey(content, attestor, sources)
-        : checkBySigstore(content, attestor, undefined, sources))
+      const result = await check(content)
       return result.kind === 'verified' ? checkAnnotations(result, content, attestor) : result
     } catch (thrown) {
       const part = attestor.kind === 'cosign-key' ? 'key of attestor' : 'attestor'
@@ -53,17 +56,23 @@ export function createSignatureCheck(
   }
 }
 
+function createKeyCheck(attestor: CosignKeyAttestor, sources: KeySources): SignatureCheck {
+  const choose = prepareKey(attestor, sources)
+  return (content) => checkByKey(content, attestor, choose, sources)
+}
+
 /**
  * Cheapest first: the signature, then transparency log and timestamps, then confirmation by KMS.
  */
 async function checkByKey(
   content: SignedContent,
   attestor: CosignKeyAttestor,
+  choose: ChooseKey,
   sources: KeySources,
 ): Promise<SignatureVerdict> {
   const { key: source, hashAlgorithm, trust } = attestor
   const signed = { message: content.message, signature: content.signature, hashAlgorithm }
-  const chosen = await chooseKey(attestor, signed, sources)
+  const chosen = await choose(signed)
   const { key, version, untried, outage } = chosen
   if (untried !== undefined) return { kind: 'inconclusive', error: untried, isPartial: true }
   const byKey = await checkWith(chosen, signed)
@@ -87,14 +96,20 @@ async function checkByKey(
   return failed(result, 'kms', 'KMS reports that the signature does not match this key')
 }
 
-async function chooseKey(
+type ChooseKey = (signed: Signed) => Promise<ChosenKey>
+
+function prepareKey(
   { key, hash, allVersions }: CosignKeyAttestor,
-  signed: Signed,
   { keys, kms, signal }: KeySources,
-): Promise<ChosenKey> {
+): ChooseKey {
   if ('data' in key)
-    return { key: await importOnce(keys, hash, key.data), confirm: async () => true }
-  return allVersions ? kms.chooseVersion(key.kms, signed, signal) : kms.chooseKey(key.kms, signal)
+    return async () => ({ key: await importOnce(keys, hash, key.data), confirm: async () => true })
+  if (!allVersions) {
+    const chosen = startEarly(kms.chooseKey(key.kms, signal))
+    return () => chosen
+  }
+  const listed = startEarly(kms.loadVersions(key.kms, signal))
+  return (signed) => listed.then(() => kms.chooseVersion(key.kms, signed, signal))
 }
 
 /** The Sigstore verifier is loaded on first use. */

@@ -71,7 +71,8 @@ async function search(
   return untried ?? noVersion(name)
 }
 
-function fetchOnce(version: Version, name: string, signal: AbortSignal) {
+/** Gives a failure as its result. */
+export function fetchOnce(version: Version, name: string, signal: AbortSignal) {
   const known = fetchedBy.get(signal) ?? new Map<Version, Promise<FetchedKey | AdmissionError>>()
   fetchedBy.set(signal, known)
   const pending =

@@ -44,6 +44,8 @@ export interface KmsKeys {
   chooseKey(reference: string, signal: AbortSignal): Promise<ChosenKey>
   /** Like `chooseKey`, but takes whichever enabled version made the signature. */
   chooseVersion(reference: string, signed: Signed, signal: AbortSignal): Promise<ChosenKey>
+  /** Fetches what `chooseVersion` needs first. Throws as that does if there is no list of versions. */
+  loadVersions(reference: string, signal: AbortSignal): Promise<void>
   /** KMS requests made so far. */
   readonly calls: number
 }
@@ -116,6 +118,14 @@ class CachedKmsKeys implements KmsKeys {
     const { fetched, rank, count, untried } = found
     const explain = async () => `signature matches no enabled version of this key (${count} tried)`
     return { ...this.#choose(fetched, rank, signal), untried, explain }
+  }
+
+  async loadVersions(reference: string, signal: AbortSignal): Promise<void> {
+    const { id, name, list } = this.#locate(reference)
+    if (list === undefined) return void (await this.chooseKey(reference, signal))
+    const { fetchOnce } = await import('./kms-versions.ts')
+    const [newest] = (await this.#lists.get({ id, name, fetch: list }, signal)).value.versions
+    if (newest !== undefined) await fetchOnce(newest, name, signal)
   }
 
   #choose(fetched: FetchedKey, rank: number, signal: AbortSignal): ChosenKey {
