@@ -2,6 +2,7 @@ import { assertDigest, type Bytes, isDigest } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
 import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
+import { startEarly } from '../lazy.ts'
 import { MAX_BLOB_EXCESS_BYTES, MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import { type AbsenceCheck, checkNotFound, type Look } from './absence.ts'
 import type { Connection } from './connection.ts'
@@ -95,13 +96,17 @@ export class RegistryApi {
 
   async #lookForReferrers(repository: Repository, digest: string): Promise<Look<Referrers>> {
     const ask = () => askReferrersApi(this.#connection, repository, digest)
+    // The tag schema of the distribution specification: the digest with `-` for `:`.
+    const tag = digest.replace(':', '-')
+    const what = manifestName(repository, tag)
+    const askTag = () => this.#look(repository, this.#manifestRequest(repository, tag), what)
+    const { known } = this.#connection.auth
+    const early = known.lacksReferrersApi(repository.host) ? startEarly(askTag()) : undefined
     let listing = await ask()
+    known.note(repository.host, listing.needsTag ? 'no-referrers-api' : 'referrers-api')
     let tagged: Look<GuardedResponse | undefined> | undefined
     if (listing.needsTag) {
-      // The tag schema of the distribution specification: the digest with `-` for `:`.
-      const tag = digest.replace(':', '-')
-      const what = manifestName(repository, tag)
-      tagged = await this.#look(repository, this.#manifestRequest(repository, tag), what)
+      tagged = await (early ?? askTag())
       // Signers write that tag only where there is no API, whatever has answered in its place.
       if (tagged.value) return { value: await addTagged(listing.referrers, tagged.value, what) }
       if (listing.isUnconfirmed && !tagged.nothing?.error) listing = await ask()

@@ -1,22 +1,33 @@
-import { toBase64, utf8 } from '../bytes.ts'
 import { Cache } from '../cache.ts'
-import { AdmissionError, type CallFailure, toAdmissionError } from '../errors.ts'
-import type { AddressPolicy } from '../http/address.ts'
 import type { CallContext } from '../http/context.ts'
-import type { GuardedFetch } from '../http/fetch.ts'
-import { MAX_KEPT_TOKENS, MAX_REGISTRY_TOKEN_TTL_MS } from '../limits/registry.ts'
+import { MAX_KEPT_TOKENS } from '../limits/registry.ts'
 import type { CredentialsPort, RegistryCredential } from '../ports.ts'
-import { type Challenge, listScopes, parseChallenges } from './challenge.ts'
-import { mayLogInAt } from './realm.ts'
-import { fetchToken, type TokenRequest } from './token.ts'
+import { type Demand, isSameDemand, listScopes, parseChallenges } from './challenge.ts'
+import { KnownRegistries } from './known.ts'
+import {
+  type AuthOptions,
+  answerDemand,
+  asLoginError,
+  type IssuedHeader,
+  isRefusal,
+  unauthorized,
+} from './login.ts'
 import type { Repository } from './types.ts'
 
 /** How one review logs in. A header is the value of `Authorization`. */
 export interface SessionAuth {
+  readonly known: KnownRegistries
   /** The credential for this repository; undefined if there is none. */
   credential(where: Repository): Promise<RegistryCredential | undefined>
   /** The cached header for this repository and credential; undefined to try anonymously. */
   authorization(where: Repository): Promise<string | undefined>
+  /** True if `authorization` or `logInEarly` may have a header. It does not look up the credential. */
+  mayHaveHeader(where: Repository): boolean
+  /**
+   * Logs in as the registry has asked for before, if it has. The header is used for other requests
+   * only after `keep`. A failure gives undefined, and `renew` throws it for the same challenge.
+   */
+  logInEarly(where: Repository): Promise<{ header: string; keep(): void } | undefined>
   /**
    * A new header after a request sent with `refused` got a 401. Calls refused with the same header
    * share one renewal. Throws `REGISTRY_UNAUTHORIZED` when none can be obtained.
@@ -39,16 +50,6 @@ interface RenewOptions {
   ignoresScope?: boolean
 }
 
-export interface AuthOptions {
-  fetch: GuardedFetch
-  addresses: AddressPolicy
-  now: () => number
-  /** Registry host → other hosts its token service may be at. */
-  tokenHosts: Readonly<Record<string, readonly string[]>>
-  /** The actions that tokens are requested for; `pull` by default. */
-  actions?: 'pull,push'
-}
-
 /** `Authorization` headers by `Login.key`. */
 type HeaderCache = Cache<string>
 
@@ -60,7 +61,8 @@ export function createAuth(
   options: AuthOptions,
 ): (context: CallContext, credentials: CredentialsPort) => SessionAuth {
   const cache: HeaderCache = new Cache(MAX_KEPT_TOKENS)
-  return (context, credentials) => new ReviewAuth(options, cache, context, credentials)
+  const known = new KnownRegistries(options.now)
+  return (context, credentials) => new ReviewAuth(options, { cache, known }, context, credentials)
 }
 
 /**
@@ -72,13 +74,14 @@ interface Login {
   key: string
 }
 
-/** What a registry asks for: a login by one of these schemes, and a token for these scopes. */
-interface Demand {
-  challenges: readonly Challenge[]
-  scopes: readonly string[]
+/** A login that was made before the registry asked for it. */
+interface EarlyLogin {
+  demand: Demand
+  answer: Promise<IssuedHeader>
 }
 
 class ReviewAuth implements SessionAuth {
+  readonly known: KnownRegistries
   readonly #options: AuthOptions
   readonly #cache: HeaderCache
   readonly #context: CallContext
@@ -88,15 +91,18 @@ class ReviewAuth implements SessionAuth {
   readonly #rotations = new Map<string, Promise<boolean>>()
   /** This review's tokens, including those too short-lived for the shared cache. */
   readonly #latest = new Map<string, string>()
+  /** By `Login.key`. Undefined once the registry has said what it wants. */
+  readonly #early = new Map<string, EarlyLogin | undefined>()
 
   constructor(
     options: AuthOptions,
-    cache: HeaderCache,
+    { cache, known }: { cache: HeaderCache; known: KnownRegistries },
     context: CallContext,
     credentials: CredentialsPort,
   ) {
     this.#options = options
     this.#cache = cache
+    this.known = known
     this.#context = context
     this.#credentials = credentials
   }
@@ -110,6 +116,25 @@ class ReviewAuth implements SessionAuth {
     return this.#latest.get(key) ?? this.#cache.get(key, this.#options.now())
   }
 
+  mayHaveHeader({ host }: Repository): boolean {
+    return this.#latest.size > 0 || this.known.hasLogin(host)
+  }
+
+  async logInEarly(where: Repository): ReturnType<SessionAuth['logInEarly']> {
+    const login = await this.#login(where)
+    const { credential, key } = login
+    const demand = this.known.getDemand(where.host, credential)
+    if (demand && !this.#early.has(key))
+      this.#early.set(key, { demand, answer: this.#answer(where, login, demand) })
+    const early = this.#early.get(key)
+    const issued = await early?.answer.catch((thrown: unknown) => {
+      // A token service that hangs may be one that the registry no longer names.
+      if (!isRefusal(thrown)) this.known.forgetDemand(where.host, credential)
+    })
+    if (!early || !issued) return undefined
+    return { header: issued.header, keep: () => this.#keep(where, login, early.demand, issued) }
+  }
+
   renew(
     where: Repository,
     refused: string | undefined,
@@ -117,7 +142,9 @@ class ReviewAuth implements SessionAuth {
     { ignoresScope }: RenewOptions = {},
   ): Promise<string> {
     const challenges = parseChallenges(challenge ?? '')
-    const scopes = ignoresScope ? [] : listScopes(challenges, this.#options.actions !== undefined)
+    const named = ignoresScope ? [] : listScopes(challenges, this.#options.actions !== undefined)
+    const own = `repository:${where.repository}`
+    const scopes = named.filter((scope) => scope.replace(/:(?:pull|push|,)+$/, '') !== own)
     const call = JSON.stringify([where.host, where.repository, refused])
     const renewal = this.#renewals.get(call) ?? this.#obtain(where, refused, { challenges, scopes })
     this.#renewals.set(call, renewal)
@@ -144,75 +171,31 @@ class ReviewAuth implements SessionAuth {
   }
 
   async #obtain(where: Repository, refused: string | undefined, demand: Demand): Promise<string> {
-    const { credential, key } = await this.#login(where)
-    this.#latest.delete(key)
-    this.#cache.delete(key)
-    const { header, expiresAt } = await this.#answer(where, credential, demand)
-    if (header === refused) throw unauthorized(where, 'the credential for it was refused')
+    const login = await this.#login(where)
+    const early = this.#early.get(login.key)
+    this.#early.set(login.key, undefined)
+    this.#latest.delete(login.key)
+    this.#cache.delete(login.key)
+    const isAnswered = early && refused === undefined && isSameDemand(early.demand, demand)
+    const issued = await (isAnswered ? early.answer : this.#answer(where, login, demand))
+    if (issued.header === refused) throw unauthorized(where, 'the credential for it was refused')
+    this.#keep(where, login, demand, issued)
+    return issued.header
+  }
+
+  #answer(where: Repository, { credential }: Login, demand: Demand): Promise<IssuedHeader> {
+    return answerDemand(where, credential, demand, { ...this.#options, context: this.#context })
+  }
+
+  #keep(
+    { host }: Repository,
+    { credential, key }: Login,
+    demand: Demand,
+    { header, expiresAt }: IssuedHeader,
+  ): void {
+    this.known.noteDemand(host, credential, demand)
     this.#latest.set(key, header)
     this.#cache.set(key, header, expiresAt)
-    return header
-  }
-
-  async #answer(
-    where: Repository,
-    credential: RegistryCredential | undefined,
-    { challenges, scopes }: Demand,
-  ): Promise<{ header: string; expiresAt: number }> {
-    const bearer = challenges.find(({ scheme }) => scheme === 'bearer')
-    const basic = challenges.some(({ scheme }) => scheme === 'basic')
-    const lasting = this.#options.now() + MAX_REGISTRY_TOKEN_TTL_MS
-    if (bearer !== undefined && credential?.kind === 'token') {
-      return { header: `Bearer ${credential.token}`, expiresAt: lasting }
-    }
-    if (bearer !== undefined) return this.#askTokenService(where, credential, bearer, scopes)
-    if (basic && credential?.kind === 'basic') {
-      return { header: basicHeader(credential), expiresAt: lasting }
-    }
-    throw credential === undefined
-      ? unauthorized(where, 'there is no credential for it', 'no-credential')
-      : unauthorized(where, 'it requires an unsupported authentication scheme')
-  }
-
-  async #askTokenService(
-    where: Repository,
-    credential: RegistryCredential | undefined,
-    challenge: Challenge,
-    scopes: readonly string[],
-  ): Promise<{ header: string; expiresAt: number }> {
-    const { addresses, tokenHosts, now } = this.#options
-    const text = challenge.params.get('realm') ?? ''
-    if (!URL.canParse(text)) throw unauthorized(where, 'its token service has no URL')
-    const realm = new URL(text)
-    if (credential !== undefined && !mayLogInAt(realm, where.host, addresses, tokenHosts)) {
-      const elsewhere = `its token service is at ${realm.host}, which is not trusted with its credential; to trust it, set tokenHost in registries.credentials`
-      throw unauthorized(where, elsewhere, 'untrusted-token-service')
-    }
-    const name = `repository:${where.repository}`
-    const others = scopes.filter((scope) => scope.replace(/:(?:pull|push|,)+$/, '') !== name)
-    const request = {
-      realm,
-      service: challenge.params.get('service'),
-      // A gateway may know the repository by another name, and some services read one scope only.
-      scopes: [...new Set(others), `${name}:${this.#options.actions ?? 'pull'}`],
-      repository: `${where.host}/${where.repository}`,
-      basic: credential?.kind === 'basic' ? basicHeader(credential) : undefined,
-      refreshToken: credential?.kind === 'identity' ? credential.token : undefined,
-    }
-    const ask = (each: TokenRequest) => fetchToken(each, this.#options.fetch, this.#context, now)
-    const { token, expiresAt } = await ask(request)
-      .catch((thrown: unknown) => {
-        // A config may hold what a credential helper printed, where this user marks a refresh token.
-        const isMarked = credential?.kind === 'basic' && credential.username === '<token>'
-        if (!isMarked || !isRefusal(thrown)) throw thrown
-        return ask({ ...request, refreshToken: credential.password }).catch(() => {
-          throw thrown
-        })
-      })
-      .catch((thrown: unknown) => {
-        throw asLoginError(thrown, 'logging in')
-      })
-    return { header: `Bearer ${token}`, expiresAt }
   }
 
   #login(where: Repository): Promise<Login> {
@@ -235,38 +218,6 @@ class ReviewAuth implements SessionAuth {
   }
 }
 
-export function isRefusal(thrown: unknown): thrown is AdmissionError {
-  return thrown instanceof AdmissionError && thrown.code === 'REGISTRY_UNAUTHORIZED'
-}
-
 function toPlace({ host, repository }: Repository): string {
   return JSON.stringify([host, repository])
-}
-
-export function basicHeader(credential: { username: string; password: string }): string {
-  return `Basic ${toBase64(utf8(`${credential.username}:${credential.password}`))}`
-}
-
-function unauthorized(
-  { host, repository }: Repository,
-  why: string,
-  reason?: CallFailure,
-): AdmissionError {
-  return new AdmissionError('REGISTRY_UNAUTHORIZED', `${host}/${repository}: ${why}`, {
-    host,
-    reason,
-  })
-}
-
-/**
- * Reports a bad token response as a login failure, so that it is not attributed to the requested
- * content.
- */
-function asLoginError(thrown: unknown, doing: string): AdmissionError {
-  const error = toAdmissionError(thrown, doing)
-  const isAboutContent =
-    error.code === 'REGISTRY_RESPONSE_INVALID' || error.code === 'REGISTRY_TOO_LARGE'
-  return isAboutContent
-    ? new AdmissionError('REGISTRY_UNAUTHORIZED', error.message, { cause: error })
-    : error
 }

@@ -55,3 +55,20 @@ export function listScopes(challenges: readonly Challenge[], mayPush = false): s
     return wanted.length === 0 ? [] : scope.slice(0, end) + wanted.join(',')
   })
 }
+
+/** What a registry asks for: a login by one of these schemes. */
+export interface Demand {
+  challenges: readonly Challenge[]
+  /** What a token needs besides the scope of the repository. */
+  scopes: readonly string[]
+}
+
+/** True if the same login answers both. */
+export function isSameDemand(one: Demand, other: Demand): boolean {
+  const toKey = ({ challenges, scopes }: Demand) =>
+    JSON.stringify([
+      challenges.map(({ scheme, params }) => [scheme, params.get('realm'), params.get('service')]),
+      scopes,
+    ])
+  return toKey(one) === toKey(other)
+}

@@ -3,10 +3,12 @@ import type { AddressPolicy } from '../http/address.ts'
 import type { BreakerTarget, CallContext } from '../http/context.ts'
 import type { GuardedFetch, GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
-import { isRefusal, type SessionAuth } from './auth.ts'
+import type { SessionAuth } from './auth.ts'
 import { listScopes, parseChallenges } from './challenge.ts'
 import { describeErrorCode } from './errors.ts'
 import { isWebPage } from './intact.ts'
+import { isRefusal } from './login.ts'
+import { ACCEPT_MANIFESTS } from './manifest.ts'
 import { formatRepository, type Repository } from './types.ts'
 
 export interface ConnectionOptions {
@@ -28,6 +30,10 @@ export class Connection {
   readonly context: CallContext
   readonly #options: ConnectionOptions
   readonly #pings = new Map<string, Promise<Ping>>()
+  /** By repository, whether each request for a manifest with an early login has got one. */
+  readonly #earlyManifests = new Map<string, Promise<boolean>[]>()
+  /** By repository, the callers of `whenLoggedIn`. */
+  readonly #waiting = new Map<string, (() => void)[]>()
 
   constructor(options: ConnectionOptions, auth: SessionAuth, context: CallContext) {
     this.#options = options
@@ -77,6 +83,14 @@ export class Connection {
     await this.#followRotation(repository, logIn, () => false)
   }
 
+  /** See `RegistrySession.whenLoggedIn`. */
+  whenLoggedIn(repository: Repository): Promise<void> {
+    const key = formatRepository(repository)
+    return new Promise((resolve) =>
+      this.#waiting.set(key, [...(this.#waiting.get(key) ?? []), resolve]),
+    )
+  }
+
   /** True if the registry says that it needs no login. */
   async isOpen(repository: Repository): Promise<boolean> {
     return (await this.#ping(repository)) === 'open'
@@ -98,13 +112,17 @@ export class Connection {
   }
 
   async #send(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {
-    let authorization = await this.auth.authorization(repository)
-    const attempt = async () => {
-      const answer = await this.fetch(repository, { ...request, authorization })
-      const isElsewhere = answer.url.origin !== request.url.origin
-      return { ...answer, isAnonymous: authorization === undefined || isElsewhere }
-    }
-    let response = await attempt()
+    const { auth } = this
+    const mayHaveHeader = auth.mayHaveHeader(repository)
+    let authorization = mayHaveHeader ? await auth.authorization(repository) : undefined
+    const early =
+      mayHaveHeader && !authorization ? await this.#sendEarly(repository, request) : undefined
+    if (early?.isAccepted) return early.response
+    // The credential may come from a cloud, and is needed only once the registry has asked for it.
+    let [, response] = await Promise.all([
+      auth.credential(repository),
+      this.#attempt(repository, request, authorization),
+    ])
     let answered: string | undefined
     // A second login is for a registry that names the scope it needs only once it sees a token.
     for (let logins = 0; logins < 2; logins++) {
@@ -119,9 +137,45 @@ export class Connection {
       else if (request.head || (response.status === 403 && !response.isAnonymous)) break
       else authorization = await this.#logInByPing(repository, authorization)
       if (authorization === undefined) break
-      response = await attempt()
+      const isSent = authorization === early?.header
+      response = isSent ? early.response : await this.#attempt(repository, request, authorization)
     }
     return response
+  }
+
+  /**
+   * Saves the request that would only bring the known challenge. A token from the wrong service may
+   * be told that nothing is there, so a response counts only if the token has been shown a manifest
+   * of the repository. Otherwise the registry is asked what it wants.
+   */
+  async #sendEarly(repository: Repository, request: GuardedRequest) {
+    const login = await this.auth.logInEarly(repository)
+    if (login === undefined) return undefined
+    const key = `${formatRepository(repository)} ${login.header}`
+    const manifests = this.#earlyManifests.get(key) ?? []
+    this.#earlyManifests.set(key, manifests)
+    const sending = this.#attempt(repository, request, login.header)
+    if (request.accept === ACCEPT_MANIFESTS) manifests.push(sending.then(isManifest, () => false))
+    const response = await sending
+    let isAccepted = request.accept === ACCEPT_MANIFESTS && isManifest(response)
+    if (!isRefused(response)) for (const isShown of manifests) isAccepted ||= await isShown
+    if (isAccepted) login.keep()
+    return { header: login.header, response, isAccepted }
+  }
+
+  async #attempt(
+    repository: Repository,
+    request: GuardedRequest,
+    authorization: string | undefined,
+  ): Promise<RegistryResponse> {
+    if (authorization !== undefined || this.auth.known.needsNoLogin(repository.host))
+      for (const resolve of this.#waiting.get(formatRepository(repository))?.splice(0) ?? [])
+        resolve()
+    const answer = await this.fetch(repository, { ...request, authorization })
+    if (authorization === undefined && request.accept === ACCEPT_MANIFESTS && isManifest(answer))
+      this.auth.known.note(repository.host, 'no-login')
+    const isElsewhere = answer.url.origin !== request.url.origin
+    return { ...answer, isAnonymous: authorization === undefined || isElsewhere }
   }
 
   /** As cosign does, it offers its credential unasked if `/v2/` names no scheme. */
@@ -152,6 +206,10 @@ export class Connection {
     this.#pings.set(key, ping)
     return ping
   }
+}
+
+function isManifest(response: GuardedResponse): boolean {
+  return response.status === 200 && !isWebPage(response)
 }
 
 function isRefused({ status }: GuardedResponse): boolean {

@@ -1,7 +1,6 @@
 import { type Bytes, isDigest } from '../bytes.ts'
 import { Cache } from '../cache.ts'
 import type { CallContext, CircuitBreaker } from '../http/context.ts'
-import { apiHost } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { CredentialsPort, MemoryPort } from '../ports.ts'
 import { AbsenceCheck } from './absence.ts'
@@ -10,6 +9,7 @@ import type { SessionAuth } from './auth.ts'
 import { SessionBudget } from './budget.ts'
 import { Connection, type ConnectionOptions } from './connection.ts'
 import type { SharedDownloads } from './downloads.ts'
+import { toRepository } from './resolve.ts'
 import type { Share } from './sharing.ts'
 import type {
   CredentialNames,
@@ -44,17 +44,13 @@ export function createSession(options: SessionOptions): DirectSession {
   return new Session(options, new SessionBudget(options), new Map())
 }
 
-/** Where the registry API of an image is. Docker Hub's is at another host than its name. */
-export function toRepository(reference: ImageReference): Repository {
-  return { host: apiHost(reference), repository: reference.repository }
-}
-
 /** Asks each question of one request once. */
 class Session implements DirectSession {
   readonly #options: SessionOptions
   readonly #budget: SessionBudget
   /** The request's other sessions, by the names of their credentials or their mirror's host. */
   readonly #named: Map<string, RegistrySession>
+  readonly #connection: Connection
   readonly #api: RegistryApi
   readonly #absence: AbsenceCheck
   readonly #scope: string
@@ -75,6 +71,7 @@ class Session implements DirectSession {
       options.authFor(budget.context, names),
       budget.context,
     )
+    this.#connection = connection
     this.#absence = new AbsenceCheck(connection, options.isMirror === true)
     this.#api = new RegistryApi(connection, this.#absence)
   }
@@ -144,6 +141,10 @@ class Session implements DirectSession {
     // The next question is about the pinned image.
     void this.#once(keyOf(descriptor.digest), async () => descriptor)
     return { reference, repository, descriptor }
+  }
+
+  whenLoggedIn(repository: Repository): Promise<void> {
+    return this.#connection.whenLoggedIn(repository)
   }
 
   /** Prefers this request's own results to those cached from other requests. */

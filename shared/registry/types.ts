@@ -54,6 +54,8 @@ export interface ResolvedImage {
 /** An image whose digest is known, although its manifest may not have been read. */
 export interface LocatedImage extends Omit<ResolvedImage, 'descriptor'> {
   descriptor: Descriptor | Pick<Descriptor, 'digest'>
+  /** Present while the manifest is being read. No verdict counts, or is cached, if that fails. */
+  resolving?: Promise<ResolvedImage> | undefined
 }
 
 /**
@@ -88,6 +90,11 @@ export interface RegistrySession {
    * that is to be pinned may get the digest that it had some seconds ago.
    */
   resolve(reference: ImageReference, purpose?: ResolvePurpose): Promise<ResolvedImage>
+  /**
+   * Settles when the next request to the repository is sent that is not expected to be challenged,
+   * which may be never. Requests that are sent before that would each get a 401.
+   */
+  whenLoggedIn?(repository: Repository): Promise<void> | undefined
   /** A manifest by digest or tag, hashed. Undefined only on the evidence that `absence.ts` demands. */
   manifest(repository: Repository, reference: string): Promise<Manifest | undefined>
   /** A blob by descriptor: size and digest checked, at most `maxBytes`. */

@@ -1,7 +1,7 @@
 import { AdmissionError, toAdmissionError } from '../errors.ts'
 import type { ImageReference } from '../image/types.ts'
 import type { FindRoute } from '../registry/mirrors/rules.ts'
-import { toRepository } from '../registry/session.ts'
+import { startResolving, toRepository } from '../registry/resolve.ts'
 import {
   formatRepository,
   type LocatedImage,
@@ -105,9 +105,13 @@ async function search<V extends Verdict>(
   let rejection: V | undefined
   const searchOne = async (registry: RegistrySession, mirror?: Repository) => {
     // As without mirrors, an image that its registry lacks is an error, and not unsigned.
-    if (mirror === undefined && isOwn) await registry.resolve({ ...image.reference, digest })
+    const { resolving } =
+      mirror === undefined && isOwn
+        ? await startResolving(registry, { ...image.reference, digest })
+        : image
     const cluster = mirror ? toScope(context.cluster, mirror) : context.cluster
-    const verdict = await verify(located, { ...context, cluster, registry })
+    const verdict = await verify({ ...located, resolving }, { ...context, cluster, registry })
+    await resolving
     if (verdict.candidates.length > 0) candidates = verdict.candidates
     if (verdict.status === 'inconclusive') throw verdict.error
     if (verdict.status === 'verified') return verdict

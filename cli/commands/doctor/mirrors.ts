@@ -8,7 +8,7 @@ import type { Config } from '#functions/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
 import { createRouteFinder } from '#shared/registry/mirrors/rules.ts'
-import { toRepository } from '#shared/registry/session.ts'
+import { toRepository } from '#shared/registry/resolve.ts'
 import { formatRepository } from '#shared/registry/types.ts'
 
 const FROM_HERE =

@@ -10,7 +10,7 @@ import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { readDescriptors } from '#shared/registry/manifest.ts'
-import { toRepository } from '#shared/registry/session.ts'
+import { toRepository } from '#shared/registry/resolve.ts'
 import type { Descriptor, RegistrySession, Repository } from '#shared/registry/types.ts'
 import type { SigningOptions } from './options.ts'
 

@@ -1,7 +1,7 @@
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import { UnprovenAbsence } from '#shared/registry/absence.ts'
-import { toRepository } from '#shared/registry/session.ts'
+import { toRepository } from '#shared/registry/resolve.ts'
 import type { DirectSession, RegistrySession, Repository } from '#shared/registry/types.ts'
 import { matchLogins, type PullLogin } from './keyring.ts'
 import type { Keyring } from './read.ts'
@@ -31,7 +31,7 @@ export function withPullSecrets(base: DirectSession, options: PullOptions): Regi
   }
   return {
     resolve: (reference, purpose) =>
-      at(toRepository(reference)).ask((each) => each.resolve(reference, purpose)),
+      at(toRepository(reference)).resolve((each) => each.resolve(reference, purpose)),
     manifest: (where, reference) =>
       at(where).ask(
         (each) => each.manifest(where, reference),
@@ -44,6 +44,7 @@ export function withPullSecrets(base: DirectSession, options: PullOptions): Regi
       ),
     blob: (where, ...rest) => at(where).ask((each) => each.blob(where, ...rest)),
     attestation: (where, blob) => at(where).ask((each) => each.attestation(where, blob)),
+    whenLoggedIn: (where) => at(where).whenLoggedIn(),
     blobStart: async (where, ...rest) => at(where).accepted?.blobStart(where, ...rest),
     // A policy that names its credentials gets no others.
     withCredentials: (names) => base.withCredentials(names),
@@ -65,6 +66,7 @@ class RepositoryLogins {
   readonly #options: PullOptions
   readonly #logins: readonly PullLogin[]
   #sessions: Promise<RegistrySession[]> | undefined
+  #resolving: Promise<unknown> | undefined
 
   constructor(base: DirectSession, where: Repository, options: PullOptions) {
     this.#base = base
@@ -89,6 +91,8 @@ class RepositoryLogins {
       try {
         const answer = await call(session)
         if (!isAbsent(answer)) this.accepted ??= session
+        // The image's manifest may be about to show that this login is the right one.
+        else if (this.accepted === undefined) await this.#resolving
         if (!isAbsent(answer) || session === this.accepted) return answer
         absent ??= { answer }
       } catch (thrown) {
@@ -102,6 +106,19 @@ class RepositoryLogins {
     }
     if (absent !== undefined) return absent.answer
     throw this.#explain(errors)
+  }
+
+  resolve<T>(call: (session: RegistrySession) => Promise<T>): Promise<T> {
+    const resolving = this.ask(call)
+    this.#resolving = resolving.catch(() => undefined)
+    return resolving
+  }
+
+  /** With several logins, the manifest goes first, so that the wrong ones are tried only once. */
+  whenLoggedIn(): Promise<void> | undefined {
+    if (this.#logins.length > 1) return undefined
+    this.#sessions ??= this.#createSessions()
+    return this.#sessions.then(([first]) => first?.whenLoggedIn?.(this.#where))
   }
 
   /**

@@ -1,6 +1,6 @@
 import { Cache } from '../../cache.ts'
 import { MAX_REMEMBERED_BYTES } from '../../limits/scan.ts'
-import { toRepository } from '../../registry/session.ts'
+import { toRepository } from '../../registry/resolve.ts'
 import type { CredentialNames, RegistrySession } from '../../registry/types.ts'
 import type { Verifier } from '../../signature/types.ts'
 import type { Live } from './types.ts'
@@ -51,6 +51,7 @@ export function deduplicateCalls({ registry, verifier }: Live): Live {
       blobs([credentials, repository, blob.digest, blob.size], () =>
         session.attestation(repository, blob),
       ),
+    whenLoggedIn: (repository) => session.whenLoggedIn?.(repository),
     blobStart: (...call) => session.blobStart(...call),
     maxAttestationBytes: session.maxAttestationBytes,
     referrers: (...call) => referrers([credentials, call], () => session.referrers(...call)),

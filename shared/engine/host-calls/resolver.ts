@@ -9,6 +9,7 @@ import { markIfCounted } from '../../policy/prepare.ts'
 import type { NamespaceState } from '../../policy/request-view.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import type { UnresponsiveTarget } from '../../registry/circuit-breaker.ts'
+import { startResolving } from '../../registry/resolve.ts'
 import type { RegistrySession, ResolvedImage, ResolvePurpose } from '../../registry/types.ts'
 import type {
   Attestation,
@@ -207,11 +208,16 @@ export class Resolver {
       this.#cached.add(known)
       return known
     }
-    const resolved = verifier.locate(reference, attestor) ?? (await this.resolve(image, policy))
-    const context = { cluster, registry: await this.#open(policy), signal }
-    return attestation === undefined
-      ? verifier.verifyImage(resolved, attestor, context)
-      : verifier.verifyAttestation(resolved, attestation, attestor, context)
+    const registry = await this.#open(policy)
+    const located =
+      verifier.locate(reference, attestor) ?? (await startResolving(registry, reference))
+    const context = { cluster, registry, signal }
+    const verifying =
+      attestation === undefined
+        ? verifier.verifyImage(located, attestor, context)
+        : verifier.verifyAttestation(located, attestation, attestor, context)
+    await located.resolving
+    return verifying
   }
 
   async #payload(question: Question & { kind: 'payload' }): Promise<JsonValue | AdmissionError> {

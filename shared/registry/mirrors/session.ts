@@ -2,7 +2,7 @@ import { type Bytes, isDigest } from '../../bytes.ts'
 import type { CallContext } from '../../http/context.ts'
 import type { ImageReference } from '../../image/types.ts'
 import { notFound } from '../api.ts'
-import { toRepository } from '../session.ts'
+import { toRepository } from '../resolve.ts'
 import {
   type CredentialNames,
   type Descriptor,
@@ -78,6 +78,10 @@ class MirroredSession implements Required<RegistrySession> {
       session.resolve({ ...reference, registry: at.host, repository: at.repository }, purpose),
     )
     return { reference, repository, descriptor }
+  }
+
+  whenLoggedIn(repository: Repository): Promise<void> | undefined {
+    return this.#origin.whenLoggedIn?.(repository)
   }
 
   manifest(repository: Repository, reference: string): Promise<Manifest | undefined> {

@@ -1,5 +1,6 @@
 import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
+import { startEarly } from '../../lazy.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
 import type { FoundSignatures, Subject } from '../content.ts'
 import { examineLayout, type LayoutResult, type SignatureVerdict } from '../layouts/examine.ts'
@@ -86,14 +87,17 @@ async function findReferrers(
 ): Promise<FoundSignatures<Referrer>> {
   const listing = await listReferrers(registry, subject.repository, subject.digest)
   const isOther = (each: Descriptor) => (listedType(each) ?? artifactType) !== artifactType
-  const signatures = listing.descriptors
-    .filter((each) => !isOther(each))
-    .map(({ digest, size, annotations }) => {
-      const read = async () => readReferrer(await listing.read(digest), subject, artifactType)
-      const created = async () =>
-        parseInstant(annotations?.[CREATED_ANNOTATION]) ?? (await read()).createdAt
-      return { location: digest, read, created, screen: async () => size }
-    })
+  const wanted = listing.descriptors.filter((each) => !isOther(each))
+  const [only, second] = wanted
+  // Among several, the manifests decide whose signatures are needed.
+  if (only && !second && listedType(only))
+    void startEarly(registry.referrers(subject.repository, only.digest))
+  const signatures = wanted.map(({ digest, size, annotations }) => {
+    const read = async () => readReferrer(await listing.read(digest), subject, artifactType)
+    const created = async () =>
+      parseInstant(annotations?.[CREATED_ANNOTATION]) ?? (await read()).createdAt
+    return { location: digest, read, created, screen: async () => size }
+  })
   const others = listing.descriptors.filter(isOther).map((each) => quote(each.artifactType))
   // Among undated ones the search prefers the last, and Kyverno the first that is listed.
   return { signatures: signatures.toReversed(), ...unlisted(listing), others }

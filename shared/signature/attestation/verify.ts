@@ -2,7 +2,7 @@ import { Cache } from '../../cache.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { FACT_TTL_MS, MAX_CACHE_ENTRIES, REJECTION_TTL_MS } from '../../limits/cache.ts'
 import { MAX_CACHED_CANDIDATES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits/signature.ts'
-import { toRepository } from '../../registry/session.ts'
+import { toRepository } from '../../registry/resolve.ts'
 import type { LocatedImage, Repository } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'
 import { getStore, toSubject } from '../content.ts'
@@ -56,10 +56,14 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
       const verify = async () => {
         const examined = examine(image, attestation, attestor, context, sources)
         const verification = await examined.catch(inconclusive)
+        await image.resolving
         cacheVerdict(verdicts, id, verification, now())
         return verification
       }
-      return cached() ?? context.registry.afterOthers?.(id, verify, cached) ?? verify()
+      return (
+        cached() ??
+        (context.registry.afterOthers?.(id, verify, cached) ?? verify()).catch(inconclusive)
+      )
     },
     async readPayload(reference, attestation, attestor, blob, registry) {
       const { extractPayload } = await import('./statement.ts')

@@ -1,6 +1,6 @@
 import { parseReference } from '../../image/reference.ts'
 import type { ImageReference } from '../../image/types.ts'
-import { toRepository } from '../../registry/session.ts'
+import { toRepository } from '../../registry/resolve.ts'
 import type { LocatedImage, RegistrySession } from '../../registry/types.ts'
 import type { Subject } from '../content.ts'
 import type { Attestor } from '../types.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseReference } from '#shared/image/reference.ts'
 import { createRouteFinder } from '#shared/registry/mirrors/rules.ts'
-import { toRepository } from '#shared/registry/session.ts'
+import { toRepository } from '#shared/registry/resolve.ts'
 import { formatRepository } from '#shared/registry/types.ts'
 
 const findRoute = createRouteFinder([

@@ -6,7 +6,7 @@ import { isReference, parseReference } from '../../../image/reference.ts'
 import { objectsAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
-import { toRepository } from '../../../registry/session.ts'
+import { toRepository } from '../../../registry/resolve.ts'
 import type { RegistrySession, Repository, ResolvePurpose } from '../../../registry/types.ts'
 import type { Container } from './pod.ts'
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
-import { toRepository } from '#shared/registry/session.ts'
+import { toRepository } from '#shared/registry/resolve.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { app, client, codeOf, never, paths, reference, start, target } from '../setup.ts'
 

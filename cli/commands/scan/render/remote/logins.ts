@@ -6,7 +6,7 @@ import { type DockerCredentials, readDockerCredentials } from '#cli/common/docke
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
-import { basicHeader } from '#shared/registry/auth.ts'
+import { basicHeader } from '#shared/registry/login.ts'
 
 const LOGIN = z.object({ url: z.string(), username: z.string().min(1), password: z.string() })
 const REPOSITORIES = z.object({ repositories: z.array(z.unknown()) })

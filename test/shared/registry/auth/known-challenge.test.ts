@@ -1,0 +1,124 @@
+import { describe, expect, test } from 'vitest'
+import type { FetchPort } from '#shared/ports.ts'
+import { createRegistryClient } from '#shared/registry/client.ts'
+import { manifestUnknown, never } from '../setup.ts'
+import { basic } from './setup.ts'
+
+const HOST = 'registry.example.com'
+const INDEX = 'application/vnd.oci.image.index.v1+json'
+const DIGEST = `sha256:${'a'.repeat(64)}`
+
+interface Other {
+  realm?: string
+  scope?: string
+  /** The answer to a token that is not the one which the challenge names. */
+  refusal?: 401 | 403 | 404
+  isPublic?: true
+  isDenied?: true
+  password?: string
+}
+
+/** A client that has read `first`, at a registry that may treat all other repositories differently. */
+async function afterFirst(other: Other) {
+  const calls: string[] = []
+  const fetch: FetchPort = async (address, init) => {
+    const { pathname, searchParams, origin } = new URL(address)
+    const given = new Headers(init.headers).get('authorization')
+    const rules = address.includes('first') ? {} : other
+    const [, , name, kind, reference] = pathname.split('/')
+    calls.push(kind ? (given ? 'authorized' : 'anonymous') : pathname)
+    const token = `${origin}${pathname}?${searchParams.get('scope')}`
+    if (!kind) return Response.json({ token }, { status: rules.isDenied ? 403 : 200 })
+    const {
+      realm = `https://${HOST}/token`,
+      scope = `repository:${name}:pull`,
+      refusal = 401,
+    } = rules
+    const list = (manifests: object[]) =>
+      Response.json(
+        { schemaVersion: 2, mediaType: INDEX, manifests },
+        { headers: { 'content-type': INDEX } },
+      )
+    if (given === (rules.isPublic ? null : `Bearer ${realm}?${scope}`))
+      return reference === 'gone'
+        ? manifestUnknown()
+        : list([{ mediaType: INDEX, digest: DIGEST, size: 1 }])
+    if (given && refusal === 404) return kind === 'referrers' ? list([]) : manifestUnknown()
+    const headers = { 'www-authenticate': `Bearer realm="${realm}",scope="${scope}"` }
+    return new Response(null, { status: given ? refusal : 401, headers })
+  }
+  const client = createRegistryClient({
+    fetch,
+    now: () => 0,
+    credentials: async (_, name) =>
+      name !== 'first' && other.password
+        ? { kind: 'basic', username: 'a', password: other.password }
+        : basic,
+  })
+  async function read(repository: string, tag = 'v1') {
+    const result = await client
+      .session(never())
+      .manifest({ host: HOST, repository }, tag)
+      .then(
+        (found) => (found ? 'found' : 'absent'),
+        ({ code }) => code,
+      )
+    return [...calls.splice(0), result].join(' ')
+  }
+  await read('first')
+  return { read, session: client.session(never()) }
+}
+
+describe('another repository of a known registry', () => {
+  const realm = `https://${HOST}/other`
+
+  test.each<[string, Other, string]>([
+    ['needs no challenge', {}, '/token authorized found'],
+    [
+      'gets another credential only after its challenge',
+      { password: 'b' },
+      'anonymous /token authorized found',
+    ],
+    [
+      'is refused by the token service only once',
+      { isDenied: true },
+      '/token anonymous REGISTRY_UNAUTHORIZED',
+    ],
+    [
+      'sends no login to a token service that is not trusted',
+      { realm: 'https://elsewhere.example.org/other' },
+      '/token authorized anonymous REGISTRY_UNAUTHORIZED',
+    ],
+  ])('%s', async (_, other, calls) => {
+    expect(await (await afterFirst(other)).read('second')).toBe(calls)
+  })
+
+  test.each<[string, Other, string]>([
+    ['another token service', { realm }, 'anonymous /other authorized found'],
+    ['a 403 for the wrong token', { realm, refusal: 403 }, 'anonymous /other authorized found'],
+    ['a 404 for the wrong token', { realm, refusal: 404 }, 'anonymous /other authorized found'],
+    [
+      'another scope',
+      { scope: 'repository:inner/name:pull', refusal: 404 },
+      'anonymous /token authorized found',
+    ],
+    ['no login', { isPublic: true }, 'anonymous found'],
+  ])('may have %s, and the next one is asked first', async (_, other, calls) => {
+    const { read } = await afterFirst(other)
+    expect([await read('second'), await read('third')]).toEqual([
+      `/token authorized ${calls}`,
+      calls,
+    ])
+  })
+
+  test('lacks a manifest only once it has named the same token service', async () => {
+    const { read } = await afterFirst({})
+    expect(await read('second', 'gone')).toBe('/token authorized anonymous absent')
+  })
+
+  test('is not taken to have no referrers because it shows none to the wrong token', async () => {
+    const { session } = await afterFirst({ realm, refusal: 404 })
+    const { descriptors } = await session.referrers({ host: HOST, repository: 'second' }, DIGEST)
+    expect(descriptors).toHaveLength(1)
+  })
+})
