@@ -2,6 +2,7 @@ import { AdmissionError } from '../errors.ts'
 import type { AddressPolicy } from '../http/address.ts'
 import type { BreakerTarget, CallContext } from '../http/context.ts'
 import type { GuardedFetch, GuardedRequest, GuardedResponse } from '../http/fetch.ts'
+import { startEarly } from '../lazy.ts'
 import { MAX_ERROR_BYTES } from '../limits/registry.ts'
 import type { SessionAuth } from './auth.ts'
 import { listScopes, parseChallenges } from './challenge.ts'
@@ -118,11 +119,10 @@ export class Connection {
     const early =
       mayHaveHeader && !authorization ? await this.#sendEarly(repository, request) : undefined
     if (early?.isAccepted) return early.response
-    // The credential may come from a cloud, and is needed only once the registry has asked for it.
-    let [, response] = await Promise.all([
-      auth.credential(repository),
-      this.#attempt(repository, request, authorization),
-    ])
+    // The credential may come from a cloud. No response counts if it cannot be had.
+    const sending = startEarly(this.#attempt(repository, request, authorization))
+    await auth.credential(repository)
+    let response = await sending
     let answered: string | undefined
     // A second login is for a registry that names the scope it needs only once it sees a token.
     for (let logins = 0; logins < 2; logins++) {

@@ -400,7 +400,7 @@ describe('verifyImage', () => {
     expect((await verifying).status).toBe('rejected')
   })
 
-  test('asks KMS nothing about an image without a signature worth checking', async () => {
+  test('rejects an image without a signature worth checking, even while KMS is down', async () => {
     const asked: string[] = []
     const port = {
       ...NO_KMS,
@@ -420,7 +420,7 @@ describe('verifyImage', () => {
       hash: 'a',
     }
     expect((await stage.verify(image, byKms, { kms })).status).toBe('rejected')
-    expect(asked).toEqual([])
+    expect(asked.splice(0)).toEqual(['key'])
     await pushReferrer(
       stage.target,
       image.descriptor,

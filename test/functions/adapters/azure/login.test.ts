@@ -3,7 +3,14 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
-import { AWS, AZURE_ENTRY, ENV, pull, startInternet } from '../registry-credentials/setup.ts'
+import {
+  AWS,
+  AZURE_ENTRY,
+  ENV,
+  isLogin,
+  pull,
+  startInternet,
+} from '../registry-credentials/setup.ts'
 
 const HOST = 'shop.azurecr.io'
 const { clientSecretEnv: _, ...APPLICATION } = AZURE_ENTRY
@@ -57,11 +64,11 @@ describe('workload identity', () => {
     { text: undefined, says: 'cannot be read (ENOENT)' },
     { text: '', says: 'holds no JSON Web Token' },
     { text: 'password=hunter2', says: 'holds no JSON Web Token' },
-  ])('nothing is sent if the file $says', async ({ text, says }) => {
+  ])('no login is sent if the file $says', async ({ text, says }) => {
     const { file, pull, sent } = await startWithFile()
     if (text !== undefined) writeFileSync(file, text)
     expect(await pull()).toBe(`CONFIG_INVALID: the token file that TOKEN_FILE names ${says}`)
-    expect(sent).toEqual([])
+    expect(sent.filter(isLogin)).toEqual([])
   })
 })
 

@@ -12,6 +12,7 @@ import {
   GOOGLE_ENTRY,
   googleKey,
   type Internet,
+  isLogin,
   pull,
   START,
   startInternet,
@@ -229,7 +230,7 @@ describe('a provider that gives no credentials', () => {
       tries: 2,
     },
     { name: 'never ends', error: { kind: 'endless' }, code: 'REGISTRY_UNAUTHORIZED' },
-  ])('because it $name: the registry is not asked without one', async (row) => {
+  ])('because it $name: the registry is only asked for its challenge', async (row) => {
     const { error, code, tries, only = [ECR, 'gcr.io', 'shop.azurecr.io'] } = row
     for (const { host, entry, auth } of REGISTRIES) {
       if (!only.includes(host)) continue
@@ -238,7 +239,7 @@ describe('a provider that gives no credentials', () => {
       internet.clouds.failures.add({ kind: 'status', ...error } as never)
       const told = await pull(internet.client({ credentials: [entry] }), host)
       expect(`${host} ${told}`).toContain(` ${code}: `)
-      expect(registry.requests).toEqual([])
+      expect(registry.requests.filter((it, at) => at > 0 || it.headers.authorization)).toEqual([])
       expect(internet.clouds.requests).toHaveLength(tries ?? 1)
       for (const secret of secretsOf(internet)) expect(told).not.toContain(secret)
     }
@@ -268,7 +269,8 @@ describe('a provider that gives no credentials', () => {
     const internet = await startInternet()
     const date = new Date(Date.now() + 3_600_000).toUTCString()
     const signedAt: number[] = []
-    const fetch = async (_: string, { headers }: FetchInit) => {
+    const fetch = async (url: string, { headers }: FetchInit) => {
+      if (url.includes(ECR)) return new Response(null, { status: 401 })
       const text = String(headers?.['x-amz-date']).replace(/(....)(..)(..T..)(..)/, '$1-$2-$3:$4:')
       signedAt.push(Date.parse(text))
       const body = { __type: 'InvalidSignatureException' }
@@ -309,7 +311,7 @@ describe('a provider that gives no credentials', () => {
     expect(told).toMatch(/^CONFIG_INVALID: variable GOOGLE_KEY /)
     expect(told).toContain(says)
     expect(told).not.toContain('s3cr3t')
-    expect(internet.sent).toEqual([])
+    expect(internet.sent.filter(isLogin)).toEqual([])
   })
 
   test.each([
@@ -336,7 +338,7 @@ describe('a provider that gives no credentials', () => {
       const env = { ...ENV, AZURE_TENANT: tenant }
       const client = internet.client({ credentials: [AZURE_ENTRY] }, { env })
       expect(await pull(client, 'shop.azurecr.io')).toMatch(/^CONFIG_INVALID: /)
-      expect(internet.sent).toEqual([])
+      expect(internet.sent.filter(isLogin)).toEqual([])
     },
   )
 })

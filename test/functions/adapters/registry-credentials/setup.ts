@@ -174,3 +174,8 @@ export async function pull(
     (error: { code?: string; message: string }) => `${error.code}: ${error.message}`,
   )
 }
+
+/** False for the request without a login, which goes out while the credential is looked up. */
+export function isLogin({ to, carried }: { to: string; carried: string }): boolean {
+  return !to.includes('/manifests/') || /^(Basic|Bearer) /m.test(carried)
+}

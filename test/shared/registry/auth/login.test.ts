@@ -198,7 +198,7 @@ describe('logging in by token', () => {
       return registry.requests.length
     }
     if (lastMs > 0) expect(await requestsOf(lastMs - 1)).toBe(1)
-    expect(await requestsOf(lastMs)).toBe(3)
+    expect(await requestsOf(lastMs)).toBe(2)
   })
 
   test('the tokens of an attacker with many repositories do not pile up', async () => {
