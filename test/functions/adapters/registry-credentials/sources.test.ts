@@ -122,7 +122,7 @@ describe('which credentials a registry gets', () => {
     const client = internet.client(config, { env })
     const set = { secrets: names?.secrets ?? [], providers: names?.providers ?? [] }
     const told = await pull(client, host, names === undefined ? {} : { names: set })
-    if (registry.requests.length === 0) return told.replace(/ .*/, '')
+    if (told.startsWith('CONFIG_INVALID')) return told.replace(/ .*/, '')
     const [, login] = registry.requests.at(-1)?.headers.authorization?.split(' ') ?? []
     const text = login === undefined ? 'none' : Buffer.from(login, 'base64').toString()
     return text.replace(internet.clouds.logins.google, 'GOOGLE').replace(GITHUB_TOKEN, 'GITHUB')

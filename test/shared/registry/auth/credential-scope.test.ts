@@ -280,6 +280,6 @@ describe('credentials', () => {
       throw new Error('x')
     }
     expect(await pull(client([registry], { credentials: failing }), registry)).toBe('INTERNAL')
-    expect(registry.requests).toEqual([])
+    expect(authorizations(registry).filter(Boolean)).toEqual([])
   })
 })
