@@ -13,8 +13,12 @@ import type { SigstoreSigner } from './sigstore/types.ts'
 import type { CheckStep, CosignAttestor, CosignKeyAttestor } from './types.ts'
 import { quote } from './untrusted.ts'
 
-/** Verifies one signature against an attestor. Never rejects. */
-export type SignatureCheck = (content: SignedContent) => Promise<SignatureVerdict>
+export interface SignatureCheck {
+  /** Verifies one signature against an attestor. Never rejects. */
+  (content: SignedContent): Promise<SignatureVerdict>
+  /** Starts to fetch the key. */
+  prepare(): void
+}
 
 /** A verdict under a public key. On success it has the algorithm, which KMS needs to confirm it. */
 type KeyVerdict =
@@ -34,19 +38,19 @@ export interface KeySources {
 
 /**
  * The check for one cosign attestor in one request: the signer, the Sigstore evidence, then the
- * signed annotations. A key service is asked at once, while the signatures are being fetched.
+ * signed annotations.
  */
 export function createSignatureCheck(
   attestor: CosignAttestor,
   sources: KeySources,
 ): SignatureCheck {
-  const check: SignatureCheck =
-    attestor.kind === 'cosign-key'
-      ? createKeyCheck(attestor, sources)
-      : (content) => checkBySigstore(content, attestor, undefined, sources)
-  return async (content) => {
+  let choose: ChooseKey | undefined
+  const getKey = (of: CosignKeyAttestor) => (choose ??= prepareKey(of, sources))
+  const check = async (content: SignedContent): Promise<SignatureVerdict> => {
     try {
-      const result = await check(content)
+      const result = await (attestor.kind === 'cosign-key'
+        ? checkByKey(content, attestor, getKey(attestor), sources)
+        : checkBySigstore(content, attestor, undefined, sources))
       return result.kind === 'verified' ? checkAnnotations(result, content, attestor) : result
     } catch (thrown) {
       const part = attestor.kind === 'cosign-key' ? 'key of attestor' : 'attestor'
@@ -54,11 +58,10 @@ export function createSignatureCheck(
       return { kind: 'inconclusive', error }
     }
   }
-}
-
-function createKeyCheck(attestor: CosignKeyAttestor, sources: KeySources): SignatureCheck {
-  const choose = prepareKey(attestor, sources)
-  return (content) => checkByKey(content, attestor, choose, sources)
+  const prepare = () => {
+    if (attestor.kind === 'cosign-key') getKey(attestor)
+  }
+  return Object.assign(check, { prepare })
 }
 
 /**

@@ -50,8 +50,8 @@ describe.each<[string, Scene, string[]]>([
     'a signature under its tag',
     {},
     [
-      'challenge seal-key secret > token > tag > .sig referrers key > blob',
-      'challenge seal-key secret > token > manifest .sig referrers key > blob',
+      'challenge seal-key secret > token > tag > .sig referrers > blob key',
+      'challenge seal-key secret > token > manifest .sig referrers > blob key',
       'manifest .sig > blob',
       'token > tag > .sig > blob',
       'tag > .sig > blob',
@@ -61,8 +61,8 @@ describe.each<[string, Scene, string[]]>([
     "ECR's login",
     { login: 'ecr' },
     [
-      'challenge ecr seal-key > tag > .sig referrers key > blob',
-      'challenge ecr seal-key > manifest .sig referrers key > blob',
+      'challenge ecr seal-key > tag > .sig referrers > blob key',
+      'challenge ecr seal-key > manifest .sig referrers > blob key',
       'manifest .sig > blob',
       'tag > .sig > blob',
       'tag > .sig > blob',
@@ -72,8 +72,8 @@ describe.each<[string, Scene, string[]]>([
     'a registry without logins',
     { login: 'none' },
     [
-      'tag seal-key > .sig referrers key > blob',
-      'manifest seal-key > .sig referrers key > blob',
+      'tag seal-key > .sig referrers > blob key',
+      'manifest seal-key > .sig referrers > blob key',
       'manifest .sig > blob',
       'tag > .sig > blob',
       'tag > .sig > blob',
@@ -83,8 +83,8 @@ describe.each<[string, Scene, string[]]>([
     'a bundle of cosign 3',
     { signed: 'bundle' },
     [
-      'challenge seal-key secret > token > tag > .sig referrers key > manifest > blob',
-      'challenge seal-key secret > token > manifest .sig referrers key > manifest > blob',
+      'challenge seal-key secret > token > tag > .sig referrers > manifest > blob key',
+      'challenge seal-key secret > token > manifest .sig referrers > manifest > blob key',
       'manifest referrers > manifest > blob',
       'token > tag > referrers > manifest > blob',
       'tag > referrers > manifest > blob',
@@ -94,8 +94,8 @@ describe.each<[string, Scene, string[]]>([
     'a bundle without the referrers API',
     { signed: 'bundle', referrersApi: false },
     [
-      'challenge seal-key secret > token > tag > .sig referrers key > index > manifest > blob',
-      'challenge seal-key secret > token > manifest .sig referrers key > index > manifest > blob',
+      'challenge seal-key secret > token > tag > .sig referrers > index > manifest > blob key',
+      'challenge seal-key secret > token > manifest .sig referrers > index > manifest > blob key',
       'manifest index referrers > manifest > blob',
       'token > tag > index referrers > manifest > blob',
       'tag > index referrers > manifest > blob',
@@ -105,8 +105,8 @@ describe.each<[string, Scene, string[]]>([
     'an attestation under its tag',
     { signed: 'attestation tag' },
     [
-      'challenge seal-key secret > token > tag > .att referrers key > blob',
-      'challenge seal-key secret > token > manifest .att referrers key > blob',
+      'challenge seal-key secret > token > tag > .att referrers > blob key',
+      'challenge seal-key secret > token > manifest .att referrers > blob key',
       'manifest .att referrers > blob',
       'token > tag > .att referrers > blob',
       'tag > .att referrers > blob',
@@ -116,8 +116,8 @@ describe.each<[string, Scene, string[]]>([
     'an attestation in a bundle',
     { signed: 'attestation bundle' },
     [
-      'challenge seal-key secret > token > tag > .att referrers key > manifest > blob',
-      'challenge seal-key secret > token > manifest .att referrers key > manifest > blob',
+      'challenge seal-key secret > token > tag > .att referrers > manifest > blob key',
+      'challenge seal-key secret > token > manifest .att referrers > manifest > blob key',
       'manifest .att referrers > manifest > blob',
       'token > tag > .att referrers > manifest > blob',
       'tag > .att referrers > manifest > blob',
@@ -155,6 +155,16 @@ describe.each<[string, Scene, string[]]>([
       await expectTrips(trips, (onCall) => mutate(image[by], onCall))
     },
   )
+})
+
+test('an image without signatures costs no request for a key', async () => {
+  const { push, mutate, registry } = await startInstance({})
+  const { tag } = await push('app', '1')
+  const body = JSON.stringify({ errors: [{ code: 'MANIFEST_UNKNOWN' }] })
+  registry.failures.add({ kind: 'status', status: 404, body }, { on: /\.sig$/ })
+  const calls: string[] = []
+  expect(await mutate(tag, async (name) => void calls.push(name))).toBe('fail')
+  expect(calls).not.toContain('key')
 })
 
 test('a token that has run out is renewed without a challenge', async () => {

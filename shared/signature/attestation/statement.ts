@@ -62,6 +62,7 @@ export async function examineStatements(
         where,
         find: async () => statementsOf(await find()),
         check,
+        prepare: check.prepare,
         statedIn: ({ statement }) => statementTime(statement, predicateType),
         maxBytes,
       },

@@ -60,6 +60,8 @@ export interface Layout<Content> {
   where: string
   find(): Promise<FoundSignatures<Content>>
   check(content: Content): Promise<SignatureVerdict>
+  /** Called once signatures are listed, so that what `check` needs is fetched beside them. */
+  prepare?(): void
   /** Signatures checked at most; `MAX_SIGNATURE_ATTEMPTS` by default. */
   maxAttempts?: number
   /** How many to examine next from this index on; 0 ends the search. By default a success does. */
@@ -82,6 +84,7 @@ export async function examineLayout<Content>(
     if (error !== undefined) result.error = error
     result.omitted.push(...omitted)
     result.others = [...others]
+    if (signatures.length > 0) layout.prepare?.()
     await examineAll(signatures, layout, recording)
   } catch (thrown) {
     const error = toAdmissionError(thrown, `looking for signatures at ${where}`)
