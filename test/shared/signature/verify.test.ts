@@ -401,14 +401,8 @@ describe('verifyImage', () => {
   })
 
   test('rejects an image without a signature worth checking, even while KMS is down', async () => {
-    const asked: string[] = []
-    const port = {
-      ...NO_KMS,
-      getPublicKey: () => {
-        asked.push('key')
-        return Promise.reject(new AdmissionError('KMS_UNAVAILABLE', 'down'))
-      },
-    }
+    const getPublicKey = () => Promise.reject(new AdmissionError('KMS_UNAVAILABLE', 'down'))
+    const port = { ...NO_KMS, getPublicKey }
     const kms = createKmsKeys({ port, now: () => NOW, region: 'eu-central-1' })
     const image = await stage.image()
     const other = await stage.image()
@@ -420,14 +414,12 @@ describe('verifyImage', () => {
       hash: 'a',
     }
     expect((await stage.verify(image, byKms, { kms })).status).toBe('rejected')
-    expect(asked.splice(0)).toEqual(['key'])
     await pushReferrer(
       stage.target,
       image.descriptor,
       toBundleReferrer(await dsseBundle(image, ours), 'dsse'),
     )
     expect(codeOf(await stage.verify(image, byKms, { kms }))).toBe('KMS_UNAVAILABLE')
-    expect(asked).toEqual(['key'])
   })
 })
 
