@@ -1,6 +1,6 @@
 import { quoteForShell } from '#cli/common/shell.ts'
 import { isRule, RULE_AND_POLICY_KINDS } from '#shared/tools/scan/cluster/kinds.ts'
-import { readManifests } from '#shared/tools/scan/read/manifests.ts'
+import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import type { ScanFlags } from '../options.ts'
 import type { SourceFile } from '../sources/gather.ts'
 
@@ -39,7 +39,5 @@ function quote(value: string): string {
 }
 
 function hasPolicy(file: SourceFile): boolean {
-  return [...readManifests(file, RULE_AND_POLICY_KINDS)].some(
-    (each) => 'object' in each && isRule(each.input),
-  )
+  return listManifests([file], RULE_AND_POLICY_KINDS).some(({ input }) => isRule(input))
 }

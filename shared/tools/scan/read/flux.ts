@@ -2,7 +2,7 @@ import { fieldAt, getName, objectAt, objectsAt, stringAt } from '../../../json/f
 import { type JsonObject, type JsonValue, stringifyJson } from '../../../json.ts'
 import type { ScanFile } from '../input.ts'
 import type { FieldSteps } from '../report.ts'
-import { readManifests } from './manifests.ts'
+import { listManifests } from './manifests.ts'
 
 const GROUP = 'kustomize.toolkit.fluxcd.io'
 
@@ -43,11 +43,7 @@ export function findSubstitution(files: readonly ScanFile[]): FluxSubstitution |
 }
 
 function listOfKinds(files: readonly ScanFile[], kinds: readonly string[]): JsonObject[] {
-  return files.flatMap((file) =>
-    [...readManifests(file, new Set(kinds))].flatMap((each) =>
-      'object' in each ? [each.object] : [],
-    ),
-  )
+  return listManifests(files, kinds).map(({ object }) => object)
 }
 
 /** False if the object opts out of substitution. */

@@ -57,6 +57,15 @@ function traceError(error: ReadError, rendered: ScanFile['rendered']): ReadError
   return { ...error, place: place ?? placeInFile(rendered.from.file) }
 }
 
+/** The objects of these files, without the errors. */
+export function listManifests(
+  files: readonly ScanFile[],
+  kinds?: Iterable<string>,
+): ScanManifest[] {
+  const wanted = kinds && new Set(kinds)
+  return files.flatMap((file) => [...readManifests(file, wanted)].filter((it) => 'object' in it))
+}
+
 /** Implements `ScanManifest.locate`. */
 function findFieldRegion(file: string, written: WrittenValue, path: FieldSteps): ScanRegion {
   const root = written.getRoot()

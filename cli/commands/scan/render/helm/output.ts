@@ -1,7 +1,7 @@
 import type { JsonObject } from '#shared/json.ts'
 import type { InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { Rendering, ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
-import { readManifests } from '#shared/tools/scan/read/manifests.ts'
+import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import { placeInFile } from '#shared/tools/scan/rendered.ts'
 import type { RenderSource, ScanRegion } from '#shared/tools/scan/report.ts'
 import { type Chart, findSource } from './chart.ts'
@@ -35,9 +35,7 @@ export function splitOutput(output: string, chart: Chart): OutputPart[] {
 }
 
 export function listObjects(text: string): JsonObject[] {
-  return [...readManifests({ name: '', text })].flatMap((each) =>
-    'object' in each ? [each.object] : [],
-  )
+  return listManifests([{ name: '', text }]).map(({ object }) => object)
 }
 
 /** All that one template printed. A subchart with two aliases has two of these for each file. */

@@ -1,8 +1,9 @@
 import { getName, objectAt, withMetadata } from '#shared/json/fields.ts'
 import { mergePatch } from '#shared/tools/apiserver/merge/merge-patch.ts'
 import type { ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
+import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import { toYaml } from '../kustomize/files.ts'
-import { listManifests, type ObjectIndex } from './objects.ts'
+import type { ObjectIndex } from './objects.ts'
 import type { Plan } from './plan.ts'
 
 /**

@@ -2,7 +2,7 @@ import { getName, objectsAt, stringAt, withFields } from '#shared/json/fields.ts
 import { isJsonEqual } from '#shared/json.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import type { ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
-import { readManifests } from '#shared/tools/scan/read/manifests.ts'
+import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 
 /** The objects that releases refer to. Each kind is read when the first release needs it. */
 export class ObjectIndex {
@@ -72,14 +72,6 @@ function listScopes({ renderedFrom, locate }: ScanManifest): string[] {
   const steps = (renderedFrom ?? locate([])).file.split('/')
   const folders = steps.map((_, at) => steps.slice(0, steps.length - at).join('/'))
   return [...(renderedFrom ? [`apply ${renderedFrom.name}`] : []), ...folders, '']
-}
-
-export function listManifests(
-  files: readonly ScanFile[],
-  kinds?: Iterable<string>,
-): ScanManifest[] {
-  const wanted = kinds && new Set(kinds)
-  return files.flatMap((file) => [...readManifests(file, wanted)].filter((it) => 'object' in it))
 }
 
 /** The APIs that a file defines or, with `countsUse`, that its objects are in. */
