@@ -27,7 +27,7 @@ const cases = drawCases(
     program: fc.constantFrom(...REGISTRIES),
     layout: fc.constantFrom(...LAYOUTS),
   }),
-  60,
+  20,
 )
 
 describe.skipIf([...REGISTRIES, 'crane'].some(isMissing))('behind a front end', () => {

@@ -8,6 +8,7 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
+import { SEED } from '#test/runner/random.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { openGuide } from './parts/guide.ts'
 import { Namespace } from './parts/namespace.ts'
@@ -263,7 +264,7 @@ describeCluster('audit', () => {
     ]
     await stage.install({ policies: listPolicies('Audit'), cluster: { context: 'prod-eu' } })
     await stage.beforeWebhooks(async () => {
-      const changeTemplates = await createMix(ns, new Random(39), {
+      const changeTemplates = await createMix(ns, new Random(SEED), {
         signed: images.signed.tag,
         pushUnsigned,
       })

@@ -10,6 +10,7 @@ import {
 } from '#test/cli/commands/library/good-practice-rows.ts'
 import { type Manifest, POD_KINDS, wrapPod } from '#test/cli/commands/library/objects.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { SEED, scale } from '#test/runner/random.ts'
 import { type ControlPlane, startApiServer } from './parts/control-plane.ts'
 import { createContainer, generatePods, listDebugContainers } from './parts/generated-pods.ts'
 import { MISSING } from './parts/programs.ts'
@@ -18,7 +19,10 @@ import { succeeded, Workspace } from './parts/workspace.ts'
 type Answer = Awaited<ReturnType<ControlPlane['send']>>
 
 const LEVELS = ['baseline', 'restricted'] as const
-const PODS = { baseline: generatePods(1, 1500), restricted: generatePods(2, 1500) }
+const PODS = {
+  baseline: generatePods(SEED, scale(500)),
+  restricted: generatePods(SEED + 1, scale(500)),
+}
 const HARDENED = {
   spec: {
     hostUsers: false,

@@ -1,5 +1,5 @@
 // Changes one field at a time in the objects of valid-objects/, and compares the scan with a dry run.
-// CHANGES_SEED=7 draws other changes, CHANGES_SHARE=1 tries all, and `-t 'Pod '` runs one kind.
+// TEST_SEED=7 draws other changes, TEST_SCALE=10 tries all, and `-t 'Pod '` runs one kind.
 // CHANGES_LOG=FILE appends a line of JSON for each change, with both answers.
 import { appendFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -7,6 +7,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { Random } from '#test/generator/random.ts'
+import { SEED, scale } from '#test/runner/random.ts'
 import type { Api, Send } from './parts/api.ts'
 import { type ApiDocuments, readApiDocuments, schemaOfKind } from './parts/api-documents.ts'
 import { MUTATING_POLICY_FLAGS, startApiServer } from './parts/control-plane.ts'
@@ -15,9 +16,8 @@ import { MISSING } from './parts/programs.ts'
 import { askScan, STORED_OBJECTS, VALID_OBJECTS } from './parts/valid-objects.ts'
 import { Workspace } from './parts/workspace.ts'
 
-const SEED = Number(process.env.CHANGES_SEED ?? 1)
-/** The part of all changes that is tried, which keeps the file near a minute. */
-const SHARE = Number(process.env.CHANGES_SHARE ?? 0.3)
+/** The part of all changes that is tried. */
+const SHARE = scale(0.1)
 const LOG = process.env.CHANGES_LOG
 
 /** The most of an object's refused changes that the scan may call not modelled. */

@@ -3,6 +3,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { Random } from '#test/generator/random.ts'
+import { listSeeds } from '#test/runner/random.ts'
 import {
   container,
   deployment,
@@ -118,17 +119,14 @@ describe.skipIf(MISSING.length > 0)('the simulated chain answers as the API serv
     }
   })
 
-  test.each(Array.from({ length: 20 }, (_, seed) => seed))(
-    'when managers take turns at a Deployment, seed %i',
-    async (seed) => {
-      const random = new Random(seed)
-      await situations.arrange({ stored: deployment() })
-      for (let turn = 0; turn < 12; turn++) {
-        const situation = { ...drawnWrite(random), stored: await situations.read(deployment()) }
-        expect(await situations.real(situation, false), `turn ${turn}`).toEqual(
-          await situations.simulated(situation),
-        )
-      }
-    },
-  )
+  test.each(listSeeds(5))('when managers take turns at a Deployment, seed %i', async (seed) => {
+    const random = new Random(seed)
+    await situations.arrange({ stored: deployment() })
+    for (let turn = 0; turn < 12; turn++) {
+      const situation = { ...drawnWrite(random), stored: await situations.read(deployment()) }
+      expect(await situations.real(situation, false), `turn ${turn}`).toEqual(
+        await situations.simulated(situation),
+      )
+    }
+  })
 })

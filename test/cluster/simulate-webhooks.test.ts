@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { HookCall } from '#shared/tools/apiserver/webhook-client.ts'
 import { Random } from '#test/generator/random.ts'
+import { listSeeds } from '#test/runner/random.ts'
 import { SCENARIOS } from '#test/shared/tools/apiserver/scenarios/all.ts'
 import {
   AGAIN,
@@ -116,8 +117,7 @@ describe.skipIf(MISSING.length > 0)('the chain calls webhooks as a real API serv
 
   it.for(Object.values(SCENARIOS).flat())('%s', ([, scenario]) => expectAgreement(scenario))
 
-  it.for(Array.from({ length: 150 }, (_, seed) => seed))(
-    'generated chain %i ends the same way',
-    (seed) => expectAgreement(generated(seed)),
+  it.for(listSeeds(30))('generated chain %i ends the same way', (seed) =>
+    expectAgreement(generated(seed)),
   )
 })

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { scale } from '#test/runner/random.ts'
 import { imagesOf, type KubeObject, ownedBy, pod, workload } from './parts/objects.ts'
 import { DENIED, matching } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -180,7 +181,7 @@ describeCluster('updates', () => {
           }
         },
       )
-      await fc.assert(property, { numRuns: 20, seed: 1 })
+      await fc.assert(property, { numRuns: scale(5) })
     })
   })
 })

@@ -1,3 +1,5 @@
 import { chainProperties } from '#test/functions/in-chain/properties.ts'
+import { listSeeds, scale } from '#test/runner/random.ts'
 
-chainProperties({ first: 1000, count: 500 })
+// Other seeds than those of test/functions.
+chainProperties(listSeeds(100).map((seed) => seed + scale(1000)))

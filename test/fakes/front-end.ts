@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import type { FetchPort } from '#shared/ports.ts'
+import { scale } from '#test/runner/random.ts'
 
 // A registry's login and front end, played before a registry that has neither.
 
@@ -59,11 +60,9 @@ export const anyHabits = fc.record(
   mapHabits((values) => fc.constantFrom(...values)),
 ) as fc.Arbitrary<Habits>
 
-/** The cases of a seeded test. `REGISTRY_SEED=7` draws others, and `REGISTRY_RUNS=5000` more. */
+/** The cases of a seeded test. */
 export function drawCases<T>(arbitrary: fc.Arbitrary<T>, runs: number): T[] {
-  const { REGISTRY_SEED = 1, REGISTRY_RUNS = runs } = process.env
-  const [seed, numRuns] = [Number(REGISTRY_SEED), Number(REGISTRY_RUNS)]
-  return fc.sample(arbitrary, { seed, numRuns, unbiased: true })
+  return fc.sample(arbitrary, { numRuns: scale(runs), unbiased: true })
 }
 
 export interface FrontEndPlaces {

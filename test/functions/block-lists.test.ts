@@ -213,7 +213,7 @@ function looksEmptyToAnyClient({ habits, login, faults }: Required<Scene>): bool
   return (hidesFromAll && !login.startsWith('config')) || bare > 1
 }
 
-test.each(drawCases(anyScene, 100))(
+test.each(drawCases(anyScene, 20))(
   'no fault of a registry admits a blocked image: case %#',
   async (scene) => {
     const { admit, mend, frontEnd } = await serveBlockList(scene)

@@ -6,6 +6,7 @@ import { createImageReviewApp } from '#functions/image-review.ts'
 import { MAX_REVIEWED_IMAGES } from '#shared/limits/review.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { NO_KMS } from '#test/fakes/world.ts'
+import { scale } from '#test/runner/random.ts'
 
 /** The ImagePolicyWebhook backend, from HTTP to the registry: what it must admit and deny. */
 import {
@@ -236,7 +237,7 @@ describe('what stands in the way', () => {
         const list = (given.containers ?? []) as { image: unknown }[]
         for (const each of list) expect(each).toEqual({ image: signed.pinned })
       }),
-      { numRuns: 300 },
+      { numRuns: scale(300) },
     )
     expect(admissions).toBeGreaterThan(20)
   })

@@ -1,4 +1,5 @@
+import { listSeeds } from '#test/runner/random.ts'
 import { chainProperties } from './in-chain/properties.ts'
 
-// The contract suite plays thousands of requests more.
-chainProperties({ first: 1, count: 30 })
+// The contract suite plays more requests.
+chainProperties(listSeeds(30))

@@ -6,6 +6,7 @@ import { parseJson } from '#shared/json.ts'
 import { readAcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
 import type { Told } from '#test/fakes/ask.ts'
 import { hashOf, review, UID } from '#test/fakes/review.ts'
+import { scale } from '#test/runner/random.ts'
 import { at, BEARER, OTHER_TOKEN, SET, setUp, TOKEN } from './webhooks-setup.ts'
 
 describe('callers', () => {
@@ -343,7 +344,7 @@ describe('whatever comes', () => {
           calls.length === 1,
         )
       }),
-      { numRuns: 300 },
+      { numRuns: scale(300) },
     )
   })
 })

@@ -1,6 +1,8 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
+import { FULL_TAG, IS_FULL } from './full.ts'
 import { ProgressReporter } from './progress.ts'
+import { RANDOM_ENV } from './random.ts'
 
 /** Files share a process, so the sources are loaded and optimized once per core and not once per file. */
 export const SHARED_PROCESS: TestUserConfig = {
@@ -20,6 +22,8 @@ export function suiteConfig(folder: string, settings: TestUserConfig = {}) {
     test: {
       include: [`${folder}/**/*.test.ts`],
       reporters: outputFile ? [progress, ['json', { outputFile }]] : [progress],
+      setupFiles: ['test/runner/setup.ts'],
+      tags: [{ name: FULL_TAG, skip: !IS_FULL }],
       slowTestThreshold: 2000,
       // By default vitest keeps one core free, which on two cores is half of them.
       maxWorkers: '100%',
@@ -30,6 +34,7 @@ export function suiteConfig(folder: string, settings: TestUserConfig = {}) {
       testTimeout: 120_000,
       hookTimeout: 120_000,
       env: {
+        ...RANDOM_ENV,
         AWS_EC2_METADATA_DISABLED: 'true',
         AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
       },

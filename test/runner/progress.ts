@@ -5,8 +5,13 @@ import {
   type TestSpecification,
   type TestSuite,
 } from 'vitest/node'
+import { FULL_TAG, IS_FULL } from './full.ts'
+import { RANDOM_ENV } from './random.ts'
 
-/** Starts the line of each finished file with "n of N". Vitest's own reporter counts files only on a terminal. */
+/**
+ * Starts the line of each finished file with "n of N", since vitest's own reporter counts files only on a terminal. Ends with what the run
+ * left out, and after a failure with its seed.
+ */
 export class ProgressReporter extends DefaultReporter {
   #finished = 0
   #total = 0
@@ -20,6 +25,21 @@ export class ProgressReporter extends DefaultReporter {
   override onTestModuleEnd(file: TestModule): void {
     this.#finished++
     super.onTestModuleEnd(file)
+  }
+
+  override onTestRunEnd(...args: Parameters<DefaultReporter['onTestRunEnd']>): void {
+    super.onTestRunEnd(...args)
+    const [files, errors, outcome] = args
+    const variants = files
+      .flatMap(({ children }) => [...children.allTests()])
+      .filter(({ tags }) => tags.includes(FULL_TAG))
+    if (!IS_FULL && variants.length > 0)
+      this.log(`Variants left out: ${variants.length}. To run them, set TEST_FULL=1.`)
+    if (outcome === 'passed' && errors.length === 0) return
+    const settings = Object.entries({ ...(IS_FULL && { TEST_FULL: '1' }), ...RANDOM_ENV })
+    this.log(
+      `To draw the same random cases again, set ${settings.map((pair) => pair.join('=')).join(' ')}`,
+    )
   }
 
   protected override getEntityPrefix(entity: TestCase | TestModule | TestSuite): string {

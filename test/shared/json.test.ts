@@ -18,6 +18,7 @@ import {
 } from '#shared/json.ts'
 import { MAX_JSON_DEPTH } from '#shared/limits/inputs.ts'
 import { arrayOf, JSON_SHAPES } from '#test/fakes/json-shapes.ts'
+import { scale } from '#test/runner/random.ts'
 
 /** Message of the `JSON_INVALID` that a function throws. */
 function refusal(run: () => unknown): string {
@@ -254,7 +255,7 @@ describe('parseJson', () => {
         const refusedOnPurpose = /occurs twice|out of range/.test(String(ours.error))
         if (ours.error !== undefined && !refusedOnPurpose) expect(() => JSON.parse(text)).toThrow()
       }),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 })

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { JsonDouble, type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
 import { parseJsonOrYaml, parseYaml } from '#shared/yaml.ts'
+import { scale } from '#test/runner/random.ts'
 
 const one = (text: string): JsonValue | undefined => parseYaml(`v: ${text}`).map(memberOf)[0]
 
@@ -242,7 +243,7 @@ describe('whatever the text', () => {
       fc.property(fc.array(part, { maxLength: 30 }), (parts) => {
         expect(errorOf(() => parseYaml(parts.join('')))).toMatch(/^(read as|YAML_INVALID: )/)
       }),
-      { numRuns: 500 },
+      { numRuns: scale(500) },
     )
   })
 })

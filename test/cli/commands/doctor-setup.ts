@@ -98,7 +98,7 @@ export async function listening(
   server: Server | ReturnType<typeof createTcpServer>,
 ): Promise<string> {
   servers.push(server)
-  await new Promise<void>((resolve) => server.listen(0, resolve))
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   return `https://localhost:${(server.address() as AddressInfo).port}`
 }
 

@@ -173,7 +173,6 @@ describe('PolicyReports and OpenReports', () => {
           expect(document?.toJS().results[0].properties).toMatchObject(properties)
         }
       }),
-      { seed: 17 },
     )
   })
 

@@ -154,7 +154,6 @@ describe('no event comes of', () => {
       fc.asyncProperty(texts, async (text) => {
         expect((await readBytes(text, 5)).events).toEqual([])
       }),
-      { seed: 17 },
     )
   })
 })

@@ -4,6 +4,7 @@ import { parse, stringify } from 'yaml'
 import { editConfig } from '#cli/config/edit.ts'
 import { parseYaml } from '#cli/files/yaml.ts'
 import { rewriteYaml } from '#cli/files/yaml-rewrite.ts'
+import { scale } from '#test/runner/random.ts'
 
 const edit = (text: string, path: (string | number)[], value: unknown) =>
   editConfig(parseYaml({ file: 'c.yaml', text }), [{ path, value }])
@@ -124,6 +125,6 @@ describe('an edit of the config', () => {
       const wanted = { first: 1, key: after, last: 1 }
       expect(parse(rewriteYaml(text, wanted))).toEqual(wanted)
     })
-    fc.assert(property, { seed: 40, numRuns: 500 })
+    fc.assert(property, { numRuns: scale(500) })
   })
 })

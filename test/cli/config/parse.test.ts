@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { scale } from '#test/runner/random.ts'
 import { hash, having, minimal } from './parse-setup.ts'
 
 function errorsOf(input: unknown) {
@@ -429,7 +430,7 @@ describe('parseConfig', () => {
       fc.property(tree, (input) => {
         expect(errorsOf(input).length).toBeGreaterThan(0)
       }),
-      { numRuns: 300 },
+      { numRuns: scale(300) },
     )
   })
 })

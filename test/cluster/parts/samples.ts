@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { Random } from '#test/generator/random.ts'
+import { SEED, scale } from '#test/runner/random.ts'
 import type { OpenApiSchema } from './api-documents.ts'
 
 /** What stands in a field. `filled` goes on into its members. */
@@ -7,7 +8,7 @@ type Filling = 'absent' | 'null' | 'zero' | 'filled'
 
 /** Deeper than any type but the schema of a CRD, which contains itself. */
 const MAX_DEPTH = 14
-const RANDOM_SAMPLES = 30
+const RANDOM_SAMPLES = scale(6)
 
 const words = (text: string) => text.split(' ')
 const DIGEST = `sha256:${'a'.repeat(64)}`
@@ -47,7 +48,7 @@ const WRONG_VALUES = [1.5, 2 ** 40, 'a b', '2024-01-02', true, [], {}, [{}]]
  * each also with a value of the wrong type. Few are valid, but mutating admission sees them anyway.
  */
 export function samplesOf(schema: OpenApiSchema): JsonObject[] {
-  const random = new Random(1)
+  const random = new Random(SEED)
   const systematic = (['absent', 'null', 'zero'] as const).flatMap((filling) =>
     Array.from({ length: MAX_DEPTH }, (_, level) =>
       sample(schema, random, (depth) => (depth < level ? 'filled' : filling)),

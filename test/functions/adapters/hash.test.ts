@@ -4,6 +4,7 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { portableHash } from '#functions/adapters/hash-portable.ts'
 import { type Bytes, hashInPlaceWith, sha256, toHex, utf8 } from '#shared/bytes.ts'
 import { MAX_HASHED_IN_PLACE_BYTES } from '#shared/limits/registry.ts'
+import { scale } from '#test/runner/random.ts'
 
 const bytes = fc.uint8Array({ maxLength: 300 })
 
@@ -31,7 +32,7 @@ test.each([
         expect(hash.hmacSha256(key, message)).toEqual(new Uint8Array(mac))
       },
     ),
-    { numRuns: 50 },
+    { numRuns: scale(50) },
   )
 })
 

@@ -28,13 +28,12 @@ interface Trial {
 }
 
 /** The properties of Countersign inside the admission chain, over one cluster for each seed. */
-export function chainProperties(seeds: { first: number; count: number }): void {
+export function chainProperties(seeds: readonly number[]): void {
   const trials: Trial[] = []
   let supply: Supply
   beforeAll(async () => {
     supply = await createSupply()
-    for (let at = 0; at < seeds.count; at++)
-      trials.push(...(await trialsOf(seeds.first + at, supply)))
+    for (const seed of seeds) trials.push(...(await trialsOf(seed, supply)))
   }, 600_000)
   afterAll(() => supply.world.close())
 
@@ -71,9 +70,10 @@ export function chainProperties(seeds: { first: number; count: number }): void {
 
   test('without the validating webhook, an unsigned image gets in', async () => {
     let isIn = false
-    for (let at = 0; at < seeds.count && !isIn; at++) {
-      const unguarded = await trialsOf(seeds.first + at, supply, false)
+    for (const seed of seeds) {
+      const unguarded = await trialsOf(seed, supply, false)
       isIn = unguarded.some(({ images }) => images.some((image) => !isSigned(image, supply)))
+      if (isIn) break
     }
     expect(isIn).toBe(true)
   })

@@ -10,6 +10,7 @@ import { admitted, denied } from '#shared/admission/response.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_MESSAGE_CHARS, MAX_REVIEWED_IMAGES } from '#shared/limits/review.ts'
+import { scale } from '#test/runner/random.ts'
 
 const review = (spec: unknown, members: object = {}) => ({
   kind: 'ImageReview',
@@ -143,7 +144,7 @@ describe('parseImageReview', () => {
           )
         }
       }),
-      { numRuns: 300 },
+      { numRuns: scale(300) },
     )
   })
 })

@@ -2,6 +2,7 @@ import { Environment } from '@marcbachmann/cel-js'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { DEPLOYMENT, KINDS } from '#test/bench/cel-kinds.ts'
+import { scale } from '#test/runner/random.ts'
 import { run } from './run.ts'
 
 const celJs = new Environment({ enableOptionalTypes: true }).registerVariable('object', 'dyn')
@@ -87,7 +88,7 @@ test.each(KINDS)(
 test.each(['bool', 'int', 'string'] as const)(
   'cel-js and our CEL give the same value or both fail, on generated expressions of type %s',
   (type) => {
-    const results = fc.sample(expressions[type], { seed: 26, numRuns: 500 }).map((expression) => ({
+    const results = fc.sample(expressions[type], { numRuns: scale(500) }).map((expression) => ({
       expression,
       ours: evaluateWithOurs(expression),
       theirs: evaluateWithCelJs(expression),

@@ -8,6 +8,7 @@ import type { ContextPorts, HttpCall } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { JsonDouble, type JsonValue } from '#shared/json.ts'
 import { MAX_UNPACKED_BYTES } from '#shared/limits/cluster.ts'
+import { scale } from '#test/runner/random.ts'
 
 function session(ports: ContextPorts = {}): ContextSession {
   const now = () => Date.parse('2026-03-01T12:00:00.5Z')
@@ -218,6 +219,6 @@ test('every text comes back out of gzip', async () => {
       const packed = await answer('gzip.compress', [text])
       expect(await answer('gzip.decompress', [packed])).toBe(text)
     }),
-    { numRuns: 30 },
+    { numRuns: scale(30) },
   )
 })

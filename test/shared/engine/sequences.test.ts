@@ -10,6 +10,7 @@ import {
   requestFor,
   type World,
 } from '#test/fakes/world.ts'
+import { scale } from '#test/runner/random.ts'
 
 /** Random lives of a Pod, which may be older than the policy. Only Pods run images, whatever made them. */
 
@@ -148,7 +149,7 @@ test.each([
         }
       },
     )
-    await fc.assert(lives, { numRuns: 60, seed: 11 })
+    await fc.assert(lives, { numRuns: scale(60) })
     expect(Math.min(...Object.values(seen))).toBeGreaterThan(5)
   },
 )

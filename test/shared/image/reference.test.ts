@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { apiHost, isReference, parseReference, withDigest } from '#shared/image/reference.ts'
+import { scale } from '#test/runner/random.ts'
 
 /** `registry/repository[:tag][@digest]`; parsing it gives the same parts. */
 function formatReference(reference: Omit<ReturnType<typeof parseReference>, 'text'>): string {
@@ -152,7 +153,7 @@ describe('parseReference', () => {
           expect(thrown).toMatchObject({ code: 'IMAGE_REFERENCE_INVALID' })
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 })

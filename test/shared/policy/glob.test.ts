@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { AdmissionError } from '#shared/errors.ts'
 import { compileGlob, MAX_GLOB_CHARS } from '#shared/policy/glob.ts'
+import { scale } from '#test/runner/random.ts'
 
 const DIGEST = `sha256:${'a'.repeat(64)}`
 
@@ -110,7 +111,7 @@ describe('compileGlob', () => {
           )
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 
@@ -127,7 +128,7 @@ describe('compileGlob', () => {
           }
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 })

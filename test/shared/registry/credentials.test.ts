@@ -4,6 +4,7 @@ import { AdmissionError } from '#shared/errors.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 import { credentialsFrom, parseDockerConfig } from '#shared/registry/credentials.ts'
 import { matchesHost, parseHostPattern } from '#shared/registry/host-pattern.ts'
+import { scale } from '#test/runner/random.ts'
 
 const signal = new AbortController().signal
 
@@ -380,7 +381,7 @@ describe('properties', () => {
         const oracle = new RegExp(`^${pattern.replaceAll('*', '[ab]*')}$`).test(text)
         expect(matchesHost(parseHostPattern(pattern)!, text, 'a')).toBe(oracle)
       }),
-      { numRuns: 1000 },
+      { numRuns: scale(1000) },
     )
   })
 })

@@ -8,6 +8,7 @@ import { MAX_SEAL_CHARS, MAX_SEAL_TTL_MS } from '#shared/limits/seal.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'
 import { openSeal, sealOutcomes } from '#shared/seal/seal.ts'
 import type { Fact, KeyRing, Opened, Outcomes, SealContext } from '#shared/seal/types.ts'
+import { scale } from '#test/runner/random.ts'
 
 const NOW = 1_790_000_000_000
 const TTL = 120_000
@@ -205,7 +206,7 @@ describe('a seal', () => {
           expect(opened.status).toBe('refused')
         },
       ),
-      { numRuns: 500 },
+      { numRuns: scale(500) },
     )
   })
 

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { fromUtf8, toBase64, utf8 } from '#shared/bytes.ts'
 import { IN_TOTO, openEnvelope, readEnveloping } from '#shared/signature/dsse.ts'
 import { readJsonWithout, valueAt } from '#shared/signature/json-span.ts'
+import { scale } from '#test/runner/random.ts'
 
 test('a value is found where a parser finds it, and the rest is parsed without it', () => {
   const value = fc.jsonValue({ maxDepth: 3, stringUnit: fc.constantFrom(...'a"\\{}[],: é') })
@@ -17,7 +18,7 @@ test('a value is found where a parser finds it, and the rest is parsed without i
       expect(readJsonWithout(bytes, found)).toMatchObject({ outer: { wanted: null } })
       expect(valueAt(bytes, ['outer', 'absent'])).toBeUndefined()
     }),
-    { seed: 15, numRuns: 300 },
+    { numRuns: scale(300) },
   )
 })
 

@@ -5,6 +5,7 @@ import { readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import { readCommonYaml } from '#shared/yaml/common.ts'
 import { parseJsonNodes } from '#shared/yaml/json-text.ts'
 import { readUncommonYaml } from '#shared/yaml/uncommon.ts'
+import { SEED, scale } from '#test/runner/random.ts'
 import { YamlTexts } from './texts.ts'
 
 /** What the library says about shallow lines between quotes or brackets, which kubectl accepts. */
@@ -13,9 +14,9 @@ const SHALLOW = /not indented enough|sufficiently indented/
 const COMMENT_BEFORE_COMMA = /\n#.*\n\s*,/
 
 test('the fast parser gives the values, places and comments of the library, or gives up', () => {
-  const texts = new YamlTexts(1)
+  const texts = new YamlTexts(SEED)
   let compared = 0
-  for (let round = 0; round < 1200; round++) {
+  for (let round = 0; round < scale(1200); round++) {
     const text = texts.mutated(texts.written({ a: texts.value(2), b: texts.value(1) }))
     const fast = readCommonYaml(text, 1000)
     if (fast === undefined || COMMENT_BEFORE_COMMA.test(text)) continue
@@ -28,8 +29,8 @@ test('the fast parser gives the values, places and comments of the library, or g
 })
 
 test('places in JSON are those that the library finds', () => {
-  const texts = new YamlTexts(2)
-  for (let round = 0; round < 60; round++) {
+  const texts = new YamlTexts(SEED + 1)
+  for (let round = 0; round < scale(60); round++) {
     const text = `${JSON.stringify({ a: texts.value(), b: [-1.5, null] }, null, round % 3)}\n`
     const root = parseJsonNodes(text, parseJson(text))
     deepStrictEqual({ text, root, comments: [] }, { text, ...readUncommonYaml(text) })
@@ -37,7 +38,7 @@ test('places in JSON are those that the library finds', () => {
 })
 
 test('a List that is read item by item gives what it gives as a whole', () => {
-  const texts = new YamlTexts(3)
+  const texts = new YamlTexts(SEED + 2)
   const item = () => ({ apiVersion: 'v1', kind: 'Pod', spec: texts.value(1) })
   const read = (text: string) => {
     const { objects, errors } = readObjects('f', text)
@@ -46,7 +47,7 @@ test('a List that is read item by item gives what it gives as a whole', () => {
       : objects.map((each) => [each.object, each.locate?.('spec')])
   }
   let compared = 0
-  for (let round = 0; round < 150; round++) {
+  for (let round = 0; round < scale(150); round++) {
     const text = texts.mutated(texts.written({ items: [item(), item()], kind: 'List' }))
     const cut = read(`#\n${text}`)
     if (cut === undefined) continue

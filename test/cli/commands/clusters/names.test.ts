@@ -33,7 +33,7 @@ test('any contexts get valid names that differ', () => {
     for (const name of names) CLUSTER_NAME.parse(name)
     expect(new Set([...names, 'a']).size).toBe(contexts.length + 1)
   })
-  fc.assert(property, { seed: 40 })
+  fc.assert(property)
 })
 
 test.each([

@@ -6,6 +6,7 @@ import {
   findEcrApi,
   isHostOf,
 } from '#functions/adapters/registry-credentials/hosts.ts'
+import { scale } from '#test/runner/random.ts'
 
 const PROVIDERS: CloudProvider[] = ['amazon', 'azure', 'google', 'github']
 const HOSTS = [
@@ -38,7 +39,7 @@ describe('the host of a registry', () => {
           expect(PROVIDERS.filter((provider) => isHostOf(provider, other))).toEqual([])
         }
       }),
-      { numRuns: 1000 },
+      { numRuns: scale(1000) },
     )
   })
 
@@ -54,7 +55,7 @@ describe('the host of a registry', () => {
         if (!PROVIDERS.some((provider) => isHostOf(provider, whole))) return
         expect(new URL(`https://${whole}/`).host).toBe(whole)
       }),
-      { numRuns: 3000 },
+      { numRuns: scale(3000) },
     )
   })
 

@@ -7,6 +7,7 @@ import { parse } from '#shared/cel/regex/parse.ts'
 import { PikeVm } from '#shared/cel/regex/pike-vm.ts'
 import { compileProgram } from '#shared/cel/regex/program.ts'
 import type { Regex } from '#shared/cel/types.ts'
+import { scale } from '#test/runner/random.ts'
 
 /**
  * The reference, re2js. It is stricter than Go about names: group names must be unique, property
@@ -131,7 +132,7 @@ const texts = fc.array(
   { minLength: 1, maxLength: 3 },
 )
 
-const RUNS = { numRuns: 1000 }
+const RUNS = { numRuns: scale(1000) }
 
 describe('beside another RE2', () => {
   test('the same patterns are taken, and refused in the same words', () => {
@@ -145,7 +146,7 @@ describe('beside another RE2', () => {
           expect(ours).toEqual(theirs)
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 

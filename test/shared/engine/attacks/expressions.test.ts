@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import { callFor, type KeyName, podWith, policyText, requestFor } from '#test/fakes/world.ts'
+import { scale } from '#test/runner/random.ts'
 import { type Answer, KEYS, knowing, PINNED, UNPINNED, useWorld, world } from './setup.ts'
 
 useWorld()
@@ -120,7 +121,7 @@ describe('an inconclusive signature', () => {
           expect((await verdictOf(source, lookIn(possible))).allowed).toBe(true)
         }
       }),
-      { numRuns: 150 },
+      { numRuns: scale(150) },
     )
   })
 })

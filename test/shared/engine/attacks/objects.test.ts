@@ -4,6 +4,7 @@ import { toReview } from '#shared/admission/response.ts'
 import { isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'
 import { MAX_HOST_CALLS } from '#shared/limits/cel.ts'
 import { callFor, patched, podWith, policyText, requestFor } from '#test/fakes/world.ts'
+import { scale } from '#test/runner/random.ts'
 import { type Answer, KEYS, knowing, PINNED, useWorld, world } from './setup.ts'
 
 useWorld()
@@ -122,7 +123,7 @@ describe('an object of any shape', () => {
         if (allowed) expect(isHarmless(object)).toBe(true)
         else expect(status?.message).toMatch(/^Policy signed (failed|error): ./)
       }),
-      { numRuns: 500 },
+      { numRuns: scale(500) },
     )
   })
 

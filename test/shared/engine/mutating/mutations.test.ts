@@ -9,6 +9,7 @@ import { policyEvents } from '#shared/events/event.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import { sampleRequest } from '#test/fakes/review.ts'
 import { callFor } from '#test/fakes/world.ts'
+import { scale } from '#test/runner/random.ts'
 import { listed, load } from '#test/shared/policy/documents.ts'
 import { matching, when } from '../validating/setup.ts'
 import {
@@ -433,5 +434,5 @@ test('the patch between any two objects turns the one into the other', () => {
   const roundTrip = fc.property(object, object, (before, after) => {
     expect(applyPatch(before, createPatch(before, after))).toEqual(after)
   })
-  fc.assert(roundTrip, { seed: 1, numRuns: 300 })
+  fc.assert(roundTrip, { numRuns: scale(300) })
 })

@@ -112,7 +112,7 @@ export function generate(
   grammars: readonly Grammar[],
   type: string,
   count: number,
-  seed = 1,
+  seed: number,
 ): string[] {
   let state = seed
   function pick<T>(from: readonly T[]): T {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { walk } from '#shared/cel/tree.ts'
 import { FORMS } from '#shared/policy/analysis/forms.ts'
+import { SEED, scale } from '#test/runner/random.ts'
 import { checked, ROLES } from './counterexamples.ts'
 import { generate } from './grammar.ts'
 import { UNSOUND } from './unsound.ts'
@@ -25,7 +26,7 @@ describe('the evaluator finds no counterexample to what is accepted', () => {
     },
     { name: 'more signatures never undo a pass', role: ROLES.counts, count: 150 },
   ])('$name', ({ role, count }) => {
-    const accepted = generate([...role.grammars, ...role.pitfalls], role.type, count)
+    const accepted = generate([...role.grammars, ...role.pitfalls], role.type, scale(count), SEED)
       .flatMap((source) => checked(source) ?? [])
       .filter((expression) => role.accepts(role.policy(expression)))
     const refuted = accepted.filter((expression) => role.refute(role.policy(expression)))

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { scale } from '#test/runner/random.ts'
 import { load, policyDocument, said } from '../documents.ts'
 
 const NOW = Date.UTC(2026, 10, 30)
@@ -393,6 +394,6 @@ test('no value in an exception makes loading throw, and what has an error exempt
       ])
       if (errors.length > 0) expect(policies[0]?.exceptions).toEqual([])
     }),
-    { numRuns: 300 },
+    { numRuns: scale(300) },
   )
 })

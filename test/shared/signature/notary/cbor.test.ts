@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { fromHex } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { CborTag, decodeCbor, encodeHead, encodeString } from '#shared/signature/notary/cbor.ts'
+import { scale } from '#test/runner/random.ts'
 
 const bytes = (hex: string) => fromHex(hex.replaceAll(' ', ''))!
 
@@ -73,7 +74,7 @@ describe('decodeCbor', () => {
           expect(thrown).toMatchObject({ code: 'SIGNATURE_MALFORMED' })
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 
@@ -84,7 +85,7 @@ describe('decodeCbor', () => {
         expect(decodeCbor(encodeString(text))).toBe(text)
         expect(decodeCbor(encodeHead(0, n))).toBe(n)
       }),
-      { numRuns: 100 },
+      { numRuns: scale(100) },
     )
   })
 })

@@ -4,6 +4,7 @@ import { isTrustedIdentity } from '#shared/signature/notary/identity.ts'
 import { parseIdentities } from '#shared/signature/notary/parse-identities.ts'
 import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { type Attributes, mint } from '#test/fakes/pki.ts'
+import { scale } from '#test/runner/random.ts'
 
 const subjectOf = (subject: Attributes) => parseCertificate(mint({ subject }).der).subject
 const BASE: Attributes = [
@@ -106,7 +107,7 @@ describe('trusted identities', () => {
         const other = subjectOf([...BASE.slice(0, 2), ['2.5.4.10', `${value}x`], cn!])
         expect(isTrustedIdentity(other, identities)).toBe(false)
       }),
-      { numRuns: 50 },
+      { numRuns: scale(50) },
     )
   })
 })

@@ -10,6 +10,7 @@ import { parseCertificate } from '#shared/signature/x509/certificate.ts'
 import { mintSigner, uri } from '#test/fakes/fulcio.ts'
 import { extension, mintRoot } from '#test/fakes/pki.ts'
 import { ISSUER, SUBJECT } from '#test/fakes/sigstore.ts'
+import { scale } from '#test/runner/random.ts'
 
 const issuer = mintRoot()
 const ARC = '1.3.6.1.4.1.57264.1'
@@ -91,7 +92,7 @@ describe('the identity of a certificate', () => {
           errorOf(() => readIdentity(certificateWith({ names: names as Bytes }))),
         ),
       ),
-      { numRuns: 200 },
+      { numRuns: scale(200) },
     )
   })
 })

@@ -27,6 +27,7 @@ import {
   SigstoreWorld,
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
+import { scale } from '#test/runner/random.ts'
 import { AT, IDENTITY, refused, UNWITNESSED } from './setup.ts'
 
 const world = new SigstoreWorld()
@@ -510,7 +511,7 @@ describe('a layer is rejected', () => {
           return status !== 'inconclusive'
         },
       ),
-      { numRuns: 150 },
+      { numRuns: scale(150) },
     )
   })
 })

@@ -12,6 +12,7 @@ import { toBase64 } from '#shared/bytes.ts'
 import { mintSigner, type SctOptions, SignerWorld } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
 import type { Json } from '#test/fakes/sigstore.ts'
+import { scale } from '#test/runner/random.ts'
 import { AT, judgeBundle, refused } from './setup.ts'
 
 const anchor = mintRoot()
@@ -177,6 +178,6 @@ test('a list of arbitrary bytes', async () => {
       const { status } = await judge({ sctValue: der.octets(bytes) })
       return status === 'rejected'
     }),
-    { numRuns: 40 },
+    { numRuns: scale(40) },
   )
 })

@@ -18,6 +18,7 @@ import {
 } from '#test/fakes/pki.ts'
 import { type BundleOptions, type Json, SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
+import { scale } from '#test/runner/random.ts'
 import { AT, judgeBundle, refused, UNWITNESSED } from './setup.ts'
 
 /** The timestamped bytes and their time. */
@@ -312,7 +313,7 @@ describe('a timestamp does not count', () => {
         // A digest algorithm's NULL, the certificate that is pinned anyway, and unsigned parts may change without harm.
         return 'refused' in cut && ('refused' in read || read.time === AT)
       }),
-      { numRuns: 300 },
+      { numRuns: scale(300) },
     )
   })
 })

@@ -17,6 +17,7 @@ import {
   pemOf,
   VALID,
 } from '#test/fakes/pki.ts'
+import { scale } from '#test/runner/random.ts'
 
 describe('parseCertificate', () => {
   test('gives what the certificate says', () => {
@@ -197,7 +198,7 @@ describe('parseCertificate', () => {
           expect(thrown).toMatchObject({ code: 'SIGNATURE_MALFORMED' })
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 })

@@ -19,6 +19,7 @@ import {
   TIME_STAMPING,
 } from '#test/fakes/pki.ts'
 import { mintToken, mintTsa, type TokenOptions } from '#test/fakes/tsa.ts'
+import { scale } from '#test/runner/random.ts'
 
 const MESSAGE = utf8('a signature')
 const tsa = mintTsa()
@@ -353,7 +354,7 @@ describe('a timestamp token', () => {
         if (!cut) touched.set(bytes.slice(0, touched.length - at), at)
         await checkBytes(touched)
       }),
-      { numRuns: 300 },
+      { numRuns: scale(300) },
     )
   })
 })

@@ -12,6 +12,7 @@ import { findGaps } from '#shared/tools/webhook/gaps.ts'
 import { generateWebhooks, listNeededWebhooks } from '#shared/tools/webhook/generate.ts'
 import { readReach } from '#shared/tools/webhook/reach.ts'
 import type { Webhook, WebhookOptions, WebhookPhase } from '#shared/tools/webhook/types.ts'
+import { scale } from '#test/runner/random.ts'
 import { type Asked, callOf, type Form, formFor, namespaceLabels, reviewOf } from './api-server.ts'
 import { type PolicyText, policyDocument } from './policies.ts'
 
@@ -334,7 +335,7 @@ describe('the webhooks of any set of policies', () => {
         fc.array(asked, { minLength: 20, maxLength: 20 }),
         checkAll,
       ),
-      { numRuns: 60 },
+      { numRuns: scale(60) },
     )
     await fc.assert(
       fc.asyncProperty(
@@ -343,7 +344,7 @@ describe('the webhooks of any set of policies', () => {
         fc.array(askedOf(FORMS), { minLength: 20, maxLength: 20 }),
         checkAll,
       ),
-      { numRuns: 60 },
+      { numRuns: scale(60) },
     )
   }, 600_000)
 
@@ -370,7 +371,7 @@ describe('the webhooks of any set of policies', () => {
           }
         },
       ),
-      { numRuns: 80 },
+      { numRuns: scale(80) },
     )
   }, 600_000)
 
@@ -403,7 +404,7 @@ describe('the webhooks of any set of policies', () => {
           }
         },
       ),
-      { numRuns: 40 },
+      { numRuns: scale(40) },
     )
   }, 600_000)
 })
@@ -427,7 +428,7 @@ describe('applied webhooks, compared with what policies need', () => {
         const found = await compared(texts, texts, how)
         expect(found.flatMap(({ unsent, weaker }) => [...unsent, ...weaker])).toEqual([])
       }),
-      { numRuns: 60, seed: 1 },
+      { numRuns: scale(60) },
     )
   }, 600_000)
 
@@ -472,7 +473,7 @@ describe('applied webhooks, compared with what policies need', () => {
           }
         },
       ),
-      { numRuns: 150, seed: 1 },
+      { numRuns: scale(150) },
     )
     expect(missed).toBeGreaterThan(10)
   }, 600_000)

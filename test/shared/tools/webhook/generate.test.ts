@@ -3,6 +3,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
 import type { Webhook, WebhookOptions } from '#shared/tools/webhook/types.ts'
+import { scale } from '#test/runner/random.ts'
 import { CONDITION, generated, OPTIONS } from './generate-setup.ts'
 import { compiled, POD_RULE, type PolicyText } from './policies.ts'
 
@@ -181,7 +182,7 @@ describe('generateWebhooks', () => {
               expect(JSON.stringify(await generateWebhooks(shuffled, options))).toBe(wanted)
             },
           ),
-          { numRuns: 20 },
+          { numRuns: scale(20) },
         )
       }
     })

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { findUrlErrors, validateWebhookConfiguration } from '#shared/tools/webhook/validate.ts'
+import { scale } from '#test/runner/random.ts'
 
 const WEBHOOK = {
   name: 'a.example.com',
@@ -253,7 +254,7 @@ describe('validateWebhookConfiguration', () => {
         expect(messages(value).length).toBeGreaterThan(0)
         messages({ ...configuration(), webhooks: [webhook] })
       }),
-      { numRuns: 300 },
+      { numRuns: scale(300) },
     )
   })
 })

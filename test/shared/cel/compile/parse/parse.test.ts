@@ -4,6 +4,7 @@ import type { Node } from '#shared/cel/ast.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { getChildren } from '#shared/cel/tree.ts'
 import { parseOnly } from '#test/fakes/cel/parse.ts'
+import { scale } from '#test/runner/random.ts'
 import { short } from '#test/shared/cel/short.ts'
 
 const environment = createEnvironment({ profile: 'spec', variables: {} })
@@ -343,7 +344,7 @@ describe('any text at all', () => {
           expect(offset).toBeLessThanOrEqual(source.length)
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: scale(2000) },
     )
   })
 })

@@ -4,6 +4,7 @@ import type { Node } from '#shared/cel/ast.ts'
 import { createEnvironment } from '#shared/cel/compile/environment.ts'
 import { parseOnly } from '#test/fakes/cel/parse.ts'
 import { print } from '#test/fakes/cel/print.ts'
+import { scale } from '#test/runner/random.ts'
 import { short } from '#test/shared/cel/short.ts'
 
 const environment = createEnvironment({ profile: 'spec', variables: {} })
@@ -119,6 +120,6 @@ test('what is printed parses to the same tree', () => {
       fc.pre(result.ok)
       if (result.ok) expect(short(tree(print(result.ast)))).toBe(short(result.ast))
     }),
-    { numRuns: 1000 },
+    { numRuns: scale(1000) },
   )
 })

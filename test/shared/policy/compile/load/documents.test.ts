@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { MAX_POLICY_BYTES } from '#shared/limits/inputs.ts'
 import { MAX_ERRORS, MAX_LISTED_ERRORS } from '#shared/limits/review.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
+import { scale } from '#test/runner/random.ts'
 import { listed, load, PEM, policyDocument, said } from '../../documents.ts'
 
 const indentedPem = PEM.trim().replaceAll('\n', '\n            ')
@@ -400,7 +401,7 @@ describe('text that is not a document', () => {
           expect(policies).toEqual([])
         },
       ),
-      { numRuns: 200 },
+      { numRuns: scale(200) },
     )
   })
 })

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { scale } from '#test/runner/random.ts'
 import { keyAttestor, load, PEM, POD_RULE, policyDocument, said } from '../../documents.ts'
 import { CERTS, IDENTITY, keyless, ROOT } from './setup.ts'
 
@@ -552,7 +553,7 @@ test('no value anywhere makes reading throw', async () => {
       expect(policies.length === 1).toBe(errors.length === 0)
     }),
     {
-      numRuns: 400,
+      numRuns: scale(400),
       examples: [
         [['apiVersion'], {}],
         [['kind'], {}],

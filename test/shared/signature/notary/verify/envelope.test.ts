@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { verifyNotary } from '#shared/signature/notary/verify.ts'
 import { ARTIFACT, type EnvelopeOptions, mintEnvelope } from '#test/fakes/notary.ts'
 import { type KeySpec, mint } from '#test/fakes/pki.ts'
+import { scale } from '#test/runner/random.ts'
 import { AFTER, CHAIN, intermediate, leaf, NOW, policyOf, root, verdict, verify } from './setup.ts'
 
 const FORMATS = ['JWS', 'COSE'] as const
@@ -278,7 +279,7 @@ describe.each(FORMATS)('in %s', (format) => {
         if (found.status === 'inconclusive')
           expect(['SIGNATURE_MALFORMED', 'KEY_INVALID']).toContain(found.error.code)
       }),
-      { numRuns: 150 },
+      { numRuns: scale(150) },
     )
   })
 })

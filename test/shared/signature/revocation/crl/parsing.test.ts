@@ -7,6 +7,7 @@ import { MAX_CRL_BYTES } from '#shared/limits/signature.ts'
 import { readCrl } from '#shared/signature/revocation/crl.ts'
 import { extension } from '#test/fakes/pki.ts'
 import { CURRENT, crlEntry, mintCrl } from '#test/fakes/revocation.ts'
+import { scale } from '#test/runner/random.ts'
 import { ask, issuer, leaf, list, NOW, other, read, said, UNTIL } from './setup.ts'
 
 describe('a malformed CRL', () => {
@@ -120,7 +121,7 @@ describe('a malformed CRL', () => {
         if (!(found instanceof AdmissionError))
           expect(found).toEqual({ status: 'good', until: UNTIL })
       }),
-      { numRuns: 200 },
+      { numRuns: scale(200) },
     )
   })
 })

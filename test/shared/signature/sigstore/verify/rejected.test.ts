@@ -14,6 +14,7 @@ import {
   SigstoreWorld,
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
+import { scale } from '#test/runner/random.ts'
 import { UNWITNESSED } from '../setup.ts'
 import {
   asChain,
@@ -654,7 +655,7 @@ test('if it is cut off, and a changed byte never makes it inconclusive', async (
       // White space and names of members that nobody reads may change without harm.
       return cut.status === 'rejected' && status !== 'inconclusive'
     }),
-    { numRuns: 60 },
+    { numRuns: scale(60) },
   )
 })
 

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { JsonDouble, type JsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { diffObjects } from '#shared/tools/apiserver/display/diff.ts'
 import { parseYaml } from '#shared/yaml.ts'
+import { scale } from '#test/runner/random.ts'
 
 test.each<[string, JsonObject | null, JsonObject | null, string[]]>([
   ['the order of keys does not count', { b: 1, a: 2 }, { a: 2, b: 1 }, [' a: 2', ' b: 1']],
@@ -51,7 +52,7 @@ test('each side of a diff reads back as its object', () => {
       lines.flatMap(({ sign, text }) => (sign === other ? [] : text))
     expect(['+', '-'].flatMap((other) => parseYaml(without(other).join('\n')))).toEqual(sides)
   })
-  fc.assert(property, { seed: 1, numRuns: 200 })
+  fc.assert(property, { numRuns: scale(200) })
 })
 
 test('a long list that was reversed needs no search', () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { formatUnifiedDiff, MAX_DIFF_EDITS } from '#shared/tools/scan/fix/diff.ts'
+import { scale } from '#test/runner/random.ts'
 
 const MANY = ['a\nb\nc\n---\n'.repeat(600), 'a\nb\nnew\nc\n---\n'.repeat(600)] as const
 const TOO_MANY = [
@@ -53,7 +54,7 @@ test('git applies the diffs, whatever the names and line ends', () => {
     size: 'max',
   })
   const names = ['app', 'my app', 'é', 'a"b\tc']
-  const files = [MANY, TOO_MANY, ...fc.sample(fc.tuple(text, text), { seed: 1, numRuns: 60 })].map(
+  const files = [MANY, TOO_MANY, ...fc.sample(fc.tuple(text, text), { numRuns: scale(60) })].map(
     ([before, after], index) => ({ name: `${names[index % names.length]}${index}`, before, after }),
   )
   for (const { name, before } of files) writeFileSync(join(folder, name), before)

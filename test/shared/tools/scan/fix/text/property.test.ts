@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { Document, isNode, parse, parseDocument, visit } from 'yaml'
 import { createOverlapTest, type FieldEdit } from '#shared/tools/scan/fix/edit.ts'
 import type { FieldSteps } from '#shared/tools/scan/report.ts'
+import { scale } from '#test/runner/random.ts'
 import { edited } from './edited.ts'
 
 const scalar = fc.constantFrom(
@@ -108,5 +109,5 @@ test('any edits in any style give the intended object, and keep comments and lin
     expect(text.match(/# note\d+/g), context).toEqual(before.match(/# note\d+/g))
     expect(text.replaceAll(how.newline, ''), context).not.toMatch(/[\r\n]/)
   })
-  fc.assert(property, { seed: 1, numRuns: 60 })
+  fc.assert(property, { numRuns: scale(60) })
 })
