@@ -20,7 +20,7 @@ async function prepare({ project, policy, workspace }: Outside): Promise<string[
     cluster: { imageReview: true },
   })
   await project.deploy()
-  await project.webhooks(`--flavour image-policy --out server --server-folder ${folder}`)
+  await project.webhooks(`--flavour image-policy --out ${folder} --server-folder ${folder}`)
   return [
     '--enable-admission-plugins=ImagePolicyWebhook',
     `--admission-control-config-file=${folder}/admission-configuration.yaml`,

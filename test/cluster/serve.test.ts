@@ -33,7 +33,7 @@ async function prepare({ workspace, project, policy }: Outside): Promise<string[
   })
   workspace.write('ca.pem', FIRST.ca + NEXT.ca)
   const folder = path.join(workspace.folder, 'server')
-  await project.webhooks(`--out server --server-folder ${folder}`)
+  await project.webhooks(`--out ${folder} --server-folder ${folder}`)
   workspace.write('server/client.crt', CLIENT.cert)
   workspace.write('server/client.key', CLIENT.key)
   return [`--admission-control-config-file=${folder}/admission-configuration.yaml`]

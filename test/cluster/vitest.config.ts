@@ -1,11 +1,14 @@
 import { suiteConfig } from '../runner/config.ts'
 import { startFirst } from '../runner/order.ts'
+import { MISSING } from './parts/programs.ts'
+
+if (MISSING.length > 0) {
+  console.warn(
+    `SKIPPED: the cluster suite needs ${MISSING.join(', ')} on the PATH or in KUBEBUILDER_ASSETS. See docs/development/testing.md.`,
+  )
+}
 
 export default suiteConfig('test/cluster', {
-  globalSetup: ['test/cluster/parts/announce.ts'],
-  // The global setup runs in vitest's own process, which reads TypeScript only through Vite.
-  experimental: { viteModuleRunner: true },
-  execArgv: [],
   // Each file has a control plane of its own, and spends much of its time waiting for it.
   maxWorkers: 2,
   // The first one sleeps for a minute, which costs nothing while the others work.

@@ -1,5 +1,14 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+/** The command line under test; another version's shows what a scenario catches. */
+export const CLI = path.resolve(
+  process.env.COUNTERSIGN_CLI ??
+    fileURLToPath(new URL('../../../dist/cli/countersign.mjs', import.meta.url)),
+)
+
+export const IS_OTHER_CLI = process.env.COUNTERSIGN_CLI !== undefined
 
 const PROGRAMS = [
   'etcd',

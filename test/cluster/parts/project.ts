@@ -1,17 +1,14 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { stringify } from 'yaml'
+import { bundleFunctions } from '#cli/common/build/functions.ts'
+import { readDeployment } from '#cli/common/deployment.ts'
+import { countersign as runInProcess } from '#test/cli/harness.ts'
+import { CLI, IS_OTHER_CLI } from './programs.ts'
 import { newToken } from '#cli/common/token.ts'
 import type { Functions } from './functions.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
-
-/** The command line under test; another version's shows what a scenario catches. */
-export const CLI = path.resolve(
-  process.env.COUNTERSIGN_CLI ??
-    fileURLToPath(new URL('../../../dist/cli/countersign.mjs', import.meta.url)),
-)
 
 /** What a scenario wants of config, policies and webhooks. */
 export interface Setup {
@@ -50,6 +47,15 @@ export function createProject(
   const countersign = async (line: string) =>
     succeeded(await workspace.run(process.execPath, [CLI, ...line.trim().split(' ')]))
   const inside = (...names: string[]) => path.join(workspace.folder, ...names)
+  const configFile = inside('countersign.yaml')
+
+  // Every scenario builds and prints webhooks, so those two run in this process. `build --target`
+  // would also leave out the Worker, but it refuses an endpoint with a port.
+  async function build(out: string): Promise<unknown> {
+    if (IS_OTHER_CLI) return countersign(`build --out ${out}`)
+    const { deployment } = await readDeployment(configFile)
+    return bundleFunctions({ deployment, outDir: inside(out), platform: 'lambda' })
+  }
 
   return {
     countersign,
@@ -104,14 +110,16 @@ export function createProject(
         readFileSync(inside(name), 'utf8'),
       )
       const out = `build-${sha256(sources.join())}`
-      if (!existsSync(inside(out))) await countersign(`build --out ${out}`)
+      if (!existsSync(inside(out))) await build(out)
       await functions.deploy(inside(out, 'lambda'))
     },
 
-    /** What `countersign webhooks` prints. */
+    /** What `countersign webhooks` prints. Paths in the flags have to be absolute. */
     async webhooks(flags = ''): Promise<string> {
-      return (await countersign(`webhooks --cluster prod-eu --token-file cluster.token ${flags}`))
-        .stdout
+      const line = `webhooks --cluster prod-eu --config ${configFile} --token-file ${inside('cluster.token')} ${flags}`
+      if (IS_OTHER_CLI) return (await countersign(line)).stdout
+      const { code, out, err } = await runInProcess(line.trim().split(' '))
+      return succeeded({ code, stdout: out, stderr: err }).stdout
     },
   }
 }
