@@ -4,12 +4,18 @@ on:
   push:
     branches: [main]
   pull_request:
+  # These three make a full run: each night, by hand, and before a release.
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  # In a release, github.workflow is the caller's name, and the caller holds the group of that name.
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -23,7 +29,7 @@ jobs:
     # .ci/programs and .ci/browser install Debian's packages, whose versions its release pins.
     # These runners have cgroup v2, so the cluster job skips test:node and says so.
     container: node:20-bookworm
-    timeout-minutes: 90
+    timeout-minutes: 120
     env:
       NEEDS_PROGRAMS: ${{ matrix.job == 'cluster' || matrix.job == 'package' }}
     steps:
@@ -49,9 +55,11 @@ jobs:
         run: apt-get -qq update && apt-get -qq install --no-install-recommends cmake
       # The checkout belongs to another user than the container's, and the package suite clones it.
       - run: git config --global --add safe.directory '*'
-      - run: .ci/run "$JOB"
+      - run: .ci/run ${FULL:+--full} "$JOB"
         env:
           JOB: ${{ matrix.job }}
+          # A called workflow has its caller's event, which for a release is the push of a tag.
+          FULL: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag') && 'true' || '' }}
 
   # The jobs above run on the oldest Node that the package accepts. The release's image has this one.
   node-24:
@@ -64,3 +72,4 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
       - run: npm test
+      - run: npm run test:slow

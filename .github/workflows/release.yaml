@@ -10,7 +10,13 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yaml
+    permissions:
+      contents: read
+
   publish:
+    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

@@ -23,10 +23,23 @@ test('the workflow runs every job of .ci/run', () => {
   expect(parse(read(WORKFLOW)).jobs.ci.strategy.matrix.job).toEqual(jobs)
 })
 
+test('a full run is made each night, and has to pass before a release is published', () => {
+  const { on, jobs } = parse(read(WORKFLOW))
+  expect(on.schedule).toEqual([{ cron: expect.stringMatching(/^\d+ \d+ \* \* \*$/) }])
+  expect(jobs.ci.steps.at(-1)).toMatchObject({
+    run: expect.stringContaining('FULL:+--full'),
+    env: { FULL: expect.stringMatching(/event_name == 'schedule'.*ref_type == 'tag'/) },
+  })
+  expect(parse(read(RELEASE)).jobs).toMatchObject({
+    test: { uses: `./${WORKFLOW}` },
+    publish: { needs: 'test' },
+  })
+})
+
 test.each([WORKFLOW, RELEASE, PIPELINE, 'docs/guides/scan-in-ci.md', 'examples/github/README.md'])(
   '%s pins every action by commit',
   (file) => {
-    const actions = read(file).match(/(?<=uses: )(?!OWNER\/).*/g)!
+    const actions = read(file).match(/(?<=uses: )(?!OWNER\/|\.\/\.github\/workflows\/).*/g)!
     expect(actions.filter((each) => !/@[0-9a-f]{40} # v\d+\.\d+\.\d+$/.test(each))).toEqual([])
   },
 )
