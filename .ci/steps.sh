@@ -12,6 +12,8 @@ passed=0
 failed=0
 failures=()
 times=()
+reports=()
+all_jobs=(check bundles cluster package)
 # The process of each step that was started in the background, by the step's name.
 declare -A started=()
 
@@ -53,22 +55,24 @@ step() {
   times+=("$name" $((SECONDS - start)))
 }
 
-# suite SECONDS NPM_SCRIPT [may-skip]: a step that counts its tests too. A skipped test is a failure.
+# suite SECONDS NPM_SCRIPT [may-skip]: a step that counts its tests too. A skipped test is a failure, unless it is a variant for --full.
 suite() {
-  local script=$2 report=$scratch/${2/:/-}.json good bad all
-  TEST_REPORT=$report step "$1" "$script" npm run --silent "$script"
-  if ! read -r good bad all < <(node -p "const r = require('$report'); [r.numPassedTests, r.numFailedTests, r.numTotalTests].join(' ')"); then
+  local seconds=$1 script=$2 report=$scratch/${2/:/-}.json good bad skipped
+  if [ -n "$TEST_FULL" ]; then seconds=$((seconds * 3)); fi
+  TEST_REPORT=$report step "$seconds" "$script" npm run --silent "$script"
+  if ! read -r good bad skipped < <(node .ci/reports.mjs count "$report"); then
     fail "$script left no report"
     return
   fi
+  reports+=("$report")
   passed=$((passed + good))
   failed=$((failed + bad))
-  if [ "${3-}" != may-skip ] && [ $((good + bad)) -ne "$all" ]; then fail "$script skipped $((all - good - bad)) tests"; fi
+  if [ "${3-}" != may-skip ] && [ "$skipped" -ne 0 ]; then fail "$script skipped $skipped tests"; fi
 }
 
 print_times() {
   printf '\nSlowest test files, in seconds:\n'
-  node .ci/slowest.mjs "$scratch"
+  node .ci/reports.mjs slowest "${reports[@]}"
   printf '\nSteps, in seconds. An install in the background counts only while the run waits for it.\n'
   printf '%-20s %5s\n' "${times[@]}" total "$SECONDS"
 }
@@ -80,17 +84,39 @@ runs() {
   return 1
 }
 
-# run_jobs [JOB…]
-run_jobs() {
-  if [ $# -eq 0 ]; then set -- check bundles cluster package; fi
-  chosen=("$@")
-  for job in "$@"; do
-    declare -F "job_$job" >/dev/null && continue
-    echo "unknown job $job: choose from check, bundles, cluster and package" >&2
-    exit 2
+print_left_out() {
+  local job others=()
+  for job in "${all_jobs[@]}"; do runs "$job" || others+=("$job"); done
+  printf '\n== Left out\nJobs: %s\n' "${others[*]:-none}"
+  node .ci/reports.mjs left-out "${reports[@]}"
+  if [ -z "$TEST_FULL" ]; then echo 'Random cases: .ci/run --full tries more, with a fresh seed'; fi
+}
+
+# read_arguments [--full] [JOB…]
+read_arguments() {
+  local word
+  chosen=()
+  export TEST_FULL=
+  for word in "$@"; do
+    if [ "$word" = --full ]; then
+      TEST_FULL=1
+    elif declare -F "job_$word" >/dev/null; then
+      chosen+=("$word")
+    else
+      echo "unknown argument $word: give --full, or some of the jobs ${all_jobs[*]}" >&2
+      exit 2
+    fi
   done
+  if [ ${#chosen[@]} -eq 0 ]; then chosen=("${all_jobs[@]}"); fi
+}
+
+# run_jobs [--full] [JOB…]: the caller defines set_up, describe_cases and each job_NAME.
+run_jobs() {
+  read_arguments "$@"
   # Without the dependencies no job can run.
-  if set_up; then for job in "$@"; do "job_$job"; done; fi
+  if set_up; then for job in "${chosen[@]}"; do "job_$job"; done; else chosen=(); fi
+  print_left_out
+  describe_cases
   print_times
   printf '\n'
   for name in ${failures[@]+"${failures[@]}"}; do printf 'failed: %s\n' "$name"; done

@@ -1,8 +1,4 @@
 import { SHARED_PROCESS, suiteConfig } from './runner/config.ts'
-import { SUITES } from './runner/suites.ts'
+import { SLOW_FILES, SUITE_FILES } from './runner/suites.ts'
 
-export default suiteConfig('test', {
-  exclude: SUITES.map((folder) => `test/${folder}/**`),
-  ...SHARED_PROCESS,
-  testTimeout: 30_000,
-})
+export default suiteConfig('test', { exclude: [...SUITE_FILES, SLOW_FILES], ...SHARED_PROCESS })

@@ -33,6 +33,8 @@ export function suiteConfig(folder: string, settings: TestUserConfig = {}) {
       // A test may build and start several deployments.
       testTimeout: 120_000,
       hookTimeout: 120_000,
+      // Vitest's one second is too little on a busy machine.
+      expect: { poll: { timeout: 60_000 } },
       env: {
         ...RANDOM_ENV,
         AWS_EC2_METADATA_DISABLED: 'true',

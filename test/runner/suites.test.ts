@@ -37,6 +37,19 @@ test.each(SUITES)('all of test/%s is run by its script, and by CI', (folder) => 
   expect(read('.ci/run')).toMatch(new RegExp(`^[^#\\n]*suite \\d+ test:${folder}\\b`, 'm'))
 })
 
+test.each([
+  ['test', 'test/vitest.config.ts'],
+  ['test:slow', 'test/vitest.slow.config.ts'],
+])('the files outside the suites are run by the script %s, and by CI', (script, config) => {
+  expect(JSON.parse(read('package.json')).scripts[script]).toBe(`vitest run --config ${config}`)
+  expect(read('.ci/run')).toMatch(new RegExp(`^ +suite \\d+ ${script}$`, 'm'))
+})
+
+test('no property test has a seed of its own, or a number of cases that a full run cannot raise', () => {
+  const properties = modules.filter((file) => read(file).includes("from 'fast-check'"))
+  expect(properties.filter((file) => /\b(seed|numRuns): \d/.test(read(file)))).toEqual([])
+})
+
 test('no suite picks among the files of its folder', () => {
   const configs = SUITES.map((folder) => `test/${folder}/vitest.config.ts`)
   expect(configs.filter((file) => /\b(include|exclude):/.test(read(file)))).toEqual([])

@@ -1,4 +1,4 @@
-/** The folders of `test` that are suites of their own, each run by `npm run test:<folder>`. `npm test` runs every other test file. */
+/** The folders of `test` that are suites of their own, each run by `npm run test:<folder>`. */
 export const SUITES = [
   'browser',
   'built',
@@ -10,3 +10,8 @@ export const SUITES = [
   'node',
   'package',
 ]
+
+export const SUITE_FILES = SUITES.map((folder) => `test/${folder}/**`)
+
+/** Outside those folders, `npm run test:slow` runs these files, and `npm test` all others. */
+export const SLOW_FILES = 'test/**/*.slow.test.ts'

@@ -4,10 +4,10 @@ import path from 'node:path'
 import { stringify } from 'yaml'
 import { bundleFunctions } from '#cli/common/build/functions.ts'
 import { readDeployment } from '#cli/common/deployment.ts'
-import { countersign as runInProcess } from '#test/cli/harness.ts'
-import { CLI, IS_OTHER_CLI } from './programs.ts'
 import { newToken } from '#cli/common/token.ts'
+import { countersign as runInProcess } from '#test/cli/harness.ts'
 import type { Functions } from './functions.ts'
+import { CLI, IS_OTHER_CLI } from './programs.ts'
 import { type Result, succeeded, type Workspace } from './workspace.ts'
 
 /** What a scenario wants of config, policies and webhooks. */

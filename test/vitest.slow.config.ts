@@ -1,0 +1,8 @@
+import { SHARED_PROCESS, suiteConfig } from './runner/config.ts'
+import { SLOW_FILES, SUITE_FILES } from './runner/suites.ts'
+
+export default suiteConfig('test', {
+  include: [SLOW_FILES],
+  exclude: SUITE_FILES,
+  ...SHARED_PROCESS,
+})
