@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { check, checkOutputs, compareRecorded, shorten } from '../harness/checks.mjs'
 import { readCsv, readYaml } from '../harness/formats.mjs'
+import { findNewRights, listRights, readWithoutRules } from '../harness/rights.mjs'
 import { checkout, data, node, read, work } from '../harness/workspace.mjs'
 import { findMissing } from './setup.mjs'
 
@@ -21,16 +22,6 @@ const readLibrary = ({ out }) =>
     data,
   }))
 
-/** Each right of the roles, as `ROLE GROUP RESOURCE NAME VERB`. */
-const listRights = ({ out }) =>
-  readYaml(out).flatMap(({ metadata, rules = [] }) =>
-    rules.flatMap(({ apiGroups, resources, verbs, resourceNames = ['*'] }) =>
-      [[metadata.name], apiGroups, resources, resourceNames, verbs].reduce((starts, ends) =>
-        starts.flatMap((start) => ends.map((end) => `${start} ${end}`)),
-      ),
-    ),
-  )
-
 /**
  * The audit now judges workloads without Pods, so it lists them. Under the release's roles it judges
  * what it did, with the same exit code unless `--policies` is given, and names these.
@@ -39,12 +30,6 @@ const ADDED_RIGHTS = [
   ...['apps deployments', 'apps statefulsets', 'apps daemonsets', 'batch cronjobs'],
   ' replicationcontrollers',
 ].map((resource) => `countersign-controller ${resource} * list`)
-
-/** Clusters keep the roles that the release printed, so fewer rights are fine and more are not. */
-const findNewRights = (before, now) =>
-  now.kept
-    .filter((right) => ![...before.kept, ...ADDED_RIGHTS].includes(right))
-    .map((right) => `it needs ${right}`)
 
 const readUrls = ({ out }) =>
   readYaml(out)
@@ -97,10 +82,7 @@ const OUTPUTS = {
     [`build ${FULL} --out full/dist`, jsonFile('full/dist/requirements.json')],
     [`build ${FULL} --target cloudflare --out full/worker`, nothing],
     ['bundle --config bundle/countersign.yaml --check bundle/policies.json -o json', json],
-    ...RBAC.map((line) => [
-      line,
-      ({ out }) => readYaml(out).map(({ rules: _, ...object }) => object),
-    ]),
+    ...RBAC.map((line) => [line, readWithoutRules]),
     [
       'chart-values --config fleet/countersign.yaml',
       ({ out }) => Object.entries(readYaml(out)[0]).map(([key, value]) => [key, typeof value]),
@@ -124,7 +106,7 @@ export async function checkCommands() {
   await checkOutputs(
     'rights',
     RBAC.map((line) => [line, listRights]),
-    findNewRights,
+    ({ kept }, now) => findNewRights({ kept: [...kept, ...ADDED_RIGHTS] }, now),
   )
   await check('module: it runs ValidatingPolicies', async () => {
     mkdirSync(path.join(work, 'node_modules'))

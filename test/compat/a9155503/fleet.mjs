@@ -11,13 +11,21 @@ import {
   countersign,
   parseLog,
   program,
-  routePorts,
   start,
   waitForEvent,
   words,
   work,
 } from '../harness/workspace.mjs'
-import { cluster, createPod, createPodOf, findMissing, PORTS, readStored, TOKEN } from './setup.mjs'
+import {
+  cluster,
+  createPod,
+  createPodOf,
+  findMissing,
+  PORTS,
+  readStored,
+  startFunctions,
+  TOKEN,
+} from './setup.mjs'
 
 const CONFIG = '--config fleet/countersign.yaml'
 
@@ -29,13 +37,8 @@ const isWebhooks = ({ kind }) => kind.endsWith('WebhookConfiguration')
 const storedWebhooks = readStored('webhooks').flatMap(({ webhooks }) => webhooks)
 
 export async function checkFleet() {
-  const ports = `--port ${takePort()} --metrics-port ${takePort()}`
-  const line = `serve ${CONFIG} --host 127.0.0.1 ${ports} --tls-cert fleet/tls.crt --tls-key test.key`
-  const serve = start(program, words(line))
-  const listening = await waitForEvent(serve, 'listening').catch((thrown) => thrown)
+  const listening = await startFunctions(CONFIG).catch((thrown) => thrown)
   if (listening instanceof Error) return check('serve starts', () => [shorten(listening.message)])
-  routePorts({ [PORTS.functions]: listening.port })
-  cluster.locate = (url) => url.replace(`:${PORTS.functions}/`, `:${listening.port}/`)
   await checkSink()
   await checkStoredWebhooks()
   await check('serve: metrics', async () =>

@@ -1,10 +1,24 @@
 // What all checks of this release share: a registry, a cluster, stand-ins for programs, and a clock.
-import { mkdirSync, writeFileSync } from 'node:fs'
+// The checks of 445d737d start from the same.
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { Cluster } from '../harness/cluster.mjs'
+import { takePort } from '../harness/http.mjs'
 import { Registry } from '../harness/registry.mjs'
 import { createComparison } from '../harness/shape.mjs'
-import { copyToWork, data, env, read, routePorts, scratch, work } from '../harness/workspace.mjs'
+import {
+  addPrograms,
+  copyToWork,
+  env,
+  program,
+  read,
+  routePorts,
+  start,
+  waitForEvent,
+  words,
+  work,
+} from '../harness/workspace.mjs'
 
 /** The ports that the stored configs, images and webhooks name. */
 export const PORTS = { registry: 25110, functions: 25111, cluster: 25112 }
@@ -25,7 +39,7 @@ export const findMissing = createComparison({
   remarks: /^(notices|toolExecutionNotifications)$/,
 })
 
-copyToWork(path.join(data, 'in'))
+copyToWork(fileURLToPath(new URL('data/in', import.meta.url)))
 Object.assign(env, {
   SEAL_SECRET: Buffer.alloc(32, 7).toString('base64'),
   READ_TOKEN: 'read',
@@ -39,17 +53,12 @@ Object.defineProperty(env, 'COMPAT_NOW', {
   get: () => String(START + Math.round(performance.now())),
 })
 
-const bin = path.join(scratch, 'bin')
-mkdirSync(bin)
-env.PATH = `${bin}${path.delimiter}${env.PATH}`
-const programs = {
+addPrograms({
   // It prints the kubeconfig, as `kubectl config view` does, if the context is that of the config.
   kubectl: `case "$*" in *--context=prod-admin*) cat "$(echo "$*" | sed 's/.*--kubeconfig=//')" ;; *) exit 1 ;; esac`,
   // It prints what the real kustomize made of that overlay.
   kustomize: `cat "${work}/rendered/$(basename "$2").yaml"`,
-}
-for (const [name, script] of Object.entries(programs))
-  writeFileSync(path.join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+})
 
 const registry = new Registry({ '/policies.json': read(work, 'bundle/policies.json') })
 for (const entry of JSON.parse(read(work, 'images.json'))) registry.store(...entry)
@@ -78,6 +87,16 @@ export async function startCluster(name, port) {
 /** The cluster of the configs, in which policies look things up. */
 export const cluster = await startCluster('prod', PORTS.cluster)
 cluster.objects = readStored('workloads', 'webhooks', 'openreports')
+
+/** Serves a config at the address that the cluster's webhooks have. Throws if that does not start. */
+export async function startFunctions(config) {
+  const ports = `--port ${takePort()} --metrics-port ${takePort()}`
+  const line = `serve ${config} --host 127.0.0.1 ${ports} --tls-cert fleet/tls.crt --tls-key test.key`
+  const listening = await waitForEvent(start(program, words(line)), 'listening')
+  routePorts({ [PORTS.functions]: listening.port })
+  cluster.locate = (url) => url.replace(`:${PORTS.functions}/`, `:${listening.port}/`)
+  return listening
+}
 
 export const createPod = (name, spec, namespace = 'shop') => ({
   apiVersion: 'v1',

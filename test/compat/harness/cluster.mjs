@@ -1,4 +1,4 @@
-// An API server in memory, with what sync, audit, the event sink and policies ask of one.
+// An API server in memory, with what the commands, the event sink and policies ask of one.
 import { randomUUID } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import https from 'node:https'
@@ -6,7 +6,8 @@ import { listen, readBody, send } from './http.mjs'
 
 /** The kinds of each API. A star marks those without a namespace. */
 const KINDS = {
-  v1: '*Namespace ConfigMap Pod ReplicationController Service',
+  v1: '*Namespace ConfigMap Pod ReplicationController Service PersistentVolumeClaim Secret ServiceAccount',
+  'rbac.authorization.k8s.io/v1': '*ClusterRole *ClusterRoleBinding Role RoleBinding',
   'apps/v1': 'DaemonSet Deployment ReplicaSet StatefulSet',
   'batch/v1': 'CronJob Job',
   'events.k8s.io/v1': 'Event',
@@ -26,6 +27,14 @@ const RESOURCES = Object.entries(KINDS).flatMap(([apiVersion, kinds]) =>
 
 const PATH =
   /^\/(?:api|apis(?=\/))\/(v1|[^/]+\/[^/]+)(?:\/namespaces\/([^/]+)(?=\/))?(?:\/([^/]+))?(?:\/([^/]+))?$/
+
+/** The answers that do not depend on the stored objects. Every login has every right. */
+const FIXED = {
+  '/api': { versions: ['v1'] },
+  '/apis': { groups: listGroups() },
+  '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews': { status: { allowed: true } },
+  '/version': { major: '1', minor: '34', gitVersion: 'v1.34.0' },
+}
 
 const refuse = (code, reason) => [code, { kind: 'Status', code, reason, message: reason }]
 
@@ -65,7 +74,7 @@ export class Cluster extends EventEmitter {
 
   #answer({ method, url }, body) {
     const { pathname, searchParams } = new URL(url, 'https://cluster')
-    if (pathname === '/apis') return [200, { groups: listGroups() }]
+    if (pathname in FIXED) return [200, FIXED[pathname]]
     const [, apiVersion, namespace, resource, name] = PATH.exec(pathname) ?? []
     const served = RESOURCES.filter((each) => each.apiVersion === apiVersion)
     if (served.length > 0 && !resource)
@@ -76,7 +85,7 @@ export class Cluster extends EventEmitter {
       (each) => each.kind === kind && (!namespace || each.metadata.namespace === namespace),
     )
     if (method === 'GET' && !name) {
-      const items = all.filter((each) => hasLabel(each, searchParams.get('labelSelector')))
+      const items = all.filter((each) => hasLabels(each, searchParams.get('labelSelector')))
       return [200, { apiVersion, kind: `${kind}List`, metadata: {}, items }]
     }
     if (kind === 'Pod' && searchParams.has('dryRun')) return this.#admit(body)
@@ -150,8 +159,10 @@ function listGroups() {
     })
 }
 
-function hasLabel({ metadata: { labels = {} } }, selector) {
+function hasLabels({ metadata: { labels = {} } }, selector) {
   if (!selector) return true
-  const [key, value] = selector.split('=')
-  return key in labels && (value === undefined || labels[key] === value)
+  return selector.split(',').every((term) => {
+    const [key, value] = term.split('=')
+    return key in labels && (value === undefined || labels[key] === value)
+  })
 }

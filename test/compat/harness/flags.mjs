@@ -18,18 +18,21 @@ const SAMPLES = [
   [/namespace\/name/, 'a/b'],
   [/key=value|name=answer/, 'a=allow'],
   [/ [<[].*(duration|time)/, '10s'],
+  [/<logins>/, 'controller,events,api,pull-secrets'],
+  [/chart-host/, 'localhost:5000'],
   [/connaisseur/, '3.3'],
   [/kyverno/, '1.18'],
   [/ [<[].*version/, '1.34'],
   [/./, '1'],
 ]
 
-/** `--record` reads the flags from the help, and leaves out those that `earlier` has recorded. */
-export async function checkFlags(earlier = {}) {
+/** `--record` reads the flags from the help, and leaves out those that the `earlier` releases have recorded. */
+export async function checkFlags(...earlier) {
   const commands = getRecorded('commands')
   for (const [command, { base, flags }] of isRecording ? await readCommands([[]]) : []) {
-    const added = flags.filter((flag) => !earlier[command]?.flags.includes(flag))
-    if (added.length > 0 || !earlier[command]) commands[command] = { base, flags: added }
+    const known = earlier.flatMap((each) => each[command] ?? [])
+    const added = flags.filter((flag) => !known.some((each) => each.flags.includes(flag)))
+    if (added.length > 0 || known.length === 0) commands[command] = { base, flags: added }
   }
   const runs = Object.entries(commands).flatMap(([command, { base, flags }]) =>
     ['', ...flags].map((flag) => ({
@@ -84,8 +87,9 @@ async function readCommands(level) {
   return [...found, ...(await readCommands(below))]
 }
 
-/** A refusal names only the first missing flag, and `attest` needs two. */
+/** A refusal names only the first missing flag, but `attest` needs two, and `deploy` a known value. */
 function listRequired([name], refusal) {
+  if (name === 'deploy') return ['--target=aws']
   const first = /required option '(?:-\w, )?(--[\w-]+)/.exec(refusal)
   return [...(first ? [`${first[1]}=1`] : []), ...(name === 'attest' ? ['--type=custom'] : [])]
 }

@@ -68,6 +68,14 @@ export function copyToWork(folder) {
   mkdirSync(path.join(work, '.git'))
 }
 
+/** Puts shell scripts on the PATH, by the names of the programs that they stand in for. */
+export function addPrograms(scripts) {
+  const bin = mkdtempSync(path.join(scratch, 'bin-'))
+  env.PATH = `${bin}${path.delimiter}${env.PATH}`
+  for (const [name, text] of Object.entries(scripts))
+    writeFileSync(path.join(bin, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 })
+}
+
 /** Lets commands reach servers of the script: `{ 28000: 41234 }` leads the first port to the second. */
 export function routePorts(ports) {
   const pairs = Object.entries(ports).map((pair) => pair.join('='))
