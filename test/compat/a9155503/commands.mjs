@@ -1,10 +1,10 @@
 // The exit codes and outputs of the commands that need no cluster.
-import { cpSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import path from 'node:path'
-import { check, checkOutputs, compareRecorded, shorten } from '../harness/checks.mjs'
+import { check, checkOutputs, compareRecorded } from '../harness/checks.mjs'
 import { readCsv, readYaml } from '../harness/formats.mjs'
 import { findNewRights, listRights, readWithoutRules } from '../harness/rights.mjs'
-import { checkout, data, node, read, work } from '../harness/workspace.mjs'
+import { read, runModule, work } from '../harness/workspace.mjs'
 import { findMissing } from './setup.mjs'
 
 const json = ({ out }) => JSON.parse(out)
@@ -108,12 +108,7 @@ export async function checkCommands() {
     RBAC.map((line) => [line, listRights]),
     ({ kept }, now) => findNewRights({ kept: [...kept, ...ADDED_RIGHTS] }, now),
   )
-  await check('module: it runs ValidatingPolicies', async () => {
-    mkdirSync(path.join(work, 'node_modules'))
-    symlinkSync(checkout, path.join(work, 'node_modules/countersign'), 'junction')
-    cpSync(path.join(data, '../module.mjs'), path.join(work, 'module.mjs'))
-    const ran = await node('module.mjs')
-    if (ran.code !== 0) return [shorten(ran.err)]
-    return compareRecorded('projects', 'module', json(ran), findMissing)
-  })
+  await check('module: it runs ValidatingPolicies', async () =>
+    compareRecorded('projects', 'module', await runModule(), findMissing),
+  )
 }

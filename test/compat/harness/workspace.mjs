@@ -7,6 +7,7 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import os from 'node:os'
@@ -84,7 +85,8 @@ export function routePorts(ports) {
 
 /** Starts Node on a file. `out` and `err` grow while it runs, and `ended` adds the exit `code`. */
 export function start(file, parameters = [], { input = '', env: added } = {}) {
-  const preload = ['--import', path.join(harness, 'preload.mjs')]
+  // Most commands end before optimized code has paid for its compilation.
+  const preload = ['--no-opt', '--import', path.join(harness, 'preload.mjs')]
   const child = spawn(process.execPath, [...preload, file, ...parameters], {
     cwd: work,
     env: { ...env, ...added },
@@ -108,6 +110,16 @@ export function start(file, parameters = [], { input = '', env: added } = {}) {
 
 export const node = (file, parameters, options) => start(file, parameters, options).ended
 export const countersign = (parameters, options) => node(program, parameters, options)
+
+/** Runs the release's module.mjs with the checkout as its dependency, and returns the JSON that it prints. */
+export async function runModule() {
+  mkdirSync(path.join(work, 'node_modules'))
+  symlinkSync(checkout, path.join(work, 'node_modules/countersign'), 'junction')
+  cpSync(path.join(data, '../module.mjs'), path.join(work, 'module.mjs'))
+  const { code, out, err } = await node('module.mjs')
+  if (code !== 0) throw new Error(err)
+  return JSON.parse(out)
+}
 
 export function parseLog(out) {
   const lines = out.split('\n').slice(0, -1)

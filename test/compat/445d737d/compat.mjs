@@ -1,0 +1,26 @@
+#!/usr/bin/env node
+// Checks what release 445d737d added: `node compat.mjs CHECKOUT`. See docs/development/testing.md.
+import { finish } from '../harness/checks.mjs'
+import { checkFlags } from '../harness/flags.mjs'
+import { data, read } from '../harness/workspace.mjs'
+import { checkBundle } from './bundle.mjs'
+import { checkClusters } from './clusters.mjs'
+import { checkCommands } from './commands.mjs'
+import { checkDeploy } from './deploy.mjs'
+import { checkDeployments } from './deployments.mjs'
+import { checkFleet } from './fleet.mjs'
+import { checkScan } from './scan.mjs'
+
+const earlierCommands = ['8e7b51a8', 'a9155503'].map((release) =>
+  JSON.parse(read(data, '../..', release, 'data/out/commands.json')),
+)
+
+await Promise.all([
+  checkFleet().then(checkBundle).then(checkClusters),
+  checkFlags(...earlierCommands)
+    .then(checkCommands)
+    .then(checkScan)
+    .then(checkDeploy)
+    .then(checkDeployments),
+])
+finish()
