@@ -1,4 +1,4 @@
-import { lstat, readdir, rm } from 'node:fs/promises'
+import { lstat, readdir, readlink, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { readText, readTextIfThere } from '#cli/files/read.ts'
@@ -8,6 +8,7 @@ import { hashToken } from './token.ts'
 
 // The tokens that are saved beside a config. `tokens/NAME.token` holds a cluster's latest, and
 // `tokens/NAME_HASH.token` each one that it has replaced, which the cluster may still use.
+// `NAME.token` is where scripts for version 0.3.0 read it: a link to the latest, or that version's file.
 
 const FOLDER = 'tokens'
 const SECRET_MODE = 0o600
@@ -33,6 +34,50 @@ export function getTokenFile(configFile: string, name: string): string {
   return path.join(path.dirname(configFile), FOLDER, `${name}.token`)
 }
 
+/** `NAME.token` beside the config, whether or not it exists. */
+export function getTokenLink(configFile: string, name: string): string {
+  return path.join(path.dirname(configFile), `${name}.token`)
+}
+
+/**
+ * Makes `NAME.token` give the latest saved token. Returns false, and changes nothing, if another
+ * file has that name. The caller sees to it that Git ignores the name. Throws `AdmissionError`.
+ */
+export async function linkToken(
+  configFile: string,
+  name: string,
+  createLink: (target: string, link: string) => Promise<void> = symlink,
+): Promise<boolean> {
+  const [file, link] = [getTokenFile(configFile, name), getTokenLink(configFile, name)]
+  if (await isThere(link)) return follows(link, file)
+  try {
+    await createLink(path.relative(path.dirname(link), file), link)
+  } catch {
+    // FAT has no links, and Windows needs a privilege for them. `saveToken` keeps this copy current.
+    const { token } = await readSaved(file)
+    await writeWhole([{ file: link, content: `${token}\n`, mode: SECRET_MODE }])
+  }
+  return true
+}
+
+/** Whether `link` is a symbolic link to `file`, even a dangling one, or a copy in the place of that. */
+async function follows(link: string, file: string): Promise<boolean> {
+  const target = await readlink(link).catch(() => undefined)
+  if (target === undefined) return isCopy(link, file)
+  return path.resolve(path.dirname(link), target) === path.resolve(file)
+}
+
+/** A file with any other token may be its only copy, and is never replaced. */
+async function isCopy(copy: string, file: string): Promise<boolean> {
+  try {
+    return (
+      (await lstat(copy)).isFile() && (await readSaved(copy)).hash === (await readSaved(file)).hash
+    )
+  } catch {
+    return false
+  }
+}
+
 /**
  * Saves a cluster's token where only its owner reads it and Git ignores it, and returns the file.
  * The token that was there is kept. Call it before the hash is written to the config, so that a
@@ -48,6 +93,8 @@ export async function saveToken(configFile: string, name: string, token: string)
     files.push({ file: kept, content: `${old.token}\n`, mode: SECRET_MODE })
   }
   files.push({ file, content: `${token}\n`, mode: SECRET_MODE })
+  const link = getTokenLink(configFile, name)
+  if (await isCopy(link, file)) files.push({ file: link, content: `${token}\n`, mode: SECRET_MODE })
   await writeWhole(files, { folderMode: FOLDER_MODE })
   return file
 }
@@ -73,7 +120,9 @@ export async function readSavedTokens(
   warn: (message: string) => void,
 ): Promise<SavedToken[]> {
   const saved: SavedToken[] = []
+  const link = getTokenLink(configFile, name)
   for (const file of await listFiles(configFile, name)) {
+    if (file === link && (await follows(link, getTokenFile(configFile, name)))) continue
     await readSaved(file).then(
       (each) => saved.push(each),
       (thrown: Error) => warn(thrown.message),
@@ -97,8 +146,7 @@ async function listFiles(configFile: string, name: string): Promise<string[]> {
   const replaced = (await readdir(folder).catch(() => []))
     .filter((each) => REPLACED_NAME.exec(each)?.[1] === name)
     .map((each) => path.join(folder, each))
-  // Earlier releases of `init` saved the token beside the config.
-  const beside = path.join(path.dirname(configFile), `${name}.token`)
+  const beside = getTokenLink(configFile, name)
   const files: string[] = []
   for (const file of [latest, ...replaced, beside]) if (await isThere(file)) files.push(file)
   return files

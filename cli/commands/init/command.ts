@@ -3,11 +3,11 @@ import { lstat, readdir } from 'node:fs/promises'
 import path from 'node:path'
 import { Command, Option } from 'commander'
 import type { Cli, ExitCode, Io } from '#cli/common/io.ts'
-import { formatOption, print } from '#cli/common/output.ts'
+import { formatOption, print, warnOnStderr } from '#cli/common/output.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { renderPolicy, SIGNING_KEY } from '#cli/common/sample-policies/init.ts'
 import { hashToken, newToken } from '#cli/common/token.ts'
-import { getTokenFile, saveToken } from '#cli/common/token-files.ts'
+import { getTokenLink, linkToken, saveToken } from '#cli/common/token-files.ts'
 import { isThere } from '#cli/files/write.ts'
 import { copyExample, EXAMPLES } from './example.ts'
 import {
@@ -127,11 +127,10 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
   // Git follows no link here. A target refuses one, because its steps keep secrets in files.
   const isAppended = hasIgnoreFile && (plan !== undefined || (await lstat(ignoreFile)).isFile())
   const configFile = path.join(folder, CONFIG_FILE)
-  await writeNew(folder, files, isAppended ? ignored : undefined, () =>
-    saveToken(configFile, project.cluster, token),
-  )
-  const tokenFile = path.relative(folder, getTokenFile(configFile, project.cluster))
-  files.push({ name: tokenFile, text: token, mode: SECRET_MODE })
+  await writeNew(folder, files, isAppended ? ignored : undefined, async () => {
+    for (const file of await saveFirstToken(io, configFile, token, options))
+      files.push({ name: path.relative(folder, file), text: token, mode: SECRET_MODE })
+  })
   const written = files.map(({ name }) => path.join(folder, name))
   const steps = plan && [...changeDirectory(folder), ...plan.steps]
   const data = { cluster: project.cluster, token, files: written, ...(steps && { steps }) }
@@ -158,6 +157,24 @@ async function run(io: Io, folder: string, options: InitOptions): Promise<ExitCo
     )
   }
   return 0
+}
+
+/** Returns the files that have the token. With a target, scripts for version 0.3.0 read `NAME.token`. */
+async function saveFirstToken(
+  io: Io,
+  configFile: string,
+  token: string,
+  { cluster, target }: InitOptions,
+): Promise<string[]> {
+  const file = await saveToken(configFile, cluster, token)
+  if (target === undefined) return [file]
+  const link = getTokenLink(configFile, cluster)
+  if (await linkToken(configFile, cluster)) return [file, link]
+  warnOnStderr(
+    io,
+    'init',
+  )(`${link} already exists and was left as it is: take the new token from ${file}`)
+  return [file]
 }
 
 function generateKeys() {
@@ -203,7 +220,7 @@ function formatSteps(io: Io, folder: string, steps: readonly NextStep[]): string
 const HELP = `
 If any of the files already exists, nothing is written. The next steps are saved to ${README_FILE},
 or to ${STEPS_FILE} if the folder has a README. The project's secrets are added to .gitignore.
-The first cluster's token is saved to tokens/NAME.token.
+The first cluster's token is saved to tokens/NAME.token. With --target, NAME.token links to it.
 
 --images limits the policy to these globs, in which * also matches a slash. For ECR, Google's
 registries, ACR and GHCR it adds the provider to the config, and a step for any login to save. A

@@ -94,6 +94,8 @@ ${caFile === undefined ? '' : `    webhooks:\n      caFile: ${caFile}\n`}    tok
 const IGNORED = [
   '*.key',
   '*.token',
+  // A command that is killed while it replaces a token leaves this file.
+  '*.token.*.tmp',
   '/secrets.env',
   '/controller.env',
   // Webhook configurations have the cluster's token in their URLs.

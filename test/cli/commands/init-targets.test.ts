@@ -19,7 +19,8 @@ const init = (line: string) => countersign(['init', folder, ...line.split(' ').f
 const read = (name: string) => readFile(inside(name), 'utf8')
 const names = async (below = '') => (await readdir(inside(below))).sort()
 
-const COMMON = '.gitignore COUNTERSIGN.md README.md countersign.yaml policies tokens'
+const COMMON =
+  '.gitignore COUNTERSIGN.md README.md countersign.yaml my-cluster.token policies tokens'
 const PACKED = `countersign-${packageVersion()}.tgz`
 const COMMIT = 'a'.repeat(40)
 const LOCAL = 'image-signing.key image-signing.pub secrets.env'
