@@ -67,6 +67,7 @@ async function run(io: Io, flags: Flags): Promise<ExitCode> {
     name: flags.name,
     subject: readSubject(flags),
     testNamespace: flags.testNamespace,
+    withEarlierAccount: flags.name === undefined && readSubject(flags) === undefined,
   })
   const own = flags.name === undefined && cluster[LOGINS[login]]
   if (own && 'tokenFile' in own && readSubject(flags) === undefined)
@@ -101,6 +102,9 @@ The roles are named countersign-controller, or countersign-events, -api or -pull
 bound to a service account of that name in countersign-system, or for a login with eks, to a group
 of it. Unless the login has eks or tokenFile, the account gets a Secret NAME-token of the type
 kubernetes.io/service-account-token, whose token does not expire.
+
+For scripts of version 0.3.0, the roles are also bound to that version's account in kube-system,
+which gets no token. --service-account countersign-system/NAME leaves that account out.
 
 The roles cover what the policies match and read. Apply them again when that changes.
 \`countersign clusters add --with\` applies them for you, and \`clusters remove\` deletes them.

@@ -67,6 +67,8 @@ describe('rbac', () => {
         'Secret countersign-system/countersign-controller-token',
         'ClusterRole countersign-controller',
         'ClusterRoleBinding countersign-controller-system',
+        'ServiceAccount kube-system/countersign-controller',
+        'ClusterRoleBinding countersign-controller',
       ],
     ],
     [
@@ -88,6 +90,47 @@ describe('rbac', () => {
     ],
   ])('%s', async (_, cluster, flags, names) => {
     expect((await rbac(cluster, flags)).names).toEqual(names)
+  })
+
+  test.each([
+    ['controller', { controller: { ...LOGIN, sync: true } }, ''],
+    ['events', { platform: 'gke' }, '--for events'],
+    [
+      'pull-secrets',
+      { cidrs: ['203.0.113.0/24'], pullSecrets: { ...LOGIN, namespaces: ['shop', 'lab'] } },
+      '--for pull-secrets',
+    ],
+  ])(
+    'the account of version 0.3.0 for %s gets every role, and no token',
+    async (login, cluster, flags) => {
+      const { objects, names, roles } = await rbac(cluster, flags)
+      const bindings = objects.filter(({ subjects }) => subjects?.[0].namespace === 'kube-system')
+      expect(bindings.map(({ metadata }) => metadata)).toEqual(
+        roles.map(({ metadata }) => metadata),
+      )
+      expect(names.filter((name) => name.includes('kube-system'))).toEqual([
+        `ServiceAccount kube-system/countersign-${login}`,
+      ])
+    },
+  )
+
+  test.each([
+    ['on GKE Autopilot', { platform: 'gke-autopilot' }, '--for events'],
+    ['on AKS Automatic', { platform: 'aks-automatic' }, '--for events'],
+    ['for api', {}, '--for api'],
+    ['for a token file', { controller: { server, tokenFile: '/run/token', sync: true } }, ''],
+    ['for a login of another name', {}, '--for audit --name ci'],
+    ['for a group', {}, '--for audit --group auditors'],
+    [
+      'for a named account',
+      {},
+      '--for events --service-account countersign-system/countersign-events',
+    ],
+  ])('nothing is in kube-system %s', async (_, cluster, flags) => {
+    expect(await rbac(cluster, flags)).toMatchObject({
+      code: 0,
+      out: expect.not.stringContaining('kube-system'),
+    })
   })
 
   test("labels everything but an account in somebody else's namespace", async () => {
