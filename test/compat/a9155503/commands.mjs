@@ -22,15 +22,6 @@ const readLibrary = ({ out }) =>
     data,
   }))
 
-/**
- * The audit now judges workloads without Pods, so it lists them. Under the release's roles it judges
- * what it did, with the same exit code unless `--policies` is given, and names these.
- */
-const ADDED_RIGHTS = [
-  ...['apps deployments', 'apps statefulsets', 'apps daemonsets', 'batch cronjobs'],
-  ' replicationcontrollers',
-].map((resource) => `countersign-controller ${resource} * list`)
-
 const readUrls = ({ out }) =>
   readYaml(out)
     .flatMap(({ webhooks = [] }) => webhooks)
@@ -106,7 +97,7 @@ export async function checkCommands() {
   await checkOutputs(
     'rights',
     RBAC.map((line) => [line, listRights]),
-    ({ kept }, now) => findNewRights({ kept: [...kept, ...ADDED_RIGHTS] }, now),
+    findNewRights,
   )
   await check('module: it runs ValidatingPolicies', async () =>
     compareRecorded('projects', 'module', await runModule(), findMissing),

@@ -1,11 +1,17 @@
 // Runs checks, compares their results with the recorded ones, and prints what releases.test.ts reads.
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { Excuses } from './excuses.mjs'
 import { countersign, data, isRecording, read, runMany, words, work } from './workspace.mjs'
+
+/** A difference can quote a whole output, so only `--only` prints more characters of it than these. */
+const MAX_SHOWN_LENGTH = 500
 
 /** `--only=TEXT` runs only the checks with TEXT in their name, each with all its differences. */
 const only = process.argv.find((arg) => arg.startsWith('--only='))?.slice('--only='.length) ?? ''
 const counts = { passed: 0, failed: 0 }
+// A release does not differ from itself.
+const excuses = new Excuses(isRecording ? [] : JSON.parse(read(data, '../excuses.json')))
 
 export const shorten = (text) => String(text).trim().replaceAll(/\s+/g, ' ').slice(0, 300)
 
@@ -18,11 +24,15 @@ export async function check(name, run) {
   const lines = await Promise.resolve()
     .then(run)
     .catch((thrown) => [shorten(thrown?.message || thrown)])
-  const wrong = lines.filter(Boolean)
+  report(name, excuses.apply(name, lines.filter(Boolean)))
+}
+
+function report(name, wrong) {
   counts[wrong.length === 0 ? 'passed' : 'failed']++
-  const shown = only ? wrong : wrong.slice(0, 3)
+  const shown = only ? wrong : wrong.slice(0, 3).map((line) => line.slice(0, MAX_SHOWN_LENGTH))
   const more = wrong.length > shown.length ? [`and ${wrong.length - shown.length} more`] : []
-  if (wrong.length > 0) console.log(`FAILED ${name}: ${[...shown, ...more].join('; ')}`)
+  if (wrong.length > 0)
+    console.log(`FAILED ${name}: ${[...shown, ...more].join(only ? '\n  ' : '; ')}`)
 }
 
 const records = new Map()
@@ -56,28 +66,37 @@ export async function checkOutputs(file, rows, compare) {
   const answers = await runMany(rows.map(([line]) => words(line)))
   for (const [index, [line, keep]] of rows.entries()) {
     const name = `${index + 1}. ${withPlaceholders(line)}`
+    const title = `${file} ${name}`
     const judge = (answer) => {
-      const wrong = expectCode(answer, getRecorded(file)[name]?.code ?? answer.code)
-      if (wrong) return [wrong]
-      return compareRecorded(file, name, { code: answer.code, kept: keep(answer) }, compare)
+      try {
+        return compareRecorded(file, name, { code: answer.code, kept: keep(answer) }, compare)
+      } catch (thrown) {
+        const wanted = getRecorded(file)[name]?.code ?? 0
+        return [expectCode(answer, wanted) || shorten(thrown.message)]
+      }
     }
-    await check(`${file} ${name}`, async () => {
-      const wrong = await Promise.resolve(answers[index])
-        .then(judge)
-        .catch(() => ['no usable answer'])
+    const holds = (wrong) => wrong.every((each) => excuses.has(title, each))
+    await check(title, async () => {
+      const first = answers[index] && judge(answers[index])
+      if (first && holds(first)) return first
       // No release promised that commands can share a process, so a failed one gets its own.
-      return wrong.length === 0 ? [] : judge(await countersign(words(line)))
+      const second = judge(await countersign(words(line)))
+      // A command such as init refuses a second run, which says less than the first.
+      return holds(second) ? second : (first ?? second)
     })
   }
 }
 
-/** Writes the recordings under `--record`, prints the counts, and ends the process. */
+/** Writes the recordings under `--record`, fails each unused excuse, prints the counts, and ends the process. */
 export function finish() {
   for (const [file, values] of isRecording ? records : []) {
     const lines = Object.entries(values).map((entry) =>
       entry.map((each) => JSON.stringify(each)).join(': '),
     )
     writeFileSync(path.join(data, 'out', `${file}.json`), `{\n${lines.join(',\n')}\n}\n`)
+  }
+  for (const { check: name, difference } of excuses.listUnused()) {
+    if (name.includes(only)) report(name, [`remove the stale excuse for ${difference}`])
   }
   console.log(`${counts.passed} passed, ${counts.failed} failed`)
   process.exit(counts.failed > 0 ? 1 : 0)

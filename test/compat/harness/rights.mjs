@@ -1,5 +1,6 @@
 // Reads and compares what `rbac` prints.
 import { readYaml } from './formats.mjs'
+import { findChanged } from './shape.mjs'
 
 export const readWithoutRules = ({ out }) => readYaml(out).map(({ rules: _, ...object }) => object)
 
@@ -14,7 +15,9 @@ export const listRights = ({ out }) =>
   )
 
 /** Clusters keep the roles that the release printed, so fewer rights are fine and more are not. */
-export const findNewRights = (before, now) =>
-  now.kept
+export const findNewRights = (before, now) => [
+  ...findChanged(before.code, now.code, '$.code'),
+  ...now.kept
     .filter((right) => !before.kept.includes(right))
-    .map((right) => `$.kept: has the new right ${right}`)
+    .map((right) => `$.kept: has the new right ${right}`),
+]

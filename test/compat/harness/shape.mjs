@@ -56,18 +56,21 @@ export function createComparison({
     })
   }
 
-  /** Each old item needs a new one of its own. */
+  /** Each old item needs a new one of its own. One that has none is compared with the closest that is left. */
   function findMissingItems(before, now, path, key) {
     const left = [...now]
-    return before.flatMap((item, index) => {
+    const unmatched = [...before.entries()].filter(([, item]) => {
+      const found = left.findIndex((other) => findMissing(item, other, path, key).length === 0)
+      if (found >= 0) left.splice(found, 1)
+      return found < 0
+    })
+    return unmatched.flatMap(([index, item]) => {
       const where = `${path}[${index}]`
-      const found = left.findIndex((other) => findMissing(item, other, where, key).length === 0)
-      if (found >= 0) {
-        left.splice(found, 1)
-        return []
-      }
-      const [why] = index < now.length ? findMissing(item, now[index], where, key) : []
-      return why ?? `${where}: is not there any more`
+      const tries = left.map((other) => findMissing(item, other, where, key))
+      const [closest] = tries.toSorted((a, b) => a.length - b.length)
+      if (closest === undefined) return `${where}: is not there any more`
+      left.splice(tries.indexOf(closest), 1)
+      return closest
     })
   }
 
@@ -93,9 +96,10 @@ function isSentence(value) {
   return typeof value === 'string' && /\s/.test(value)
 }
 
+/** The new value is never cut, because an excuse has to name all of it. */
 function describe(before, now, path) {
-  const [was, is] = [before, now].map((value) => JSON.stringify(value)?.slice(0, 200) ?? 'nothing')
-  return `${path}: was ${was}, is ${is}`
+  const [was, is] = [before, now].map((value) => JSON.stringify(value) ?? 'nothing')
+  return `${path}: was ${was.slice(0, 200)}, is ${is}`
 }
 
 /** The members that all items have, besides their place. */
