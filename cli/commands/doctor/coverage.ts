@@ -16,6 +16,8 @@ const WITH_KUBECTL = 'if you apply the webhooks yourself, use `kubectl replace -
 const CHECK = 'coverage'
 const PHASE_NAMES = { mutate: 'mutating', validate: 'validating' }
 
+type CoverageTarget = Pick<ProbeTarget, 'cluster' | 'hasUrlHashes' | 'policySet'>
+
 /** One difference between the webhooks that a policy has and those that it needs. */
 interface Difference {
   need: NeededWebhook
@@ -26,7 +28,7 @@ interface Difference {
  * Checks that the applied webhooks match every request that `countersign webhooks` would match now.
  * The functions cannot detect a request that is never sent.
  */
-export function checkCoverage(target: ProbeTarget, applied: AppliedWebhooks): Diagnosis[] {
+export function checkCoverage(target: CoverageTarget, applied: AppliedWebhooks): Diagnosis[] {
   const { cluster } = target
   const stale = listStaleWebhooks(target, applied)
   const compared = applied.needed.filter(({ phase }) => phase === 'validate' || applied.hasMutating)
@@ -98,7 +100,7 @@ function describeAdded({ webhooks, needed }: AppliedWebhooks, { platform }: Clus
 
 /** The webhooks for which functions built from the local files evaluate every policy. */
 function listStaleWebhooks(
-  { hasUrlHashes, policySet }: ProbeTarget,
+  { hasUrlHashes, policySet }: CoverageTarget,
   { webhooks }: AppliedWebhooks,
 ) {
   return webhooks.filter(

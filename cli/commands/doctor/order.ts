@@ -8,7 +8,10 @@ import type { AppliedWebhook, AppliedWebhooks, ProbeTarget } from './types.ts'
 const CHECK = 'order'
 
 /** Checks that the applied webhooks run each MutatingPolicy once, in order, and before the pin. Silent without any. */
-export function checkOrder({ cluster }: ProbeTarget, applied: AppliedWebhooks): Diagnosis[] {
+export function checkOrder(
+  { cluster }: Pick<ProbeTarget, 'cluster'>,
+  applied: AppliedWebhooks,
+): Diagnosis[] {
   const webhooks = applied.webhooks.filter(({ phase, reach }) => phase === 'mutate' && reach)
   const pin = webhooks.findIndex(({ scope }) => !isMutatingScope(scope))
   const calls = applied.needed

@@ -4,7 +4,18 @@ import { describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { tracing } from '#test/fakes/pod-mutations.ts'
 import { countersign } from '../harness.ts'
-import { CONFIG, deploy, doctor, folder, POLICY, TOKEN, useDoctorProject } from './doctor-setup.ts'
+import {
+  CONFIG,
+  deploy,
+  doctor,
+  folder,
+  POLICY,
+  TOKEN,
+  useDoctorProject,
+  webhooks,
+  edit,
+  envs,
+} from './doctor-setup.ts'
 
 useDoctorProject()
 
@@ -22,14 +33,6 @@ describe('doctor, while policies change', () => {
           : POLICY.replace('name: names', `name: ${key}`),
       )
     await writeFile(path.join(folder, 'policies/names.yaml'), documents.join('---\n'))
-  }
-
-  async function webhooks(...args: string[]): Promise<string> {
-    const config = path.join(folder, 'countersign.yaml')
-    const env = { COUNTERSIGN_TOKEN: TOKEN }
-    return (
-      await countersign(['webhooks', '--cluster', 'prod', '--config', config, ...args], { env })
-    ).out
   }
 
   async function doctorWith(endpoint: string, applied: string) {
@@ -164,120 +167,8 @@ describe('doctor, while policies change', () => {
     expect(of('applied')?.status).toBe(status)
   })
 
-  type Edit = [from: string | RegExp, to: string]
-  const constraint = (text: string): Edit => ['  matchConstraints:\n', `$&    ${text}\n`]
-  const setting = (text: string): Edit => ['  attestors:', `  ${text}\n$&`]
-  const envs = (list: string) =>
-    constraint(
-      `namespaceSelector: { matchExpressions: [{ key: env, operator: In, values: [${list}] }] }`,
-    )
-  const condition = (name: string) =>
-    setting(`matchConditions: [{ name: c, expression: "request.name != '${name}'" }]`)
-  const widgets = (more = ''): Edit => [
-    / {4}resourceRules:\n.*/,
-    `${more}    resourceRules: [{ apiGroups: [a.test], apiVersions: [v1], operations: [CREATE], resources: [widgets] }]`,
-  ]
-  const SAME: Edit = ['', '']
-  const PINNING: Edit = ['mutateDigest: false', 'mutateDigest: true']
-  const ALL = 'ok: the webhooks cover all requests that the policies match'
-  const less = (text: string, phases = 'validating') =>
-    `fail: the webhooks miss requests that the policies match: for "names" (${phases}) ${text}`
-  const lenient = (text: string) => `warn: for "names" (validating) ${text}`
-  const edit = (...edits: Edit[]) =>
-    writeFile(
-      path.join(folder, 'policies/names.yaml'),
-      edits.reduce((text, [from, to]) => text.replace(from, to), POLICY),
-    )
-  const coverageIn = ({ checks }: Awaited<ReturnType<typeof doctor>>) =>
-    checks
-      .filter(({ check }) => check === 'coverage')
-      .map(({ status, found }) => `${status}: ${found}`)
-      .join('\n')
-  /** Nothing listens there: the comparison needs no functions. */
+  /** Nothing listens there: these checks need no functions. */
   const NOWHERE = 'https://localhost:1'
-
-  // The policy when the webhooks were applied, and now.
-  test.each<[string, Edit, Edit, string]>([
-    ['values in another order', envs('a, b'), envs('b, a'), ALL],
-    [
-      'a selector spelt otherwise',
-      envs('a'),
-      constraint('namespaceSelector: { matchLabels: { env: a } }'),
-      ALL,
-    ],
-    ['fewer operations', SAME, ['CREATE, UPDATE', 'CREATE'], ALL],
-    ['a new match condition', SAME, condition('x'), ALL],
-    ['matchPolicy, which changes nothing for Pods', constraint('matchPolicy: Exact'), SAME, ALL],
-    ['more namespaces', envs('a'), envs('a, b'), less('namespaceSelector requires env in (a)')],
-    [
-      'more objects',
-      constraint('objectSelector: { matchLabels: { app: a } }'),
-      SAME,
-      less('objectSelector requires app in (a)'),
-    ],
-    [
-      'another operation',
-      SAME,
-      ['CREATE, UPDATE', 'CREATE, UPDATE, DELETE'],
-      less('rules lack DELETE of v1/pods, DELETE of v1/pods/ephemeralcontainers'),
-    ],
-    [
-      'a subresource',
-      [', pods/ephemeralcontainers', ''],
-      SAME,
-      less('rules lack CREATE and UPDATE of v1/pods/ephemeralcontainers'),
-    ],
-    [
-      'a changed match condition',
-      condition('x'),
-      condition('y'),
-      less('match condition "c" is out of date'),
-    ],
-    ['a removed match condition', condition('x'), SAME, less('match condition "c" is out of date')],
-    [
-      'other versions',
-      widgets('    matchPolicy: Exact\n'),
-      widgets(),
-      less('matchPolicy is Exact'),
-    ],
-    ['pinning', SAME, PINNING, less('there is no webhook', 'mutating')],
-    [
-      'failing closed',
-      setting('failurePolicy: Ignore'),
-      SAME,
-      lenient('failurePolicy is Ignore, so everything is admitted while the functions are down'),
-    ],
-    [
-      'more time',
-      SAME,
-      setting('webhookConfiguration: { timeoutSeconds: 9 }'),
-      lenient('timeoutSeconds is 1, not 9'),
-    ],
-    [
-      'fewer namespaces',
-      envs('a, b'),
-      envs('a'),
-      lenient('namespaceSelector lacks env in (a), so other namespaces are checked too'),
-    ],
-  ])('compares what the cluster sends after an edit: %s', async (_, before, now, expected) => {
-    await edit(before)
-    const applied = await webhooks()
-    await edit(now)
-    expect(coverageIn(await doctorWith(NOWHERE, applied))).toBe(expected)
-  })
-
-  test.each([
-    ['eks', less('namespaceSelector requires !control-plane')],
-    ['aks', `${ALL}, in namespaces that meet the platform's terms: !control-plane`],
-  ])('judges a term of AKS in a cluster on %s', async (platform, expected) => {
-    const config = CONFIG.replace('    timeouts', `    platform: ${platform}\n$&`)
-    await writeFile(path.join(folder, 'countersign.yaml'), config)
-    await edit(SAME)
-    const applied = JSON.parse(await webhooks('-o', 'json'))
-    for (const { namespaceSelector } of applied.items.at(-1).webhooks)
-      namespaceSelector.matchExpressions.push({ key: 'control-plane', operator: 'DoesNotExist' })
-    expect(coverageIn(await doctorWith(NOWHERE, JSON.stringify(applied)))).toBe(expected)
-  })
 
   test("says what is true of the cluster's own platform", async () => {
     const keys = `    platform: aks\n    bearer: ["${'a'.repeat(64)}"]\n$&`
@@ -306,82 +197,6 @@ describe('doctor, while policies change', () => {
       ],
     ])
     expect((await doctorWith(endpoint, await webhooks())).code).toBe(0)
-  })
-
-  test.each<[string, string[], Edit, string]>([
-    ['no safe selectors', ['--no-safe-selectors'], SAME, ALL],
-    ["Kyverno's names", ['--base-name', 'kyverno.svc', '--companion'], SAME, ALL],
-    ['files of the API server', ['--flavour', 'static', '--kubernetes', '1.37'], SAME, ALL],
-    [
-      'defaults left out',
-      [],
-      [/^ +(failurePolicy|matchPolicy|objectSelector|scope):.*\n/gm, ''],
-      ALL,
-    ],
-    [
-      'lists that are null',
-      [],
-      [/objectSelector: \{\}/g, 'objectSelector: { matchExpressions: null }'],
-      ALL,
-    ],
-    [
-      'a namespace left out by hand',
-      [],
-      [/( +)- kube-system\n/g, '$&$1- shop\n'],
-      less(
-        'namespaceSelector requires kubernetes.io/metadata.name notin (kube-node-lease,kube-system,shop)',
-        'validating, mutating',
-      ),
-    ],
-    [
-      'another scope',
-      [],
-      [/scope: .*/g, 'scope: Cluster'],
-      less(
-        'rules lack CREATE and UPDATE of v1/pods, CREATE and UPDATE of v1/pods/ephemeralcontainers',
-        'validating, mutating',
-      ),
-    ],
-    [
-      'a validating webhook that calls mutate',
-      [],
-      ['ivpol/validate', 'ivpol/mutate'],
-      less('there is no webhook'),
-    ],
-    [
-      'no reinvocation',
-      [],
-      [/^ +reinvocationPolicy:.*\n/m, ''],
-      'warn: for "names" (mutating) reinvocationPolicy is Never, so images that later webhooks add are not pinned',
-    ],
-    [
-      'no mutating configuration',
-      [],
-      ['kind: Mutating', 'kind: Other'],
-      'warn: the file has no MutatingWebhookConfiguration',
-    ],
-  ])('compares a configuration with %s', async (_, flags, [from, to], expected) => {
-    await edit(PINNING)
-    const applied = (await webhooks(...flags)).replace(from, to)
-    expect(coverageIn(await doctorWith(NOWHERE, applied))).toBe(expected)
-  })
-
-  test.each([
-    [[], ALL],
-    [
-      ['--no-safe-selectors'],
-      less('namespaceSelector requires kubernetes.io/metadata.name in (shop)'),
-    ],
-  ])('compares a policy that newly selects kube-system, with %j', async (flags, expected) => {
-    const selecting = (list: string) =>
-      constraint(
-        `namespaceSelector: { matchExpressions: [{ key: kubernetes.io/metadata.name, operator: In, values: [${list}] }] }`,
-      )
-    await edit(selecting('shop'))
-    const before = await webhooks(...flags)
-    await edit(selecting('shop, kube-system'))
-    expect(coverageIn(await doctorWith(NOWHERE, before))).toBe(expected)
-    expect(coverageIn(await doctorWith(NOWHERE, await webhooks(...flags)))).toBe(ALL)
   })
 
   test('refuses a selector that no API server takes', async () => {

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo, createServer as createTcpServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, expect } from 'vitest'
+import { afterEach, beforeAll, beforeEach, expect } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { hashOf } from '#test/fakes/review.ts'
@@ -127,15 +127,43 @@ export async function doctor(endpoint: string | undefined, ...args: string[]) {
   return { ...ran, checks, of: (name: string) => checks.find(({ check }) => check === name) }
 }
 
+/** What `countersign webhooks` prints for the files as they are now. */
+export async function webhooks(...args: string[]): Promise<string> {
+  const config = path.join(folder, 'countersign.yaml')
+  const env = { COUNTERSIGN_TOKEN: TOKEN }
+  return (
+    await countersign(['webhooks', '--cluster', 'prod', '--config', config, ...args], { env })
+  ).out
+}
+
+export type Edit = [from: string | RegExp, to: string]
+
+export const constraint = (text: string): Edit => ['  matchConstraints:\n', `$&    ${text}\n`]
+
+export const envs = (list: string) =>
+  constraint(
+    `namespaceSelector: { matchExpressions: [{ key: env, operator: In, values: [${list}] }] }`,
+  )
+
+/** Writes `POLICY` with these changes. */
+export const edit = (...edits: Edit[]) =>
+  writeFile(
+    path.join(folder, 'policies/names.yaml'),
+    edits.reduce((text, [from, to]) => text.replace(from, to), POLICY),
+  )
+
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useDoctorProject(): void {
+  beforeAll(async () => {
+    own = await createDevCertificates({ hosts: ['localhost'] })
+  })
+
   beforeEach(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
     await mkdir(path.join(folder, 'policies'))
     await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
     await writeFile(path.join(folder, 'policies/names.yaml'), POLICY)
     await writeFile(path.join(folder, 'token'), `${TOKEN}\n`)
-    own = await createDevCertificates({ hosts: ['localhost'] })
     await writeFile(path.join(folder, 'ca.pem'), own.ca)
   })
 
