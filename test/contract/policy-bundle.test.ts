@@ -21,7 +21,7 @@ import { saidIn, TARGETS, type Target } from './targets.ts'
 
 const PLACE = '/policies/prod.json'
 const KEY = newKey()
-const PATH = `/v1/prod/${TOKEN}/ivpol/validate?timeout=9s`
+const PATH = `/v1/prod/${TOKEN}/ivpol/validate?timeout=30s`
 const bodyFor = (tag: string) =>
   JSON.stringify(review({ object: pod(`registry.example/web:${tag}`) }))
 

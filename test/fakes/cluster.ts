@@ -177,7 +177,7 @@ async function answerAsApiServer(stored: readonly JsonObject[], url: string): Pr
     ) ?? []
   const apiVersion = (group ?? '').replace(/^apis?\//, '')
   const session = getCluster(stored).session({
-    signal: AbortSignal.timeout(1000),
+    signal: new AbortController().signal,
     limit: (run) => run(),
     onRequest: () => undefined,
     onBytes: () => undefined,

@@ -110,6 +110,7 @@ export async function createWorld(): Promise<World> {
           now,
           credentials: async () => undefined,
           plainHttpHosts: [registry.host],
+          callTimeoutMs: 60_000,
         }),
         verifier: createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) }),
       }

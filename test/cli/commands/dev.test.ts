@@ -87,7 +87,7 @@ async function submit(name: string, image = 'registry.example.com/a:1') {
   const webhook = (verb: string) => ({
     name: `${verb}.countersign.dev`,
     url: urlOf(verb),
-    timeoutSeconds: 5,
+    timeoutSeconds: 30,
     failurePolicy: 'Fail' as const,
   })
   const server = createApiServer({

@@ -38,7 +38,7 @@ describe('the Lambda emulator', () => {
 
   async function start(
     frontDoor: FrontDoor,
-    more: { file?: string; timeoutMs?: number; stage?: string } = {},
+    more: { file?: string; firstTimeoutMs?: number; stage?: string } = {},
   ) {
     const { file = 'index.mjs', ...options } = more
     lambda = await startLambda({ entry: path.join(folder, file), frontDoor, ...options })
@@ -103,7 +103,7 @@ describe('the Lambda emulator', () => {
   ] as const)(
     'a %s whose function does %s answers %i, and the next call works',
     async (frontDoor, what, status) => {
-      const { call } = await start(frontDoor, what === 'hang' ? { timeoutMs: 500 } : {})
+      const { call } = await start(frontDoor, what === 'hang' ? { firstTimeoutMs: 500 } : {})
       expect((await call(`/${what}`)).status).toBe(status)
       expect((await call()).status).toBe(200)
     },

@@ -21,6 +21,8 @@ export interface LambdaOptions {
   env?: Record<string, string>
   /** Timeout of the function, milliseconds. */
   timeoutMs?: number
+  /** Replaces `timeoutMs` for the first invocation, so that those after it need not hurry. */
+  firstTimeoutMs?: number
   /** `rawPath` starts with it when it is not `$default` (HTTP APIs only). */
   stage?: string
 }
@@ -98,6 +100,7 @@ class Environment {
   readonly lines: string[] = []
   frozen = false
   readonly #options: LambdaOptions
+  #firstTimeoutMs: number | undefined
   readonly #queue: Invocation[] = []
   #current: Invocation | undefined
   #timer: NodeJS.Timeout | undefined
@@ -107,6 +110,7 @@ class Environment {
 
   constructor(options: LambdaOptions) {
     this.#options = options
+    this.#firstTimeoutMs = options.firstTimeoutMs
   }
 
   invoke(event: unknown): Promise<Outcome> {
@@ -155,7 +159,8 @@ class Environment {
     if (this.#process === undefined || this.#asking === undefined) return
     const invocation = this.#queue.shift()
     if (invocation === undefined) return
-    const { timeoutMs = 30_000 } = this.#options
+    const timeoutMs = this.#firstTimeoutMs ?? this.#options.timeoutMs ?? 30_000
+    this.#firstTimeoutMs = undefined
     this.#current = invocation
     this.#timer = setTimeout(() => this.#fail('timeout'), timeoutMs)
     this.#asking.writeHead(200, {

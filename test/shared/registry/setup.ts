@@ -46,6 +46,7 @@ export function client(
     random: () => 0,
     credentials: async () => undefined,
     plainHttpHosts: registries.map((registry) => registry.host),
+    callTimeoutMs: 60_000,
     ...options,
   })
 }

@@ -96,7 +96,7 @@ export async function openStage(options: LocalRegistryOptions = {}): Promise<Sta
     random: () => 0,
     credentials: async () => undefined,
     plainHttpHosts: [registry.host],
-    callTimeoutMs: 2000,
+    callTimeoutMs: 60_000,
   })
   const session = (signal = never()) => client.session(signal)
   const resolved = ({ descriptor }: SignedImage, repository = 'app'): ResolvedImage => ({

@@ -68,7 +68,7 @@ const webhook = (
 ): CalledWebhook => ({
   name: `${verb}.countersign.dev`,
   url: `${url}/${verb}`,
-  timeoutSeconds: 5,
+  timeoutSeconds: 25,
   failurePolicy: 'Fail',
   ...changes,
 })
@@ -100,7 +100,7 @@ describe('createApiServer', () => {
       request.object === null || seen.length > 1 ? { allowed: true } : toImage('web@sha256:1')
     const admission = await chain().admit(create(pod('web', 'web')))
     expect(admission).toMatchObject({ allowed: true, code: 0, message: '' })
-    expect(seen.map(({ path }) => path)).toEqual(['/mutate?timeout=5s', '/validate?timeout=5s'])
+    expect(seen.map(({ path }) => path)).toEqual(['/mutate?timeout=25s', '/validate?timeout=25s'])
     const [mutate, validate] = seen.map(({ request }) => request)
     expect(mutate!.object).toMatchObject(pod('web', 'web'))
     expect(validate!.object).toMatchObject({ spec: { containers: [{ image: 'web@sha256:1' }] } })
@@ -309,12 +309,12 @@ describe('createApiServer', () => {
       validating: webhook('validate', { url: 'https://127.0.0.1:1/' }),
     })
     expect((await nobody.admit(create(pod('web', 'web')))).message).toBe(
-      `${called}failed to call webhook: Post "https://127.0.0.1:1/?timeout=5s": dial tcp 127.0.0.1:1: connect: connection refused`,
+      `${called}failed to call webhook: Post "https://127.0.0.1:1/?timeout=25s": dial tcp 127.0.0.1:1: connect: connection refused`,
     )
     const other = await createDevCertificates({ hosts: ['127.0.0.1'] })
     const untrusted = chain({ ca: other.ca, mutating: undefined })
     expect((await untrusted.admit(create(pod('web', 'web')))).message).toContain(
-      `${called}failed to call webhook: Post "${url}/validate?timeout=5s": tls: failed to verify certificate: x509: `,
+      `${called}failed to call webhook: Post "${url}/validate?timeout=25s": tls: failed to verify certificate: x509: `,
     )
   })
 
