@@ -8,13 +8,13 @@ import {
   CONFIG,
   deploy,
   doctor,
+  edit,
+  envs,
   folder,
   POLICY,
   TOKEN,
   useDoctorProject,
   webhooks,
-  edit,
-  envs,
 } from './doctor-setup.ts'
 
 useDoctorProject()

@@ -41,7 +41,7 @@ describe('doctor with a registry', () => {
     await writeFile(path.join(folder, 'policies/names.yaml'), policyText(world.keys, { spec }))
     await writeFile(
       path.join(folder, 'countersign.yaml'),
-      `${CONFIG.replace('validateSeconds: 1', 'validateSeconds: 10')}    mode: ${mode}
+      `${CONFIG}    mode: ${mode}
     imageReview: true
 registries: { plainHttp: [${isAllowed ? `"${host}"` : ''}] }
 `,

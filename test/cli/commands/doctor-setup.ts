@@ -3,10 +3,11 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo, createServer as createTcpServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeAll, beforeEach, expect } from 'vitest'
+import { afterEach, beforeAll, beforeEach, expect, vi } from 'vitest'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { appOf, countersign } from '../harness.ts'
 
 export const TOKEN = 'tokentokentokentokentokentoken22'
@@ -17,7 +18,7 @@ outcomes: { key: { secrets: [{ id: a, env: SEAL }] } }
 clusters:
   - name: prod
     tokens: ["${hashOf(TOKEN)}"]
-    timeouts: { mutateSeconds: 10, validateSeconds: 1 }
+    timeouts: { mutateSeconds: 10, validateSeconds: 8 }
 `
 
 export const POLICY = `apiVersion: policies.kyverno.io/v1
@@ -36,11 +37,13 @@ spec:
 
 export let folder: string
 let own: DevCertificates
+let elapsedMs = 0
 const servers: { close(): unknown }[] = []
 
 /** What stands between a caller and the functions. */
 export interface Diagnostics {
   certificates?: DevCertificates
+  /** How long each answer takes, by the clock that doctor times its calls with. */
   delayMs?: number
   /** The Date header, milliseconds from now. */
   skewMs?: number
@@ -84,12 +87,9 @@ export async function deploy(errors: Diagnostics = {}): Promise<string> {
           )
     const text = await answer.text()
     errors.answers?.push(text)
-    if (errors.skewMs !== undefined) {
-      response.setHeader('date', new Date(Date.now() + errors.skewMs).toUTCString())
-    }
-    const send = () => response.writeHead(answer.status).end(text)
-    if (errors.delayMs === undefined) send()
-    else setTimeout(send, errors.delayMs)
+    response.setHeader('date', new Date(Date.now() + (errors.skewMs ?? 0)).toUTCString())
+    elapsedMs += errors.delayMs ?? 0
+    response.writeHead(answer.status).end(text)
   })
   return listening(server)
 }
@@ -154,11 +154,15 @@ export const edit = (...edits: Edit[]) =>
 
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useDoctorProject(): void {
+  useHeldTimers()
   beforeAll(async () => {
     own = await createDevCertificates({ hosts: ['localhost'] })
   })
 
   beforeEach(async () => {
+    // Doctor judges latency and skew, so its clocks must not show how slow the machine is.
+    vi.spyOn(performance, 'now').mockImplementation(() => elapsedMs)
+    vi.spyOn(Date, 'now').mockReturnValue(Date.now())
     folder = await mkdtemp(path.join(tmpdir(), 'countersign-'))
     await mkdir(path.join(folder, 'policies'))
     await writeFile(path.join(folder, 'countersign.yaml'), CONFIG)
@@ -168,6 +172,7 @@ export function useDoctorProject(): void {
   })
 
   afterEach(async () => {
+    vi.restoreAllMocks()
     for (const server of servers.splice(0)) server.close()
     await rm(folder, { recursive: true })
   })

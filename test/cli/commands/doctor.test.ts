@@ -142,17 +142,17 @@ describe('doctor', () => {
   }>([
     {
       name: 'a function that is slow',
-      errors: async () => ({ delayMs: 600 }),
+      errors: async () => ({ delayMs: 4100 }),
       check: 'latency',
       status: 'warn',
-      found: /slowest \d+ ms of 2; validate may take 1 s, mutate 10 s$/,
+      found: /slowest 4100 ms of 2; validate may take 8 s, mutate 10 s$/,
     },
     {
       name: 'a function slower than its timeout',
-      errors: async () => ({ delayMs: 1100 }),
+      errors: async () => ({ delayMs: 8100 }),
       check: 'latency',
       status: 'fail',
-      found: /slowest 1\d\d\d ms/,
+      found: /slowest 8100 ms/,
     },
     {
       name: 'a clock that is a little off',

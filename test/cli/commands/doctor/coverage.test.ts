@@ -105,7 +105,7 @@ describe('the check of coverage', () => {
       'more time',
       SAME,
       setting('webhookConfiguration: { timeoutSeconds: 9 }'),
-      lenient('timeoutSeconds is 1, not 9'),
+      lenient('timeoutSeconds is 8, not 9'),
     ],
     [
       'fewer namespaces',
