@@ -1,6 +1,9 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
 import { configWith, serve } from './serving.ts'
+
+useHeldTimers()
 
 let world: World
 beforeAll(async () => {

@@ -5,6 +5,7 @@ import type { FetchPort } from '#shared/ports.ts'
 import { FrontEnd, type Habits, READER, refuse } from '#test/fakes/front-end.ts'
 import { mint } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { type PushedImage, podWith } from '#test/fakes/world.ts'
 import {
   byKey,
@@ -89,6 +90,7 @@ export const images = {} as Record<Mark | 'clean', PushedImage>
 
 /** Registers the hooks that push one image with each mark, and one without. */
 export function useBlockedImages(): void {
+  useHeldTimers()
   useWorld()
   beforeAll(async () => {
     images.clean = await world.push('shop/clean', [])

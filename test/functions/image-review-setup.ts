@@ -10,6 +10,7 @@ import { handleRequest } from '#functions/runtimes/web.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, NO_KMS, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
 /** The ImagePolicyWebhook backend, from HTTP to the registry: what it must admit and deny. */
@@ -159,6 +160,7 @@ export function inNamespace(
 
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useWorld(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
     signed = await world.push('shop/signed', ['release'])

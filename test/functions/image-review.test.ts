@@ -5,9 +5,9 @@ import { createDeployment } from '#functions/deployment/create.ts'
 import { createImageReviewApp } from '#functions/image-review.ts'
 import { MAX_REVIEWED_IMAGES } from '#shared/limits/review.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { allowTimeout, SHORTEST_DEADLINE_MS } from '#test/fakes/timers.ts'
 import { NO_KMS } from '#test/fakes/world.ts'
 import { scale } from '#test/runner/random.ts'
-
 /** The ImagePolicyWebhook backend, from HTTP to the registry: what it must admit and deny. */
 import {
   audited,
@@ -167,6 +167,7 @@ describe('what stands in the way', () => {
   test('time that is up denies with HTTP 200', async () => {
     const { ask, lines } = await backend()
     world.registry.failures.add({ kind: 'stall' })
+    allowTimeout(SHORTEST_DEADLINE_MS)
     const answer = await ask([signed.pinned], {}, '?timeout=1s')
     expect(answer).toMatchObject({ status: 200, allowed: false })
     expect(lastRequestIn(lines)).toMatchObject({ verdict: 'deny', cause: 'inconclusive' })

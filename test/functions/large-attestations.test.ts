@@ -3,6 +3,7 @@ import { attest } from '#cli/emulators/publish/sign.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MIB } from '#shared/limits/units.ts'
 import type { FetchPort, MemoryPort } from '#shared/ports.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   callFor,
   createWorld,
@@ -13,6 +14,8 @@ import {
   type World,
 } from '#test/fakes/world.ts'
 import { serve } from './serving.ts'
+
+useHeldTimers()
 
 const TYPE = 'https://spdx.dev/Document'
 const spec = `  attestations: [{name: sbom, intoto: {type: "${TYPE}"}}]`

@@ -13,7 +13,10 @@ import type { FetchPort } from '#shared/ports.ts'
 import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.ts'
 import { ordinaryIngress, ordinaryPod, UNIQUE_HOSTS } from '#test/fakes/listed-objects.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { load, validatingDocument } from '#test/shared/policy/documents.ts'
+
+useHeldTimers()
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const INGRESSES = '/apis/networking.k8s.io/v1/ingresses'

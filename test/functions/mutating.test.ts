@@ -7,6 +7,7 @@ import { fieldAt, objectsAt } from '#shared/json/fields.ts'
 import { deploymentOf, TOKEN } from '#test/contract/deploy.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { review } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
 import { FAILING, inContainers, label, mark, mutating } from '#test/shared/engine/mutating/setup.ts'
 import { matching } from '#test/shared/engine/validating/setup.ts'
@@ -20,6 +21,8 @@ import {
   signedBy,
   startCluster,
 } from './stale-webhooks-setup.ts'
+
+useHeldTimers()
 
 let world: World
 let signed: Awaited<ReturnType<World['push']>>

@@ -4,6 +4,7 @@ import { applyPatch } from '#shared/admission/patch.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { ClusterError } from '#test/fakes/cluster-api.ts'
 import { review } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 import {
   account,
@@ -14,6 +15,8 @@ import {
   TOKEN,
   USER,
 } from './pull-secrets-setup.ts'
+
+useHeldTimers()
 
 let world: World
 let image: PushedImage

@@ -7,8 +7,11 @@ import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import { deploymentOf, ENV, TOKEN } from '#test/contract/deploy.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { pod, review } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
 import { POD_RULE, policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
+
+useHeldTimers()
 
 const MARK = 'Tr0ub4dor'
 const URL_VALUE = btoa(`postgres://app:${MARK}%zz@db/shop`)

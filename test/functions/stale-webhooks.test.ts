@@ -3,6 +3,7 @@ import { WorkerMetrics } from '#cli/commands/serve/metrics.ts'
 import { formatSamples } from '#cli/common/metrics/samples.ts'
 import { objectsAt, stringAt } from '#shared/json/fields.ts'
 import { generateWebhooks } from '#shared/tools/webhook/generate.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, type PushedImage, type World } from '#test/fakes/world.ts'
 import { listed, load, policyDocument } from '#test/shared/policy/documents.ts'
 import {
@@ -16,6 +17,8 @@ import {
   signedBy,
   startCluster,
 } from './stale-webhooks-setup.ts'
+
+useHeldTimers()
 
 let world: World
 let images: Record<'both' | 'release' | 'audit', PushedImage>

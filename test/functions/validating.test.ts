@@ -8,10 +8,13 @@ import { acceptPayload } from '#functions/policy-bundle/accept.ts'
 import { deploymentOf, TOKEN } from '#test/contract/deploy.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { pod, review } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type World } from '#test/fakes/world.ts'
 import { listed, load, policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
 import { configWith, ISSUED, NOW, newKey } from './policy-bundle/setup.ts'
 import { createRelease, PODS, type Release, signedBy } from './stale-webhooks-setup.ts'
+
+useHeldTimers()
 
 let world: World
 let signed: string

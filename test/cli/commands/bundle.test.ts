@@ -6,10 +6,13 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { parse } from 'yaml'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { forbids } from '#test/functions/policy-bundle/setup.ts'
 import { keyAttestor } from '#test/shared/policy/documents.ts'
 import { countersign } from '../harness.ts'
 import { type Written, writeProject } from './bundle-project.ts'
+
+useHeldTimers()
 
 const CREDENTIALS = { AWS_ACCESS_KEY_ID: 'AKIDEXAMPLE', AWS_SECRET_ACCESS_KEY: 'example' }
 

@@ -22,10 +22,13 @@ import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { MemoryKeys } from '#test/fakes/cloud-keys.ts'
 import { runningPod, storedNamespace, writeAuditProject } from '#test/fakes/running.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { startVault } from '#test/fakes/vault/server.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { NO_KMS, NOW, never, openStage, type Stage } from '#test/shared/signature/setup.ts'
+
+useHeldTimers()
 
 const KEY = 'azurekms://shop.vault.azure.net/release'
 const TARGET = {

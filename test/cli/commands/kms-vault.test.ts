@@ -2,9 +2,12 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { startVault, type VaultEmulator } from '#test/fakes/vault/server.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
 import { countersign } from '../harness.ts'
+
+useHeldTimers()
 
 const TOKEN = 'hvs.correct-horse-battery-staple'
 

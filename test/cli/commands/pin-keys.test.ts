@@ -13,8 +13,11 @@ import type { KmsPort } from '#shared/ports.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { MemoryKeys } from '#test/fakes/cloud-keys.ts'
 import { pod, review } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { ENV, TOKEN } from '../../contract/deploy.ts'
 import { createUnbuiltWorld, type UnbuiltWorld } from '../../contract/world.ts'
+
+useHeldTimers()
 
 const NOW = Date.parse('2027-01-01T00:00:00Z')
 const now = () => NOW

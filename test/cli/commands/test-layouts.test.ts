@@ -1,8 +1,11 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { countersign } from '../harness.ts'
 import { registry, result, run, testFile, USUAL, useRegistry } from './test-project.ts'
+
+useHeldTimers()
 
 useRegistry()
 

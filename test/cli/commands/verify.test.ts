@@ -9,7 +9,10 @@ import { kmsSigner, localSigner, type Signer } from '#cli/emulators/publish/evid
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'
 import { type LocalRegistry, startRegistry } from '#cli/emulators/registry/server.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { countersign } from '../harness.ts'
+
+useHeldTimers()
 
 const credentials = { accessKeyId: 'TEST', secretAccessKey: 'test' }
 

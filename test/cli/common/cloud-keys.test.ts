@@ -3,6 +3,9 @@ import { openCloudKeys } from '#cli/common/cloud-keys.ts'
 import { KEY_RING } from '#test/fakes/google/kms.ts'
 import { SERVICE_ACCOUNT_KEY, TARGET } from '#test/fakes/google/logins.ts'
 import { startGoogle } from '#test/fakes/google/server.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+
+useHeldTimers()
 
 test.each([
   { state: 'set', variables: { KEY: JSON.stringify(SERVICE_ACCOUNT_KEY) }, principal: TARGET },

@@ -7,6 +7,9 @@ import { connectLogin } from '#functions/adapters/cluster-login/connect.ts'
 import { openLogin } from '#functions/adapters/cluster-login/open.ts'
 import type { ClusterApi } from '#functions/deployment/config.ts'
 import type { FetchPort } from '#shared/ports.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+
+useHeldTimers()
 
 const server = 'https://rancher.test/k8s/clusters/c-1'
 const MINUTE_MS = 60_000

@@ -13,6 +13,7 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
 import { hashOf, review } from '#test/fakes/review.ts'
 import { startSink } from '#test/fakes/sink.ts'
+import { holdTimers } from '#test/fakes/timers.ts'
 
 const TOKEN = 'tokentokentokentokentokentoken22'
 const NOW = Date.parse('2026-11-30T12:00:00Z')
@@ -190,6 +191,9 @@ describe('events for sinks', () => {
     ).toBe(undefined)
   })
 
+  /** How long a Lambda function waits for its events. */
+  const HOLD_MS = 200
+
   const lambdaEvent = {
     version: '2.0',
     rawPath: `/v1/prod/${TOKEN}/ivpol/validate`,
@@ -199,6 +203,7 @@ describe('events for sinks', () => {
   }
 
   test('are out before a Lambda function gives its answer', async () => {
+    holdTimers((ms) => ms >= HOLD_MS)
     const sink = await sinkServer()
     const { app } = setUp({ log: false, sinks: [{ kind: 'http', url: sink.url }] })
     const { statusCode } = await toLambdaHandler(app)(lambdaEvent, {})
@@ -210,6 +215,7 @@ describe('events for sinks', () => {
     ['for long', {}],
     ['at all when no time is left', { getRemainingTimeInMillis: () => 100 }],
   ])('do not hold the answer of a Lambda function %s', async (_, context) => {
+    holdTimers((ms) => ms > HOLD_MS)
     const sink = await sinkServer(() => undefined)
     const { app } = setUp({ log: false, sinks: [{ kind: 'http', url: sink.url }] })
     const { statusCode, body } = await toLambdaHandler(app)(lambdaEvent, context)

@@ -16,11 +16,14 @@ import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
 import { KEY, PLACE, store, useStore } from '../policy-bundle/refresher-setup.ts'
 import { bundleOf, configWith, deploymentOf, NOW, SEAL, TOKEN } from '../policy-bundle/setup.ts'
 
 useStore()
+// The controller pauses for a second after a write.
+useHeldTimers((ms) => ms > 1000)
 
 const SERVER = 'https://api.shop.test'
 const { signal } = new AbortController()

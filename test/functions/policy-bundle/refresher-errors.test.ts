@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
+import { MAX_POLICY_BUNDLE_BYTES, POLICY_BUNDLE_TIMEOUT_MS } from '#shared/limits/policy-bundle.ts'
 import type { ObjectStore } from '#test/fakes/object-store.ts'
+import { holdTimers } from '#test/fakes/timers.ts'
 import { denied, instance, KEY, OTHER_KEY, PLACE, store, useStore } from './refresher-setup.ts'
 import { bundleOf, deploymentOf, forbids, NOW, type SigningOptions, signPayload } from './setup.ts'
 
@@ -239,9 +240,10 @@ describe('a place that does not give a bundle', () => {
     const { put, said, settled, told } = await instance()
     await put('stored')
     store.failures.add({ kind: 'stall' })
+    holdTimers((ms) => ms > POLICY_BUNDLE_TIMEOUT_MS)
     expect(await said('built')).toEqual(denied('built'))
     await settled()
     const place = `${new URL(store.url).host}${PLACE}`
     expect(told()).toEqual([['failed', `${place}: no answer in 5000 ms`]])
-  }, 20_000)
+  })
 })

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { NewestBundle, PrimaryBundles } from '#cli/commands/serve/bundles.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
+import { allowTimeout, SHORTEST_DEADLINE_MS } from '#test/fakes/timers.ts'
 import { denied, instance, KEY, OTHER_KEY, useStore, withResolve } from './refresher-setup.ts'
 import { bundleOf, NOW } from './setup.ts'
 
@@ -150,6 +151,7 @@ describe('the workers of one server', () => {
   test('one denies if the server does not say which bundle is the newest', async () => {
     const serverBundles = { newest: () => new Promise<never>(() => {}) }
     const { ask } = await instance({}, { serverBundles, ...storeIsDown })
+    allowTimeout(SHORTEST_DEADLINE_MS)
     expect((await ask('any', 'validate?timeout=1s')).said).toEqual(UNAVAILABLE)
   })
 })

@@ -7,6 +7,7 @@ import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { handleRequest } from '#functions/runtimes/web.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { pod, review } from '#test/fakes/review.ts'
+import { holdTimers, isTimeout, useHeldTimers } from '#test/fakes/timers.ts'
 import {
   bundleOf,
   configWith,
@@ -85,6 +86,11 @@ export async function instance(
   }
 }
 
+/** Lets a review with `?timeout=1s` stop waiting for policies, while its own deadline is held. */
+export function allowShortWait(isReady = () => true): void {
+  holdTimers((ms) => (ms === 1000 / 3 ? !isReady() : isTimeout(ms)))
+}
+
 /** A promise, and what resolves it. */
 export function withResolve() {
   let resolve = () => {}
@@ -98,6 +104,7 @@ export const denied = (tag: string) => expect.stringContaining(`no ${tag}`)
 
 /** Registers the setup and cleanup for the tests of the calling file. */
 export function useStore(): void {
+  useHeldTimers()
   beforeEach(async () => {
     store = await startObjects()
   })

@@ -4,7 +4,16 @@ import { handleRequest } from '#functions/runtimes/web.ts'
 import { MAX_POLICY_BUNDLE_REFRESHES } from '#shared/limits/policy-bundle.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { denied, instance, KEY, PLACE, store, useStore, withResolve } from './refresher-setup.ts'
+import {
+  allowShortWait,
+  denied,
+  instance,
+  KEY,
+  PLACE,
+  store,
+  useStore,
+  withResolve,
+} from './refresher-setup.ts'
 import { bundleOf, deploymentOf, forbids, ISSUED, NOW, TOKEN } from './setup.ts'
 
 useStore()
@@ -97,6 +106,7 @@ describe('a function that has just started', () => {
   test('leaves the review time for a verdict when the store does not answer', async () => {
     store.failures.add({ kind: 'stall' })
     const { ask } = await instance()
+    allowShortWait()
     expect((await ask('built', 'validate?timeout=1s')).said).toEqual(denied('built'))
   })
 
@@ -129,6 +139,7 @@ describe('requests that come at once to a function that has just started', () =>
   test('from nobody whom the config knows look a few times, too', async () => {
     const { app, transport } = await instance()
     store.failures.add({ kind: 'stall' })
+    allowShortWait(() => store.requests.length >= MAX_POLICY_BUNDLE_REFRESHES)
     const stranger = () =>
       handleRequest(
         app,
@@ -143,6 +154,7 @@ describe('requests that come at once to a function that has just started', () =>
   test('look again when those before them have ended without a word', async () => {
     const { said, clock, put, ask } = await instance()
     store.failures.add({ kind: 'stall' })
+    allowShortWait(() => store.requests.length >= MAX_POLICY_BUNDLE_REFRESHES)
     await Promise.all(many.map(() => ask('built', 'validate?timeout=1s')))
     store.failures.clear()
     await put('stored')

@@ -5,7 +5,10 @@ import { createMutateApp } from '#functions/mutate.ts'
 import { reviewEmptyPod } from '#functions/runtimes/warm-up.ts'
 import { createValidateApp } from '#functions/validate.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { policyDocument } from '#test/shared/policy/documents.ts'
+
+useHeldTimers()
 
 describe('the warm-up', () => {
   test.each([

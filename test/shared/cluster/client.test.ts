@@ -11,6 +11,9 @@ import {
   type LocalClusterApi,
   startClusterApi,
 } from '#test/fakes/cluster-api.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+
+useHeldTimers()
 
 const labelled = (name: string, labels: Record<string, string>) => ({
   apiVersion: 'v1',

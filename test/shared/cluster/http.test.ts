@@ -9,6 +9,9 @@ import { CallBudget } from '#shared/cluster/session.ts'
 import type { HttpCall } from '#shared/cluster/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { JsonDouble } from '#shared/json.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+
+useHeldTimers()
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void
 let certificates: DevCertificates

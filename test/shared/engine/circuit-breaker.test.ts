@@ -3,6 +3,7 @@ import { BREAKER_OPEN_MS } from '#shared/limits/registry.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   admit,
   callFor,
@@ -16,6 +17,8 @@ import {
   said,
   type World,
 } from '#test/fakes/world.ts'
+
+useHeldTimers()
 
 let world: World
 let signed: PushedImage

@@ -8,6 +8,7 @@ import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { NAMESPACE_TTL_MS } from '#shared/limits/cluster.ts'
 import { type LocalClusterApi, startClusterApi } from '#test/fakes/cluster-api.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   admit,
   callFor,
@@ -19,6 +20,8 @@ import {
   type World,
 } from '#test/fakes/world.ts'
 import { policyDocument, validatingDocument } from '#test/shared/policy/documents.ts'
+
+useHeldTimers()
 
 const IMAGE = `registry.example/app@sha256:${'a'.repeat(64)}`
 const POD = podWith([IMAGE])

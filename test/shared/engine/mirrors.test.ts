@@ -63,10 +63,12 @@ beforeEach(() => {
 
 interface Setting extends Partial<MirrorRule> {
   headStartMs?: number
+  /** Told when the search of one source has ended without a signature. */
+  onRejected?: () => void
 }
 
 /** Clients with a login for each host, named after it. The origin is `world.registry`. */
-function createLive({ headStartMs = 60_000, ...rule }: Setting = {}): Live {
+function createLive({ headStartMs = 60_000, onRejected, ...rule }: Setting = {}): Live {
   for (const { requests } of [world.registry, first, second]) requests.length = 0
   const now = () => world.clock.now
   const loginAs =
@@ -82,6 +84,15 @@ function createLive({ headStartMs = 60_000, ...rule }: Setting = {}): Live {
     plainHttpHosts: [world.registry.host, first.host, second.host],
   })
   const verifier = createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) })
+  const { verifyImage } = verifier
+  verifier.verifyImage = async (located, ...rest) => {
+    const verdict = await verifyImage(located, ...rest)
+    if (onRejected && verdict.status === 'rejected') {
+      await located.resolving
+      onRejected()
+    }
+    return verdict
+  }
   const rules = [{ origin: world.registry.host, endpoints: [`${first.host}/cache`], ...rule }]
   return addMirrors({ registry, verifier }, rules, {
     log: (line) => logged.push(line),
@@ -274,8 +285,11 @@ describe('a signature that only the mirror has', () => {
   test('is waited for after the origin has found none', async () => {
     const one = await sign(await copy(await image()))
     first.failures.add({ kind: 'stall' })
-    const engine = await createEngine([policy(BLOCKED)], { headStartMs: 0 })
-    const call = callFor({ signal: AbortSignal.timeout(1500) })
+    const request = new AbortController()
+    // A search that did not wait for the mirror would have its verdict before the next turn.
+    const onRejected = () => void setImmediate(() => request.abort())
+    const engine = await createEngine([policy(BLOCKED)], { headStartMs: 0, onRejected })
+    const call = callFor({ signal: request.signal })
     const text = said(await engine.validate(requestFor(podWith([one.pinned])), call))
     expect(text).toContain(`mirror ${first.host}: `)
   })

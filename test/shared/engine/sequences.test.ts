@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   callFor,
   createWorld,
@@ -11,6 +12,8 @@ import {
   type World,
 } from '#test/fakes/world.ts'
 import { scale } from '#test/runner/random.ts'
+
+useHeldTimers()
 
 /** Random lives of a Pod, which may be older than the policy. Only Pods run images, whatever made them. */
 

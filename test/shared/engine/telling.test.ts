@@ -6,6 +6,7 @@ import { OUTCOMES_ANNOTATION } from '#shared/seal/annotation.ts'
 import { kmsKeyRing } from '#shared/seal/keyring.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   admit,
   callFor,
@@ -19,6 +20,8 @@ import {
   said,
   type World,
 } from '#test/fakes/world.ts'
+
+useHeldTimers()
 
 /** What people read of a denial, and what tools read of an object. */
 

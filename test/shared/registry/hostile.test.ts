@@ -11,6 +11,7 @@ import {
 } from '#shared/limits/registry.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
+import { holdTimers } from '#test/fakes/timers.ts'
 import { app, client, codeOf, never, paths, start, target } from './setup.ts'
 
 afterEach(() => {
@@ -126,11 +127,12 @@ describe('a hostile registry', () => {
       code: 'REGISTRY_UNREACHABLE',
       requests: 1,
     },
-  ])('$name', async ({ error, code, requests, ms = 5000 }) => {
+  ])('$name', async ({ error, code, requests, ms = 60_000 }) => {
     const registry = await start()
     await pushImage(target(registry), { text: 'one', tag: 'v1' })
     registry.requests.length = 0
     registry.failures.add(error)
+    holdTimers(() => registry.requests.length === 0)
     const session = client([registry], { callTimeoutMs: ms }).session(never())
     expect(await codeOf(session.manifest(app(registry), 'v1'))).toBe(code)
     expect(registry.requests).toHaveLength(requests)

@@ -3,7 +3,10 @@ import { pushImage } from '#cli/emulators/publish/image.ts'
 import { OCI_INDEX, pushManifest, pushReferrer } from '#cli/emulators/publish/push.ts'
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import type { FetchPort } from '#shared/ports.ts'
+import { allowTimeout, useHeldTimers } from '#test/fakes/timers.ts'
 import { app, client, codeOf, never, start, target } from './setup.ts'
+
+useHeldTimers()
 
 const SBOM = {
   artifactType: 'application/vnd.example.sbom',
@@ -66,6 +69,7 @@ describe('referrers that are redirected to a web page', () => {
 
   test('do not wait for it as long as for a registry', async () => {
     const { list } = await redirecting(WEB_PAGE, { kind: 'stall' })
+    allowTimeout(1000)
     expect(await list({ callTimeoutMs: 3_600_000 })).toEqual(NONE)
   })
 

@@ -19,6 +19,7 @@ import { MAX_SIGNATURE_ATTEMPTS } from '#shared/signature/layouts/examine.ts'
 import type { CosignKeyAttestor, HashAlgorithm, Verification } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   attestorOf,
   detailsOf,
@@ -30,6 +31,8 @@ import {
   openStage,
   type Stage,
 } from './setup.ts'
+
+useHeldTimers()
 
 const ours = localSigner(keyPair('P-256').privateKey)
 const theirs = localSigner(keyPair('P-256', 'theirs').privateKey)

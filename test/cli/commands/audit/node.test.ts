@@ -5,8 +5,11 @@ import { signImage } from '#cli/emulators/publish/sign.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { runningPod } from '#test/fakes/running.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { type PushedImage, policyText } from '#test/fakes/world.ts'
 import { startAudits } from './setup.ts'
+
+useHeldTimers()
 
 const { world, signed, unsigned, ...audits } = await startAudits()
 beforeEach(() => world.reset())

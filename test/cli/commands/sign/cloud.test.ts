@@ -1,8 +1,13 @@
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
 import { KEY_RING } from '#test/fakes/google/kms.ts'
 import { USER } from '#test/fakes/google/logins.ts'
 import { type FakeGoogle, startGoogle } from '#test/fakes/google/server.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { manifestsPut, newImage, registry, run, useWorld, write } from './world.ts'
+
+// Signing pauses for longer than other work does, so only the calls for keys are held.
+useHeldTimers((ms) => ms === KMS_CALL_TIMEOUT_MS)
 
 useWorld()
 const loopbackFetch = fetch

@@ -5,7 +5,9 @@ import type { Io } from '#cli/common/io.ts'
 import { toPem } from '#cli/crypto/pem.ts'
 import { startKms } from '#cli/emulators/kms/server.ts'
 import { newPair, type Pair } from '#cli/emulators/sigstore/keys.ts'
+import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   manifestsPut,
   newImage,
@@ -16,6 +18,9 @@ import {
   write,
   writeKey,
 } from './world.ts'
+
+// Signing pauses for longer than other work does, so only the calls for keys are held.
+useHeldTimers((ms) => ms === KMS_CALL_TIMEOUT_MS)
 
 useWorld()
 const PASSWORD = 'open-sesame'

@@ -15,6 +15,9 @@ import type { FetchInit } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { closedPort } from '#test/cluster/parts/ports.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+
+useHeldTimers()
 
 const tls = await createDevCertificates({ hosts: ['app.test', '192.0.2.1', '127.0.0.1'] })
 const echo: RequestListener = ({ url = '', headers }, response) => {

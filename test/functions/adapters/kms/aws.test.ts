@@ -9,6 +9,7 @@ import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { utf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { KmsKey } from '#shared/ports.ts'
+import { holdTimers, isTimeout } from '#test/fakes/timers.ts'
 import { kmsContract } from './contract.ts'
 
 const SECRET = 'correct-horse-battery-staple'
@@ -141,8 +142,8 @@ describe('createAwsKms', () => {
     const { id } = await made('ECC_NIST_P256', 'SIGN_VERIFY')
     const before = kms.calls.GetPublicKey ?? 0
     kms.fail({ kind: 'slow', ms: 60_000 })
-    // Long enough for the request to arrive on a busy machine.
-    const message = await errorOf(portOf({ callTimeoutMs: 500 }).getPublicKey(keyOf(id), SIGNAL()))
+    holdTimers((ms) => (ms === 50 ? (kms.calls.GetPublicKey ?? 0) === before : isTimeout(ms)))
+    const message = await errorOf(portOf({ callTimeoutMs: 50 }).getPublicKey(keyOf(id), SIGNAL()))
     expect(message).toBe(
       `KMS_UNAVAILABLE KMS GetPublicKey of ${id} in eu-central-1: no response in time`,
     )

@@ -8,8 +8,11 @@ import { utf8 } from '#shared/bytes.ts'
 import type { AzureKey } from '#shared/ports.ts'
 import { ecdsaSignatureToDer } from '#shared/signature/der.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { NO_KMS } from '#test/fakes/world.ts'
 import { AZURE, AZURE_ENTRY, ENV, START, startInternet } from '../registry-credentials/setup.ts'
+
+useHeldTimers()
 
 const { provider: _, ...LOGIN } = AZURE_ENTRY
 const VAULT = 'shop.vault.azure.net'

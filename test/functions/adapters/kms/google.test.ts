@@ -5,11 +5,15 @@ import { computeCrc32c } from '#functions/adapters/kms/google/crc32c.ts'
 import type { GoogleKms } from '#functions/deployment/config.ts'
 import { utf8 } from '#shared/bytes.ts'
 import type { AdmissionError } from '#shared/errors.ts'
+import { KMS_CALL_TIMEOUT_MS } from '#shared/limits/kms.ts'
 import type { GoogleKey } from '#shared/ports.ts'
 import { importCloudKey } from '#shared/signature/keys/kms-cloud.ts'
 import { KEY_RING } from '#test/fakes/google/kms.ts'
 import { SERVICE_ACCOUNT_KEY } from '#test/fakes/google/logins.ts'
 import { startGoogle } from '#test/fakes/google/server.ts'
+import { allowTimeout, useHeldTimers } from '#test/fakes/timers.ts'
+
+useHeldTimers()
 
 const KEY = { service: 'google', name: `${KEY_RING}/cryptoKeys/release` } as const
 const FIRST = { ...KEY, version: '1' }
@@ -193,6 +197,7 @@ describe('Cloud KMS is unavailable', () => {
   ] as const)('if its answer is $failure.kind', async ({ failure, says }) => {
     const { google, find } = await start()
     google.failures.add(failure, { on: /publicKey$/ })
+    if (failure.kind === 'stall') allowTimeout(KMS_CALL_TIMEOUT_MS)
     expect(await find()).toMatch(new RegExp(`^KMS_UNAVAILABLE: .*${says}`))
   })
 

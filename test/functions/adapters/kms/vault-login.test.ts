@@ -4,6 +4,9 @@ import { createLazyVault } from '#functions/adapters/ports.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import { createVaultRenewal } from '#functions/vault-renewal.ts'
 import type { FetchPort } from '#shared/ports.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
+
+useHeldTimers()
 
 const SERVER = { address: 'https://vault.test', mount: 'transit', namespace: 'team' }
 const KEY = { type: 'ecdsa-p256', latest_version: 1, keys: { 1: { public_key: 'pem' } } }

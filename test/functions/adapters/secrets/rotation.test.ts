@@ -18,6 +18,7 @@ import { ask } from '#test/fakes/ask.ts'
 import { pod, review, sampleRequest } from '#test/fakes/review.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
 import { eventWith } from '#test/fakes/sink.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { AZURE, AZURE_ENTRY, ENV, pull, startInternet } from '../registry-credentials/setup.ts'
 import {
   createStoredProject,
@@ -26,6 +27,8 @@ import {
   type StoredProject,
   sealingSecret,
 } from './setup.ts'
+
+useHeldTimers()
 
 const REFRESH_MS = 300_000
 const never = () => new AbortController().signal

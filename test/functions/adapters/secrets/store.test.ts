@@ -5,6 +5,10 @@ import { MIN_READ_INTERVAL_MS } from '#functions/adapters/secrets/store.ts'
 import { readVariable, withSecrets } from '#functions/adapters/variables.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
+import { holdTimers, useHeldTimers } from '#test/fakes/timers.ts'
+
+// Only a read that hangs may time out. The pause after a throttled one is shorter than a second.
+useHeldTimers((ms) => ms >= 1000 && aws.failure !== 'hang')
 
 const REFRESH_MS = 300_000
 const MAX_AGE_MS = 3_600_000
@@ -283,6 +287,7 @@ describe('while AWS throttles', () => {
   })
 
   test("a new instance whose turn never comes names Parameter Store's switch", async () => {
+    holdTimers((ms) => ms >= 1000 && aws.reads.length <= SECRET_TRIES)
     aws.failure = failure
     expect(await start().read('C')).toMatch(/^SECRET_UNAVAILABLE: .*Throttling.*higher throughput/)
   })

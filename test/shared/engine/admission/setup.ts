@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach } from 'vitest'
 import type { JsonObject } from '#shared/json.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, type World } from '#test/fakes/world.ts'
 
 export let world: World
@@ -11,6 +12,7 @@ export let twice: PushedImage
 
 /** Registers the hooks that set the exported variables. Each test file calls it once. */
 export function useSignedImages(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
     signed = await world.push('shop/signed', ['release'])

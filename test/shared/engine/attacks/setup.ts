@@ -3,6 +3,7 @@ import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { RegistrySession } from '#shared/registry/types.ts'
 import type { Verification } from '#shared/signature/types.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type KeyName, type World } from '#test/fakes/world.ts'
 
 /** Attacks on the whole flow. Every row is one that must not get an image in. */
@@ -11,6 +12,7 @@ export let world: World
 
 /** Registers the hooks that set the exported variables. Each test file calls it once. */
 export function useWorld(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
   })

@@ -4,6 +4,7 @@ import { attest } from '#cli/emulators/publish/sign.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import type { EngineOptions } from '#shared/engine/instance.ts'
 import { type Minted, mintRoot, pemOf } from '#test/fakes/pki.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   admit,
   createWorld,
@@ -28,6 +29,7 @@ export let world: World
 
 /** Registers the hooks that set the exported variables. Each test file calls it once. */
 export function useWorld(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
   })

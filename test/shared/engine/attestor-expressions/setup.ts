@@ -2,6 +2,7 @@ import { afterAll, beforeAll, beforeEach } from 'vitest'
 import type { EngineOptions } from '#shared/engine/instance.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { mintRoot } from '#test/fakes/pki.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   admit,
   createWorld,
@@ -23,6 +24,7 @@ export let foreign: PushedImage
 
 /** Registers the hooks that set the exported variables. Each test file calls it once. */
 export function useSignedImages(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
     signed = await world.push('shop/signed', ['release'])

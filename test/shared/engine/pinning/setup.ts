@@ -2,6 +2,7 @@ import { afterAll, beforeAll, beforeEach } from 'vitest'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   callFor,
   createWorld,
@@ -24,6 +25,7 @@ export const nextNumber = () => ++pushes
 
 /** Registers the hooks that set the exported variables. Each test file calls it once. */
 export function useSignedImages(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
     signed = await world.push('shop/signed', ['release'])

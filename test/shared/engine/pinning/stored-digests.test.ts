@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Engine, EngineCall } from '#shared/engine/types.ts'
+import { holdTimers, isTimeout } from '#test/fakes/timers.ts'
 import type { PushedImage } from '#test/fakes/world.ts'
 import {
   moveTag,
@@ -61,6 +62,8 @@ describe('a digest that is written back', () => {
     async (error) => {
       const engine = await world.engine([policy()], { now: Date.now })
       const mend = world.registry.failures.add(error)
+      // The check of the tag gives up after a second, but not before its call has arrived.
+      holdTimers((ms) => (ms === 1000 ? world.registry.requests.length === 0 : isTimeout(ms)))
       expect(await reapply(signed, engine)).toEqual([])
       expect(world.registry.requests).toHaveLength(1)
       mend()

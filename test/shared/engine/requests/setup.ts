@@ -5,6 +5,7 @@ import type { AdmissionRequest, JsonPatchOperation } from '#shared/admission/typ
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { appWithEngine } from '#test/fakes/app.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
 /** Every kind of request through the app, both phases. */
@@ -16,6 +17,7 @@ const TOKEN = 'a'.repeat(32)
 
 /** Registers the hooks that set the exported variables. Each test file calls it once. */
 export function useSignedImages(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
     signed = await world.push('shop/signed', ['release'])

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, beforeEach } from 'vitest'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import type { Engine } from '#shared/engine/types.ts'
 import type { JsonObject } from '#shared/json.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   callFor,
   createWorld,
@@ -22,6 +23,7 @@ export let unsigned: PushedImage
 
 /** Registers the hooks that set the exported variables. Each test file calls it once. */
 export function useSignedImages(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
     signed = await world.push('shop/signed', ['release'])

@@ -15,6 +15,7 @@ import { KMS_RELIST_MS } from '#shared/signature/keys/kms-versions.ts'
 import type { HashAlgorithm, Verification } from '#shared/signature/types.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { GOOGLE_KEY, MemoryKeys } from '#test/fakes/cloud-keys.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   detailsOf,
   type KeyKind,
@@ -25,6 +26,8 @@ import {
   openStage,
   type Stage,
 } from '../setup.ts'
+
+useHeldTimers()
 
 let stage: Stage
 let cloud: MemoryKeys

@@ -11,6 +11,7 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { runningPod, writeAuditProject } from '#test/fakes/running.ts'
 import { certificateOf, type SigningRun } from '#test/fakes/signers.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
 
 export const MIRROR = 'https://tuf.example.com'
@@ -21,6 +22,7 @@ let pushes = 0
 
 /** Starts a registry and makes a folder for the tests of a file. */
 export function useProject(): void {
+  useHeldTimers()
   beforeAll(async () => {
     world = await createWorld()
     folder = await mkdtemp(path.join(tmpdir(), 'signers-'))

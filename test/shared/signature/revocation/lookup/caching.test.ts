@@ -6,6 +6,7 @@ import type { FetchPort } from '#shared/ports.ts'
 import { MAX_REVOCATION_TTL_MS } from '#shared/signature/revocation/lookup.ts'
 import { mintRoot } from '#test/fakes/pki.ts'
 import { CURRENT, mintOcsp } from '#test/fakes/revocation.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   CRL,
   certificate,
@@ -22,6 +23,8 @@ import {
   usages,
   world,
 } from './setup.ts'
+
+useHeldTimers()
 
 describe('revocation lookups', () => {
   test('are made once for a certificate in a review, whatever the answer', async () => {

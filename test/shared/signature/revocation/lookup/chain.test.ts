@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { RevocationStatus } from '#shared/signature/revocation/types.ts'
 import { askAt, mint, mintIntermediate } from '#test/fakes/pki.ts'
 import { mintCrl } from '#test/fakes/revocation.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   type Answers,
   ask,
@@ -20,6 +21,8 @@ import {
   usages,
   world,
 } from './setup.ts'
+
+useHeldTimers()
 
 describe('a chain', () => {
   const middle = mintIntermediate(root, { usages, extra: askAt({ crl: [CRL] }) })

@@ -8,6 +8,7 @@ import { revocationLoader } from '#shared/signature/revocation/load.ts'
 import type { RevocationStatus } from '#shared/signature/revocation/types.ts'
 import { askAt, extension, type Minted, mint } from '#test/fakes/pki.ts'
 import { mintCrl, mintOcsp, mintResponder } from '#test/fakes/revocation.ts'
+import { useHeldTimers } from '#test/fakes/timers.ts'
 import {
   type Answers,
   ask,
@@ -27,6 +28,8 @@ import {
   unknown,
   world,
 } from './setup.ts'
+
+useHeldTimers()
 
 describe('a certificate with an OCSP responder and a CRL', () => {
   test.each<{ name: string; answers: Answers; status: RevocationStatus; asked: number }>([
