@@ -38,6 +38,13 @@ describe.skipIf(withoutTools)(suite('the bundle of the Worker'), () => {
       return answer
     }
 
+    // Only Linux gives the whole of 127.0.0.0/8 to the loopback interface.
+    test.runIf(process.platform === 'linux')('listens on LISTEN_ADDRESS alone', async () => {
+      await expect(fetch(served.url.replace('127.0.0.1', '127.0.0.2'))).rejects.toMatchObject({
+        cause: { code: 'ECONNREFUSED' },
+      })
+    })
+
     test('is alive', async () => {
       const response = await fetch(`${served.url}/livez`)
       expect([response.status, await response.text()]).toEqual([200, 'ok\n'])
@@ -73,7 +80,13 @@ describe.skipIf(withoutTools)(suite('the bundle of the Worker'), () => {
 
 /** Runs a server until it says where it listens. */
 function serve(program: string, args: readonly string[]) {
-  const env = { ...ENV, PORT: '0', PATH: process.env.PATH, HOME: process.env.HOME }
+  const env = {
+    ...ENV,
+    LISTEN_ADDRESS: '127.0.0.1',
+    PORT: '0',
+    PATH: process.env.PATH,
+    HOME: process.env.HOME,
+  }
   const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
   let errors = ''
   child.stderr.on('data', (data: Buffer) => {
