@@ -156,7 +156,7 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
           // cosign dates a referrer to the second.
           const second = () => Math.floor(Date.now() / 1000)
           const before = second()
-          await expect.poll(second, { timeout: 5000 }).toBeGreaterThan(before)
+          await expect.poll(second).toBeGreaterThan(before)
           await scan(writer, image, newest, 3, flags)
           await agree(writer, image, newestIs(newest), OWN)
         },

@@ -103,9 +103,7 @@ describe.skipIf(MISSING.length > 0)('the simulated chain answers as the API serv
   async function expectAgreement(situation: Situation): Promise<void> {
     const arranged = await situations.arrange(situation)
     const simulated = await situations.simulated(arranged)
-    await expect
-      .poll(() => situations.real(arranged, true), { timeout: 10_000, interval: 20 })
-      .toEqual(simulated)
+    await expect.poll(() => situations.real(arranged, true), { interval: 20 }).toEqual(simulated)
   }
 
   describe.each(EXAMPLES)('%s', (_, examples) => {

@@ -40,7 +40,7 @@ test.each(['Lambda on this Node, Function URL', 'Worker in workerd'])(
       vault.requests.slice(before).filter(({ path }) => path.endsWith('/renew-self'))
     // Lambda may freeze before the renewal is sent, which then goes on with the next request.
     const ask = () => target.send('validate', '/livez', { method: 'GET' }).then(renewals)
-    await expect.poll(ask, { timeout: 8000 }).toHaveLength(1)
+    await expect.poll(ask).toHaveLength(1)
     expect(await ask()).toHaveLength(1)
   },
 )
