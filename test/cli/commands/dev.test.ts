@@ -36,6 +36,8 @@ spec:
       message: the name ${name} is taken
 `
 
+const LOOPBACK = ['--listen', '127.0.0.1']
+
 let folder: string
 let output: string
 let waiting: { text: RegExp; resolve: () => void }[]
@@ -75,7 +77,7 @@ async function start(...args: string[]): Promise<void> {
   const file = path.join(folder, 'countersign.yaml')
   const state = path.join(folder, 'state')
   const { io } = recorder({ out: print, err: print, signal: stop.signal })
-  ended = run(['dev', '--config', file, '--port', '0', '--state', state, ...args], io)
+  ended = run(['dev', '--config', file, ...LOOPBACK, '--port', '0', '--state', state, ...args], io)
   await Promise.race([said(/Stop with Ctrl-C/), ended])
 }
 
@@ -399,7 +401,16 @@ describe('dev', () => {
     await start()
     const { port } = new URL(urlOf('mutate'))
     const file = path.join(folder, 'countersign.yaml')
-    const again = ['dev', '--config', file, '--port', port, '--state', path.join(folder, 'state')]
+    const again = [
+      'dev',
+      '--config',
+      file,
+      ...LOOPBACK,
+      '--port',
+      port,
+      '--state',
+      path.join(folder, 'state'),
+    ]
     expect(await countersign(again)).toEqual({
       code: 2,
       out: '',

@@ -86,7 +86,10 @@ describe('init', () => {
       if (/Stop with Ctrl-C/.test(output)) started()
     }
     const { io } = recorder({ out: print, err: print, signal: stop.signal })
-    const ended = run(['dev', '--config', config, '--port', '0', '--state', state], io)
+    const ended = run(
+      ['dev', '--config', config, '--listen=127.0.0.1', '--port=0', '--state', state],
+      io,
+    )
     await isUp
     const [, endpoint = '', token = ''] =
       /(https:\/\/localhost:\d+)\/v1\/my-cluster\/([0-9a-f]{40})\//.exec(output) ?? []

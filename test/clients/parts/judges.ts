@@ -124,7 +124,14 @@ export async function startDev(workspace: Workspace, config: string): Promise<Po
         .on('error', reject)
         .end(body)
     })
-  const args = [CLI, 'dev', `--config=${config}`, `--port=${port}`, '--state=state']
+  const args = [
+    CLI,
+    'dev',
+    `--config=${config}`,
+    '--listen=127.0.0.1',
+    `--port=${port}`,
+    '--state=state',
+  ]
   await workspace.serve(process.execPath, args, () => send('GET', '/livez').then(() => true))
   return (_, route, body) => send('POST', route, body)
 }
