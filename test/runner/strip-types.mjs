@@ -11,12 +11,14 @@ mkdirSync(CACHE, { recursive: true })
 export async function load(url, context, nextLoad) {
   const file = new URL(url)
   if (!file.pathname.endsWith('.ts')) return nextLoad(url, context)
+  // Vitest adds the time to the URL of each test file, which would never be found in the cache.
+  file.search = ''
   const source = readFileSync(file)
   const options = {
     loader: 'ts',
     target: `node${process.versions.node}`,
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
-    sourcefile: url,
+    sourcefile: file.href,
     sourcemap: 'inline',
     sourcesContent: false,
   }
