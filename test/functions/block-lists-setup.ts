@@ -1,4 +1,4 @@
-import { beforeAll } from 'vitest'
+import { beforeAll, expect } from 'vitest'
 import { attest, signImage } from '#cli/emulators/publish/sign.ts'
 import { applyPatch } from '#shared/admission/patch.ts'
 import type { FetchPort } from '#shared/ports.ts'
@@ -176,3 +176,11 @@ export async function serveBlockList(scene: Scene) {
 }
 
 export const lacking = (code: string) => () => refuse(404, code)
+
+export const ERROR = expect.stringMatching(/^Policy built error: /)
+
+/** What becomes of the image with the scene's mark, and of the one without. */
+export async function admitBoth(scene: Scene): Promise<string[]> {
+  const { admit } = await serveBlockList(scene)
+  return [await admit(images[scene.mark ?? 'tag'].tagged), await admit(images.clean.tagged)]
+}

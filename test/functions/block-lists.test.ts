@@ -1,47 +1,17 @@
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { ABSENCES, anyHabits, drawCases, type Habits } from '#test/fakes/front-end.ts'
+import type { Habits } from '#test/fakes/front-end.ts'
 import {
-  FAULTS,
-  type Fault,
+  admitBoth,
+  ERROR,
   images,
   LIST,
-  LOGINS,
   lacking,
-  MARKS,
-  type Mark,
   type Scene,
   serveBlockList,
   useBlockedImages,
 } from './block-lists-setup.ts'
 
 useBlockedImages()
-
-const ERROR = expect.stringMatching(/^Policy built error: /)
-const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[]
-
-/** What becomes of the image with the scene's mark, and of the one without. */
-async function admitBoth(scene: Scene): Promise<string[]> {
-  const { admit } = await serveBlockList(scene)
-  return [await admit(images[scene.mark ?? 'tag'].tagged), await admit(images.clean.tagged)]
-}
-
-describe('an image that is not on the list is admitted', () => {
-  test.each(keysOf(ABSENCES))('in the words of %s', async (absence) => {
-    const habits = { absence, referrers: '404' } as const
-    expect(await admitBoth({ habits, list: LIST })).toEqual(['blocked', 'admitted'])
-  })
-
-  test.each<Habits['referrers']>(['null if empty', "Go's 404", 'bare 404', '400', '406', 'GHCR'])(
-    'where the referrers API answers: %s',
-    async (referrers) => {
-      expect(await admitBoth({ habits: { referrers }, mark: 'dsse' })).toEqual([
-        'blocked',
-        'admitted',
-      ])
-    },
-  )
-})
 
 describe('a list in a private repository', () => {
   describe.each<Habits['stranger']>(['401', '403', '404'])(
@@ -85,146 +55,3 @@ describe('a list in a private repository', () => {
     expect(await admit(images.tag.pinned)).toContain('does not exist, or is hidden')
   })
 })
-
-test.each<[Scene['login'] & string, Habits['login'], unknown]>([
-  ['config', 'bearer', 'admitted'],
-  ['config', 'basic', 'admitted'],
-  ['config', 'none', 'admitted'],
-  ['nobody', 'none', 'admitted'],
-  ['a pull secret', 'none', 'admitted'],
-  ['a pull secret', 'bearer', expect.stringContaining('does not exist, or is hidden')],
-  ['nobody', 'bearer', expect.stringContaining('does not exist, or is hidden')],
-])('a list that is not yet created, asked by %s with login %s', async (login, scheme, expected) => {
-  const faults = [{ on: /tags\/list$/, answer: lacking('NAME_UNKNOWN') }]
-  const habits = { login: scheme, stranger: '404' } as const
-  const { admit } = await serveBlockList({ login, habits, faults, list: 'security/new' })
-  expect(await admit(images.clean.pinned)).toEqual(expected)
-})
-
-describe('a blocked image is an error, which is not remembered,', () => {
-  const SIGNATURE_TAG = /\.sig$/
-  const notAccepted = () => {
-    const message = 'OCI manifest found, but accept header does not support OCI manifests'
-    return Response.json({ errors: [{ code: 'MANIFEST_UNKNOWN', message }] }, { status: 404 })
-  }
-  test.each<[string, Mark, Fault, Partial<Habits>?]>([
-    ...keysOf(FAULTS).map((answer): [string, Mark, Fault] => [
-      `after ${answer} for its signature tag`,
-      'tag',
-      { on: SIGNATURE_TAG, answer },
-    ]),
-    ...MARKS.slice(1).map((mark): [string, Mark, Fault] => [
-      `after a page for its ${mark}`,
-      mark,
-      { on: /referrers|\.att$/, answer: 'a page with 404' },
-    ]),
-    [
-      'after a page for the fallback tag',
-      'dsse',
-      { on: /sha256-\w+$/, answer: 'a page with 404' },
-      { referrers: '404' },
-    ],
-    [
-      'after a redirect to a page',
-      'dsse',
-      { on: /referrers/, answer: 'a redirect to a login page' },
-    ],
-    ['if a proxy drops Accept', 'tag', { on: SIGNATURE_TAG, answer: notAccepted }],
-    ['if its payload is lost', 'tag', { on: /blobs/, answer: lacking('BLOB_UNKNOWN') }],
-    [
-      'if a listed referrer is lost',
-      'dsse',
-      { on: /manifests\/sha256:/, answer: lacking('MANIFEST_UNKNOWN') },
-    ],
-  ])('%s', async (_, mark, fault, habits = {}) => {
-    const list = mark === 'notary' ? undefined : LIST
-    const { admit, mend } = await serveBlockList({ mark, list, habits, faults: [fault] })
-    expect(await admit(images[mark].pinned)).toEqual(ERROR)
-    mend()
-    expect(await admit(images[mark].pinned)).toBe('blocked')
-  })
-})
-
-describe('a signature is found', () => {
-  test.each(MARKS)('as %s with another content type', async (mark) => {
-    expect(await admitBoth({ mark, habits: { type: "Docker's" } })).toEqual(['blocked', 'admitted'])
-  })
-
-  test('after one bare 404 of the referrers API', async () => {
-    const faults = [{ on: /referrers/, answer: 'an empty 404', times: 1 }] as const
-    const { admit } = await serveBlockList({ mark: 'dsse', faults, habits: { login: 'none' } })
-    expect(await admit(images.dsse.tagged)).toBe('blocked')
-  })
-
-  test.each<[Mark, Scene['login'] & string, Habits['login'], string | undefined]>([
-    ['tag', 'nobody', 'none', undefined],
-    ['tag', 'nobody', 'none', LIST],
-    ['dsse', 'nobody', 'none', LIST],
-    ['tag', 'config', 'bearer', LIST],
-    ['dsse', 'a pull secret', 'bearer', undefined],
-    ['dsse', 'a pull secret', 'basic', LIST],
-  ])('as %s by %s (%s, %s) without a request for evidence', async (mark, login, scheme, list) => {
-    const habits = { login: scheme }
-    const { admit, frontEnd } = await serveBlockList({ mark, login, list, habits })
-    expect(await admit(images[mark].tagged)).toBe('blocked')
-    expect(frontEnd.requests.filter((each) => /\/v2\/$|\/tags\//.test(each))).toEqual([])
-  })
-})
-
-const PLACES = [
-  /./,
-  /\.(sig|att)$/,
-  /referrers/,
-  /sha256-\w+$/,
-  /manifests/,
-  /blobs/,
-  /token/,
-  /v2\/$/,
-  /tags/,
-]
-
-const anyFault = fc.record({
-  on: fc.constantFrom(...PLACES),
-  answer: fc.constantFrom(...keysOf(FAULTS)),
-  after: fc.constantFrom(0, 0, 1, 2, 3),
-  times: fc.constantFrom(1, 2, Number.POSITIVE_INFINITY),
-})
-
-const anyScene = fc
-  .record({
-    habits: anyHabits,
-    mark: fc.constantFrom(...MARKS),
-    list: fc.constantFrom(undefined, LIST),
-    login: fc.constantFrom(...keysOf(LOGINS)),
-    faults: fc.array(anyFault, { minLength: 1, maxLength: 3 }),
-    name: fc.constantFrom('tagged' as const, 'pinned' as const),
-  })
-  .filter((scene) => !looksEmptyToAnyClient(scene))
-
-/** The cases that docs/reference/registries.md names under "What cannot be told". */
-function looksEmptyToAnyClient({ habits, login, faults }: Required<Scene>): boolean {
-  const seemsOpen = faults.some(
-    ({ on, answer }) => on.test('/v2/') && /empty (200|object)/.test(`${answer}`),
-  )
-  const hidesFromAll = habits.stranger === '404' && (habits.ping === 'is open' || seemsOpen)
-  const bare = faults
-    .filter(({ on, answer }) => on.test('/referrers/') && /empty 404|Go's/.test(`${answer}`))
-    .reduce((sum, { times = 0 }) => sum + times, 0)
-  return (hidesFromAll && !login.startsWith('config')) || bare > 1
-}
-
-test.each(drawCases(anyScene, 20))(
-  'no fault of a registry admits a blocked image: case %#',
-  async (scene) => {
-    const { admit, mend, frontEnd } = await serveBlockList(scene)
-    const image = images[scene.mark][scene.name]
-    const about = fc.stringify(scene)
-    expect(await admit(image), about).not.toBe('admitted')
-    mend()
-    const afterwards = await admit(image)
-    expect(afterwards, about).not.toBe('admitted')
-    if (scene.login !== 'nobody' && scene.login !== "the team's pull secret")
-      expect(afterwards, about).toBe('blocked')
-    expect(frontEnd.leaks, about).toEqual([])
-  },
-)

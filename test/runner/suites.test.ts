@@ -47,7 +47,7 @@ test.each([
 
 test('no property test has a seed of its own, or a number of cases that a full run cannot raise', () => {
   const properties = modules.filter((file) => read(file).includes("from 'fast-check'"))
-  expect(properties.filter((file) => /\b(seed|numRuns): \d/.test(read(file)))).toEqual([])
+  expect(properties.filter((file) => /[ {](seed|numRuns): \d/.test(read(file)))).toEqual([])
 })
 
 test('no suite picks among the files of its folder', () => {

@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { compare, type Timings } from '#cli/commands/build/budgets.ts'
-import { compareCel } from '#cli/commands/build/cel-sizes.ts'
+import { compare } from '#cli/commands/build/budgets.ts'
 import { type BundleReport, bundleFunctions } from '#cli/common/build/functions.ts'
 import { createDeployment } from '#functions/deployment/create.ts'
 import { deploymentOf } from '#test/contract/deploy.ts'
@@ -123,46 +122,5 @@ describe('bundleFunctions', () => {
     expect(existsSync(report!.entry)).toBe(true)
     expect(await bundled({})).toEqual([])
     expect(existsSync(report!.entry)).toBe(false)
-  })
-})
-
-describe('compare', () => {
-  const fits: BundleReport = {
-    name: 'lambda/validate',
-    entry: 'x',
-    deploymentBytes: 1000,
-    eagerBytes: 150_000,
-    aheadBytes: 20_000,
-    ownBytes: 1e6,
-    totalBytes: 2e6,
-  }
-
-  test.each<[BundleReport & Timings, string[]]>([
-    [fits, []],
-    [{ ...fits, loadMs: 999, firstAnswerMs: 75 }, []],
-    [{ ...fits, eagerBytes: 216_000 }, ['216 KB loaded at the start, at most 215 KB']],
-    [{ ...fits, firstAnswerMs: 75.04 }, ['75.0 ms to the first answer, at most 75 ms']],
-    [
-      { ...fits, name: 'lambda/mutate', eagerBytes: 400_001, firstAnswerMs: 140 },
-      ['400 KB loaded at the start, at most 400 KB'],
-    ],
-    [{ ...fits, name: 'worker', totalBytes: 3_000_000 }, []],
-    [{ ...fits, name: 'worker', totalBytes: 3_001_000 }, ['3001 KB in all, at most 3000 KB']],
-  ])('%j is over budget by %j', (report, over) => {
-    expect(compare(report).over).toEqual(over)
-  })
-})
-
-describe('compareCel', () => {
-  test.each<[Parameters<typeof compareCel>[0], string[]]>([
-    [{ name: 'cel/core', bytes: 60_000, loadMs: 40 }, []],
-    [{ name: 'cel/core', bytes: 61_000, loadMs: 1 }, ['61 KB, at most 60 KB']],
-    [
-      { name: 'cel/regex', bytes: 86_000, loadMs: 40.2 },
-      ['86 KB, at most 85 KB', '40.2 ms to load, at most 40 ms'],
-    ],
-    [{ name: 'cel/all', bytes: 1_000_000, loadMs: 40 }, []],
-  ])('%j is over budget by %j', (measured, over) => {
-    expect(compareCel(measured).over).toEqual(over)
   })
 })

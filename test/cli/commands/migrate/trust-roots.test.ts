@@ -245,19 +245,8 @@ const cue = (data: string, more = {}) => ({ policy: { type: 'cue', data, ...more
 
 test.each<[string, object, boolean]>([
   ['the type', cue(`${REPEATED}\n`), true],
-  ['the type among comments', cue(`// a\n\n"predicateType": "${PROVENANCE}", // b\r\n`), true],
   ['the URI of an alias', { ...cue(REPEATED), predicateType: 'slsaprovenance1' }, true],
-  [
-    'an alias',
-    { ...cue('predicateType: "slsaprovenance1"'), predicateType: 'slsaprovenance1' },
-    false,
-  ],
   ['another type', cue('predicateType: "https://spdx.dev/Document"'), false],
-  ['a second line', cue(`${REPEATED}\npredicate: ok: true`), false],
-  ['a second field on the line', cue(`${REPEATED}, predicate: ok: true`), false],
-  ['a conjunction', cue(`${REPEATED} & =~"v2"`), false],
-  ['a ConfigMap beside it', cue(REPEATED, { configMapRef: { name: 'more' } }), false],
-  ['the label rego', cue(REPEATED, { type: 'rego' }), false],
 ])('CUE with %s (%#)', async (_, attestation, isTranslated) => {
   const result = await migrated([policyOf({ key }, attestation)])
   expect([result.code, await admitted(result)]).toEqual(

@@ -81,3 +81,5 @@ export async function list(items: readonly JsonObject[], setup: Setup = {}) {
   expect(report.exitCode).toBe(code)
   return { ...report, images: report.owners.flatMap(({ images }) => images), err }
 }
+
+export const DOWN = { kind: 'status', status: 400 } as const
