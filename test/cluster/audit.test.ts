@@ -8,6 +8,7 @@ import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { requireTeam } from '#test/fakes/validating.ts'
 import { Random } from '#test/generator/random.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { SEED } from '#test/runner/random.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { openGuide } from './parts/guide.ts'
@@ -191,135 +192,147 @@ describeCluster('audit', () => {
     await deleteWorkloads()
   })
 
-  test('roles that may list no workloads are named, and the command in the message mends them', async () => {
-    const us = new Namespace('default', other, stage.functions)
-    await us.create(workload('CronJob', images.unsigned.tag, { name: 'monthly' }))
-    const controller = { server: 'https://127.0.0.1:1', tokenEnv: 'TOKEN', audit: true }
-    stage.project.write({
-      policies: [stage.policy('signed')],
-      cluster: { context: 'older', controller },
-    })
-    const grant = (line: string) => other.kubectl(line).then(succeeded)
-    const [name, account] = ['countersign-controller', 'kube-system:countersign-controller']
-    await grant(
-      `create clusterrole ${name} --verb=list --resource=pods,namespaces,replicasets,jobs`,
-    )
-    await grant(
-      `create clusterrolebinding ${name} --clusterrole=${name} --serviceaccount=${account}`,
-    )
-
-    const plain = await audit('countersign audit')
-    const [gap, ...more] = plain.report.clusters[0]?.unlisted ?? []
-    expect([gap?.type, more.length]).toEqual(['not-covered', 4])
-    expect([plain.code, plain.found[0]]).toEqual([
-      1,
-      ['CronJob nightly fail 1', 'Deployment web fail 2'],
-    ])
-    expect((await audit('countersign audit --policies policies')).code).toBe(2)
-
-    const [, command] = gap?.message.split('`') ?? []
-    const kubeconfig = path.join(second.folder, '.kube/config')
-    succeeded(await stage.project.shell(`export KUBECONFIG=${kubeconfig}\n${command}`))
-    const mended = await audit('countersign audit')
-    expect(mended.report.clusters[0]?.unlisted).toBeUndefined()
-    expect(mended.found[0]).toContain('CronJob monthly fail 0')
-  })
-
-  test('once the what-if ends with 0, enforcing denies no Pod of any workload', async () => {
-    const pushed = new Map([[images.signed.tag, images.signed]])
-    const pushUnsigned = async (name: string) => {
-      const image = await stage.registry.push(name)
-      pushed.set(image.tag, image)
-      return image.tag
-    }
-    const startPods = async () => {
-      await ns.atRest()
-      for (const { metadata, spec, status } of await ns.list('Pod')) {
-        if (status?.phase !== 'Pending') continue
-        const image = pushed.get(spec.containers?.[0]?.image ?? '') ?? images.signed
-        const container = {
-          name: 'app',
-          image: image.tag,
-          imageID: idOf(image),
-          ready: true,
-          restartCount: 0,
-        }
-        await stage.plane.api('PATCH', `${ns.pathOf('Pod')}/${metadata.name}/status`, {
-          status: { phase: 'Running', containerStatuses: [container] },
-        })
-      }
-    }
-    const exempt = new Set<string>()
-    // Without autogen, nothing but the Pod that a template would make shows a missing label.
-    const autogen = { podControllers: { controllers: [] } }
-    const listPolicies = (action: string) => [
-      stage.policy('signed', { validationActions: [action] }),
-      requireTeam('team', ['pods'], { spec: { validationActions: [action], autogen } }),
-      ...[...exempt].map((name) =>
-        exception(name, {
-          policyRefs: [{ kind: 'ValidatingPolicy', name: 'team' }],
-          matchConditions: [{ name: 'app', expression: `object.metadata.labels.app == '${name}'` }],
-        }),
-      ),
-    ]
-    await stage.install({ policies: listPolicies('Audit'), cluster: { context: 'prod-eu' } })
-    await stage.beforeWebhooks(async () => {
-      const changeTemplates = await createMix(ns, new Random(SEED), {
-        signed: images.signed.tag,
-        pushUnsigned,
+  test(
+    'roles that may list no workloads are named, and the command in the message mends them',
+    FULL_ONLY,
+    async () => {
+      const us = new Namespace('default', other, stage.functions)
+      await us.create(workload('CronJob', images.unsigned.tag, { name: 'monthly' }))
+      const controller = { server: 'https://127.0.0.1:1', tokenEnv: 'TOKEN', audit: true }
+      stage.project.write({
+        policies: [stage.policy('signed')],
+        cluster: { context: 'older', controller },
       })
-      await startPods()
-      await changeTemplates()
-    })
+      const grant = (line: string) => other.kubectl(line).then(succeeded)
+      const [name, account] = ['countersign-controller', 'kube-system:countersign-controller']
+      await grant(
+        `create clusterrole ${name} --verb=list --resource=pods,namespaces,replicasets,jobs`,
+      )
+      await grant(
+        `create clusterrolebinding ${name} --clusterrole=${name} --serviceaccount=${account}`,
+      )
 
-    const mended = new Set<string>()
-    await vi.waitFor(async () => {
-      await startPods()
-      const next = listPolicies('Deny').map((each) => stringify(each))
-      stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
-      const { code, found, report } = await audit('countersign audit --policies policies-next')
-      const unsigned = new Set<string>()
-      for (const { name, findings } of report.clusters[0]?.workloads ?? []) {
-        for (const {
-          type,
-          policy,
-          images: [image],
-          template,
-        } of findings) {
-          if (type !== 'fail' && type !== 'cannot-restart') continue
-          mended.add(name)
-          if (policy === 'signed') {
-            unsigned.add(`${image?.image.replace(/[:@][^/]*$/, '')}@${image?.digest}`)
-          } else if (template === undefined || template.kind === 'Job') exempt.add(name)
-          else {
-            const patch = toPatch(template.kind, { metadata: { labels: { team: 'a' } } })
-            await ns.kubectl(`patch ${template.kind} ${template.name} ${patch}`)
+      const plain = await audit('countersign audit')
+      const [gap, ...more] = plain.report.clusters[0]?.unlisted ?? []
+      expect([gap?.type, more.length]).toEqual(['not-covered', 4])
+      expect([plain.code, plain.found[0]]).toEqual([
+        1,
+        ['CronJob nightly fail 1', 'Deployment web fail 2'],
+      ])
+      expect((await audit('countersign audit --policies policies')).code).toBe(2)
+
+      const [, command] = gap?.message.split('`') ?? []
+      const kubeconfig = path.join(second.folder, '.kube/config')
+      succeeded(await stage.project.shell(`export KUBECONFIG=${kubeconfig}\n${command}`))
+      const mended = await audit('countersign audit')
+      expect(mended.report.clusters[0]?.unlisted).toBeUndefined()
+      expect(mended.found[0]).toContain('CronJob monthly fail 0')
+    },
+  )
+
+  test(
+    'once the what-if ends with 0, enforcing denies no Pod of any workload',
+    FULL_ONLY,
+    async () => {
+      const pushed = new Map([[images.signed.tag, images.signed]])
+      const pushUnsigned = async (name: string) => {
+        const image = await stage.registry.push(name)
+        pushed.set(image.tag, image)
+        return image.tag
+      }
+      const startPods = async () => {
+        await ns.atRest()
+        for (const { metadata, spec, status } of await ns.list('Pod')) {
+          if (status?.phase !== 'Pending') continue
+          const image = pushed.get(spec.containers?.[0]?.image ?? '') ?? images.signed
+          const container = {
+            name: 'app',
+            image: image.tag,
+            imageID: idOf(image),
+            ready: true,
+            restartCount: 0,
+          }
+          await stage.plane.api('PATCH', `${ns.pathOf('Pod')}/${metadata.name}/status`, {
+            status: { phase: 'Running', containerStatuses: [container] },
+          })
+        }
+      }
+      const exempt = new Set<string>()
+      // Without autogen, nothing but the Pod that a template would make shows a missing label.
+      const autogen = { podControllers: { controllers: [] } }
+      const listPolicies = (action: string) => [
+        stage.policy('signed', { validationActions: [action] }),
+        requireTeam('team', ['pods'], { spec: { validationActions: [action], autogen } }),
+        ...[...exempt].map((name) =>
+          exception(name, {
+            policyRefs: [{ kind: 'ValidatingPolicy', name: 'team' }],
+            matchConditions: [
+              { name: 'app', expression: `object.metadata.labels.app == '${name}'` },
+            ],
+          }),
+        ),
+      ]
+      await stage.install({ policies: listPolicies('Audit'), cluster: { context: 'prod-eu' } })
+      await stage.beforeWebhooks(async () => {
+        const changeTemplates = await createMix(ns, new Random(SEED), {
+          signed: images.signed.tag,
+          pushUnsigned,
+        })
+        await startPods()
+        await changeTemplates()
+      })
+
+      const mended = new Set<string>()
+      await vi.waitFor(async () => {
+        await startPods()
+        const next = listPolicies('Deny').map((each) => stringify(each))
+        stage.workspace.write('policies-next/all.yaml', next.join('---\n'))
+        const { code, found, report } = await audit('countersign audit --policies policies-next')
+        const unsigned = new Set<string>()
+        for (const { name, findings } of report.clusters[0]?.workloads ?? []) {
+          for (const {
+            type,
+            policy,
+            images: [image],
+            template,
+          } of findings) {
+            if (type !== 'fail' && type !== 'cannot-restart') continue
+            mended.add(name)
+            if (policy === 'signed') {
+              unsigned.add(`${image?.image.replace(/[:@][^/]*$/, '')}@${image?.digest}`)
+            } else if (template === undefined || template.kind === 'Job') exempt.add(name)
+            else {
+              const patch = toPatch(template.kind, { metadata: { labels: { team: 'a' } } })
+              await ns.kubectl(`patch ${template.kind} ${template.name} ${patch}`)
+            }
           }
         }
-      }
-      const sign = `COSIGN_PASSWORD= countersign sign ${[...unsigned].join(' ')} --key team.key`
-      if (unsigned.size > 0) succeeded(await stage.project.shell(sign))
-      expect(code, found.join()).toBe(0)
-    }, 120_000)
+        const sign = `COSIGN_PASSWORD= countersign sign ${[...unsigned].join(' ')} --key team.key`
+        if (unsigned.size > 0) succeeded(await stage.project.shell(sign))
+        expect(code, found.join()).toBe(0)
+      }, 120_000)
 
-    await stage.install({ policies: listPolicies('Deny'), cluster: { context: 'prod-eu' } })
-    const before = new Set((await ns.list('Pod')).map(({ metadata }) => metadata.uid))
-    const listDenials = () =>
-      ns.calls().flatMap(({ response }) => (response?.allowed === false ? [response] : []))
-    await wakeMix(ns)
-    const names = MEMBERS.map(({ name }) => name).sort()
-    await vi.waitFor(async () => {
-      const made = (await ns.list('Pod')).filter(({ metadata }) => !before.has(metadata.uid))
-      const owners = new Set(made.map(({ metadata }) => metadata.labels?.app))
-      if (listDenials().length === 0) expect([...owners].sort()).toEqual(names)
-    }, 60_000)
-    await ns.atRest()
-    expect(listDenials()).toEqual([])
-    expect([...mended].sort()).toEqual(names)
-    const labels = { app: 'other', team: 'a' }
-    expect(await ns.refusal('create -f -', pod(images.unsigned.tag, { labels }))).toContain(DENIED)
-    await deleteWorkloads()
-  })
+      await stage.install({ policies: listPolicies('Deny'), cluster: { context: 'prod-eu' } })
+      const before = new Set((await ns.list('Pod')).map(({ metadata }) => metadata.uid))
+      const listDenials = () =>
+        ns.calls().flatMap(({ response }) => (response?.allowed === false ? [response] : []))
+      await wakeMix(ns)
+      const names = MEMBERS.map(({ name }) => name).sort()
+      await vi.waitFor(async () => {
+        const made = (await ns.list('Pod')).filter(({ metadata }) => !before.has(metadata.uid))
+        const owners = new Set(made.map(({ metadata }) => metadata.labels?.app))
+        if (listDenials().length === 0) expect([...owners].sort()).toEqual(names)
+      }, 60_000)
+      await ns.atRest()
+      expect(listDenials()).toEqual([])
+      expect([...mended].sort()).toEqual(names)
+      const labels = { app: 'other', team: 'a' }
+      expect(await ns.refusal('create -f -', pod(images.unsigned.tag, { labels }))).toContain(
+        DENIED,
+      )
+      await deleteWorkloads()
+    },
+  )
 
   describe('the procedures of the manual', () => {
     const open = (page: string) =>
@@ -358,7 +371,7 @@ describeCluster('audit', () => {
       await deleteWorkloads()
     })
 
-    test('rotating a signing key', async () => {
+    test('rotating a signing key', FULL_ONLY, async () => {
       const run = open('rotate-key.md')
       const keys = {
         old: read(stage.workspace, 'team.pub'),

@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { call } from '#test/fakes/served.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { ALL_OPTIONS, CHART, type ChartPod, prepareContainer, standInCrd } from './parts/chart.ts'
 import { pod } from './parts/objects.ts'
 import { UNSIGNED } from './parts/policies.ts'
@@ -68,35 +69,39 @@ describeCluster('the chart in a cluster', () => {
     ])
   })
 
-  test("deploy keeps the Secrets equal to the project's files, and restarts the Pods for them", async () => {
-    const readSecret = async (name: string) =>
-      (await get(`/api/v1/namespaces/countersign/secrets/${name}`)).data
-    const readGeneration = async (name = 'countersign') =>
-      (await get(`/apis/apps/v1/namespaces/countersign/deployments/${name}`)).metadata.generation
-    const [sealing, before] = [await readSecret('countersign'), await readGeneration()]
-    expect(Object.keys(sealing)).toEqual(['COUNTERSIGN_SEAL'])
-    expect((await readSecret('countersign-tls'))['tls.key']).toBe(btoa(stage.tls.key))
-    // A CI job has none of the secret files.
-    await shell(`mkdir kept; mv new/secrets.env new/tls.key kept; (${DEPLOY}); mv kept/* new`)
-    expect([await readSecret('countersign'), await readGeneration()]).toEqual([sealing, before])
+  test(
+    "deploy keeps the Secrets equal to the project's files, and restarts the Pods for them",
+    FULL_ONLY,
+    async () => {
+      const readSecret = async (name: string) =>
+        (await get(`/api/v1/namespaces/countersign/secrets/${name}`)).data
+      const readGeneration = async (name = 'countersign') =>
+        (await get(`/apis/apps/v1/namespaces/countersign/deployments/${name}`)).metadata.generation
+      const [sealing, before] = [await readSecret('countersign'), await readGeneration()]
+      expect(Object.keys(sealing)).toEqual(['COUNTERSIGN_SEAL'])
+      expect((await readSecret('countersign-tls'))['tls.key']).toBe(btoa(stage.tls.key))
+      // A CI job has none of the secret files.
+      await shell(`mkdir kept; mv new/secrets.env new/tls.key kept; (${DEPLOY}); mv kept/* new`)
+      expect([await readSecret('countersign'), await readGeneration()]).toEqual([sealing, before])
 
-    await shell('echo MORE=1 >> new/secrets.env')
-    const { stdout, stderr } = await shell(`${DEPLOY} --dry-run=client`)
-    expect(stdout + stderr).not.toContain(atob(sealing.COUNTERSIGN_SEAL))
-    expect(await readSecret('countersign')).toEqual(sealing)
-    await shell(DEPLOY)
-    expect(await readGeneration()).toBe(before + 1)
+      await shell('echo MORE=1 >> new/secrets.env')
+      const { stdout, stderr } = await shell(`${DEPLOY} --dry-run=client`)
+      expect(stdout + stderr).not.toContain(atob(sealing.COUNTERSIGN_SEAL))
+      expect(await readSecret('countersign')).toEqual(sealing)
+      await shell(DEPLOY)
+      expect(await readGeneration()).toBe(before + 1)
 
-    const controller = '{server: "https://api.test", tokenEnv: KUBE_TOKEN, audit: true}'
-    await shell(`echo '    controller: ${controller}' >> new/countersign.yaml`)
-    expect(await stage.project.shell(DEPLOY)).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining('needs KUBE_TOKEN in controller.env'),
-    })
-    await shell(`echo KUBE_TOKEN=a > new/controller.env; ${DEPLOY}`)
-    expect(await readSecret('countersign-controller')).toEqual({ KUBE_TOKEN: btoa('a') })
-    expect(await readGeneration('countersign-controller')).toBe(1)
-  })
+      const controller = '{server: "https://api.test", tokenEnv: KUBE_TOKEN, audit: true}'
+      await shell(`echo '    controller: ${controller}' >> new/countersign.yaml`)
+      expect(await stage.project.shell(DEPLOY)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining('needs KUBE_TOKEN in controller.env'),
+      })
+      await shell(`echo KUBE_TOKEN=a > new/controller.env; ${DEPLOY}`)
+      expect(await readSecret('countersign-controller')).toEqual({ KUBE_TOKEN: btoa('a') })
+      expect(await readGeneration('countersign-controller')).toBe(1)
+    },
+  )
 
   describe('with every option', () => {
     const UPGRADE = `countersign chart-values | helm upgrade --install edge ${CHART} -n edge -f all.json -f -`

@@ -1,3 +1,4 @@
+// @module-tag full
 import { describe, expect, test } from 'vitest'
 import { OUTCOMES, pod, SEAL, workload } from './parts/objects.ts'
 import { matching } from './parts/policies.ts'

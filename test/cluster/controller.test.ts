@@ -7,6 +7,7 @@ import { startObjects } from '#test/fakes/object-store.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { recordsOf } from '#test/fakes/served.ts'
 import { newKey } from '#test/functions/policy-bundle/setup.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { openGuide } from './parts/guide.ts'
 import { pod } from './parts/objects.ts'
 import { freePort } from './parts/ports.ts'
@@ -135,7 +136,7 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     },
   )
 
-  test('does not sync to an older policy bundle than the functions run', async () => {
+  test('does not sync to an older policy bundle than the functions run', FULL_ONLY, async () => {
     const store = await startObjects()
     onTestFinished(() => store.close())
     const { privateKey, pem } = newKey()
@@ -172,18 +173,22 @@ describeCluster('the controller, under the RBAC that rbac prints', () => {
     expect(await isSent()).toBe(false)
   })
 
-  test('the guides set up the controller, remove the cluster, and add it again', async () => {
-    const { project } = stage
-    await kubectl('config rename-context test prod-eu')
-    project.write({ policies: [stage.policy('signed')] })
-    const follow = openGuide(project, 'controller.md')
-    await follow('Give the controller a login')
-    await project.deploy()
-    await project.countersign('sync --cluster prod-eu --token-file cluster.token')
-    await follow('Try one run')
-    await follow('Pause the controller')
-    await openGuide(project, 'leaving.md')('Remove a cluster')
-    expect(await kubectl(`get ${VALIDATE} --ignore-not-found`)).toBe('')
-    await openGuide(project, 'clusters.md')('Add the clusters to the config')
-  })
+  test(
+    'the guides set up the controller, remove the cluster, and add it again',
+    FULL_ONLY,
+    async () => {
+      const { project } = stage
+      await kubectl('config rename-context test prod-eu')
+      project.write({ policies: [stage.policy('signed')] })
+      const follow = openGuide(project, 'controller.md')
+      await follow('Give the controller a login')
+      await project.deploy()
+      await project.countersign('sync --cluster prod-eu --token-file cluster.token')
+      await follow('Try one run')
+      await follow('Pause the controller')
+      await openGuide(project, 'leaving.md')('Remove a cluster')
+      expect(await kubectl(`get ${VALIDATE} --ignore-not-found`)).toBe('')
+      await openGuide(project, 'clusters.md')('Add the clusters to the config')
+    },
+  )
 })

@@ -7,6 +7,7 @@ import type { ServedResource } from '#shared/tools/apiserver/catalog.ts'
 import { findChanges } from '#shared/tools/apiserver/changes.ts'
 import { builtInResources } from '#shared/tools/apiserver/kinds/built-in.ts'
 import { loadCatalog, TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { gadgets, withSpec } from '#test/shared/tools/apiserver/kinds/definition.ts'
 import type { Api } from './parts/api.ts'
 import {
@@ -110,26 +111,25 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
       expectSchema(resource.kind.schema, publishedSchema(resource), title, new Set()),
   )
 
-  test.each(titled(WITNESSED))(
-    '%s is decoded, defaulted and converted alike',
-    async (_, resource) => {
-      const { gvk } = resource.kind
-      const differences = new Set<string>()
-      let shown = 0
-      for (const sample of samplesOf(publishedSchema(resource))) {
-        const identity = { name: 'a', namespace: resource.isNamespaced ? 'default' : undefined }
-        const object = withMetadata(
-          { ...sample, apiVersion: formatApiVersion(gvk), kind: gvk.kind },
-          identity,
-        )
-        const answer = await witness(pathOf(resource), object)
-        shown += answer.seen.length
-        for (const text of differencesFrom(answer, object, resource)) differences.add(text)
-      }
-      expect([...differences]).toEqual([])
-      expect(shown).toBeGreaterThan(50)
-    },
-  )
+  testVariants(titled(WITNESSED), ([, { gvr }]) =>
+    ['pods', 'deployments', 'services'].includes(gvr.resource),
+  )('%s is decoded, defaulted and converted alike', async (_, resource) => {
+    const { gvk } = resource.kind
+    const differences = new Set<string>()
+    let shown = 0
+    for (const sample of samplesOf(publishedSchema(resource))) {
+      const identity = { name: 'a', namespace: resource.isNamespaced ? 'default' : undefined }
+      const object = withMetadata(
+        { ...sample, apiVersion: formatApiVersion(gvk), kind: gvk.kind },
+        identity,
+      )
+      const answer = await witness(pathOf(resource), object)
+      shown += answer.seen.length
+      for (const text of differencesFrom(answer, object, resource)) differences.add(text)
+    }
+    expect([...differences]).toEqual([])
+    expect(shown).toBeGreaterThan(50)
+  })
 })
 
 function pathOf({ gvr, subresource, isNamespaced }: ServedResource): string {

@@ -11,6 +11,7 @@ import {
 import { type Manifest, POD_KINDS, wrapPod } from '#test/cli/commands/library/objects.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { SEED, scale } from '#test/runner/random.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { type ControlPlane, startApiServer } from './parts/control-plane.ts'
 import { createContainer, generatePods, listDebugContainers } from './parts/generated-pods.ts'
 import { MISSING } from './parts/programs.ts'
@@ -185,7 +186,7 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
   })
   afterAll(() => workspace.close())
 
-  test.each(LEVELS)('%s, PodSecurity and the scan agree on generated Pods', async (level) => {
+  testVariants(LEVELS)('%s, PodSecurity and the scan agree on generated Pods', async (level) => {
     const pods = PODS[level].map((pod, at) => wrapPod('Pod', pod, `pod-${at}`))
     const [theirs, ours] = [await createAll(pods, `enforce-${level}`), await createAll(pods, level)]
     const found = expectAgreement(level, pods, theirs, ours)
@@ -201,7 +202,7 @@ describe.skipIf(MISSING.length > 0)('the built-in library in an API server', () 
     expect(own.filter(({ name }) => !alone.has(name)).map(({ id }) => id)).toEqual([])
   })
 
-  test.each(LEVELS)(
+  testVariants(LEVELS, (level) => level === 'restricted')(
     '%s, PodSecurity and the scan agree on every kind of template',
     async (level) => {
       const kinds = POD_KINDS.slice(1)

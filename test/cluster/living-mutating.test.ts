@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { applying, rewriting, tracing } from '#test/fakes/pod-mutations.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
 import { DENIED } from './parts/policies.ts'
 import type { Setup } from './parts/project.ts'
@@ -176,13 +177,17 @@ describeCluster('objects under MutatingPolicies', () => {
       expect(await read()).toEqual(webhooks)
     })
 
-    test('each runs once under stale URLs, whether the functions or the webhooks are newer', async () => {
-      await deploy(setUp([...TRACING, tracing('b'), tracing('d')]))
-      expect(await getTrail()).toBe('abcdee')
-      stage.project.write(setUp([...TRACING, tracing('b'), tracing('d'), tracing('z')]))
-      await sync()
-      expect(await getTrail()).toBe('abcdee')
-    })
+    test(
+      'each runs once under stale URLs, whether the functions or the webhooks are newer',
+      FULL_ONLY,
+      async () => {
+        await deploy(setUp([...TRACING, tracing('b'), tracing('d')]))
+        expect(await getTrail()).toBe('abcdee')
+        stage.project.write(setUp([...TRACING, tracing('b'), tracing('d'), tracing('z')]))
+        await sync()
+        expect(await getTrail()).toBe('abcdee')
+      },
+    )
 
     test('audit mode changes nothing', async () => {
       await deploy(setUp(TRACING, { mode: 'audit' }))
@@ -195,28 +200,32 @@ describeCluster('objects under MutatingPolicies', () => {
       ])
     })
 
-    test('a project with no other policies is synced once its routes are served, and is then protected', async () => {
-      await deploy({
-        ...setUp([]),
-        policies: [tracing('b'), tracing(`${ns.name}/a`)],
-        staleWebhooks: 'evaluate',
-      })
-      const { stdout, stderr } = await stage.functions.while({ mutate: 'unrouted' }, () =>
-        stage.project.shell(SYNC),
-      )
-      expect(stdout + stderr).toContain('/mpol/mutate is not served')
-      await sync()
-      expect(await getTrail()).toBe('ba')
-      expect(await readStatus()).toMatchObject({
-        status: 'protected',
-        webhooks: 'current',
-        dryRun: 'answered',
-      })
-      const audit = await stage.project.shell('countersign audit -o json')
-      expect(JSON.parse(audit.stdout)).toMatchObject({
-        exitCode: 0,
-        clusters: [{ webhooks: 'present' }],
-      })
-    })
+    test(
+      'a project with no other policies is synced once its routes are served, and is then protected',
+      FULL_ONLY,
+      async () => {
+        await deploy({
+          ...setUp([]),
+          policies: [tracing('b'), tracing(`${ns.name}/a`)],
+          staleWebhooks: 'evaluate',
+        })
+        const { stdout, stderr } = await stage.functions.while({ mutate: 'unrouted' }, () =>
+          stage.project.shell(SYNC),
+        )
+        expect(stdout + stderr).toContain('/mpol/mutate is not served')
+        await sync()
+        expect(await getTrail()).toBe('ba')
+        expect(await readStatus()).toMatchObject({
+          status: 'protected',
+          webhooks: 'current',
+          dryRun: 'answered',
+        })
+        const audit = await stage.project.shell('countersign audit -o json')
+        expect(JSON.parse(audit.stdout)).toMatchObject({
+          exitCode: 0,
+          clusters: [{ webhooks: 'present' }],
+        })
+      },
+    )
   })
 })

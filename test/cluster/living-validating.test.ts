@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { describeVariants } from '#test/runner/variants.ts'
 import { type KubeObject, type Metadata, pod, type Workload, workload } from './parts/objects.ts'
 import { describeCluster, installed, ns, stage } from './parts/suite.ts'
 import { validatingPolicy } from './parts/validating.ts'
@@ -53,7 +54,7 @@ describeCluster('objects under ValidatingPolicies', () => {
     cluster = { api: { server, tokenEnv: 'API_TOKEN', caFile: 'ca.pem' } }
   })
 
-  describe.each([
+  describeVariants([
     ['the user', noIpc(`${NO_IPC} || request.userInfo.username == 'installer'`)],
     [
       'a ConfigMap',

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, test, vi } from 'vitest'
+import { describeVariants } from '#test/runner/variants.ts'
 import {
   imagesOf,
   type KubeObject,
@@ -65,7 +66,7 @@ describeCluster('objects that were admitted', () => {
     )
   })
 
-  describe.each(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
+  describeVariants(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
     installed(() => ({ policies: [stage.policy('signed', { validationActions: [action] })] }))
 
     test('a new Deployment rolls out and comes to rest with its ReplicaSet', async () => {

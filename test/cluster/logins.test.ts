@@ -12,6 +12,7 @@ import { type RealVault, serveVault } from '#test/clients/parts/vault.ts'
 import { blockUnder, readPage } from '#test/docs/pages.ts'
 import { openTerminal } from '#test/docs/terminal.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { type ControlPlane, startControlPlane } from './parts/control-plane.ts'
 import { closedPort, freePort } from './parts/ports.ts'
 import { isMissing, MISSING, SEARCH_PATH } from './parts/programs.ts'
@@ -233,40 +234,48 @@ describe.skipIf(MISSING.length > 0 || isMissing('vault'))('the logins of a deplo
     expect(await status()).toMatch(/^2\nunknown the functions did not try the login events/)
   })
 
-  test('tokens end in a running server, and a new token in the file needs no restart', async () => {
-    write(inFile(issue(3600)), { tokenEnv: 'VAULT' })
-    const ran = await deploy({ VAULT: await issueInVault({ ttl: '20s', renewable: false }) })
-    inFile(issue(10 - LEEWAY, 600))
-    expect(await status()).toMatch(/^0\nnote .+ api ends at .+\nnote .+ vault ends at /)
-    await expect
-      .poll(status, SLOWLY)
-      .toMatch(
-        /^1\nfail .+ login api, whose token ended at .+\nfail .+ refuses the login vault: replace it/,
-      )
-    expect(ran.out).toMatch(/"login-failed".+"vault".+the token has ended/)
-    inFile(issue(3600))
-    expect(await doctor()).toBe('ok api, FAIL vault')
-  })
+  test(
+    'tokens end in a running server, and a new token in the file needs no restart',
+    FULL_ONLY,
+    async () => {
+      write(inFile(issue(3600)), { tokenEnv: 'VAULT' })
+      const ran = await deploy({ VAULT: await issueInVault({ ttl: '20s', renewable: false }) })
+      inFile(issue(10 - LEEWAY, 600))
+      expect(await status()).toMatch(/^0\nnote .+ api ends at .+\nnote .+ vault ends at /)
+      await expect
+        .poll(status, SLOWLY)
+        .toMatch(
+          /^1\nfail .+ login api, whose token ended at .+\nfail .+ refuses the login vault: replace it/,
+        )
+      expect(ran.out).toMatch(/"login-failed".+"vault".+the token has ended/)
+      inFile(issue(3600))
+      expect(await doctor()).toBe('ok api, FAIL vault')
+    },
+  )
 
-  test('the guide stores a token, reads it, rotates it and shows one that ends', async () => {
-    const terminal = openTerminal(workspace, {})
-    const block = (heading: string, at = 0) =>
-      blockUnder(readPage('docs/guides/logins.md'), heading, at)
-    const readSaved = () =>
-      parseEnv(readFileSync(inside('secrets.env'), 'utf8')) as Record<string, string>
-    write({ api })
-    const registries = readPage('docs/guides/private-registries.md')
-    await terminal.paste(blockUnder(registries, "Use the Pods' pull secrets"))
-    await terminal.paste(block('Elsewhere, store a token'))
-    const before = readSaved()
-    const output = new RegExp(`^${before.PROD_EU_EVENTS_TOKEN}$`)
-    await terminal.paste({ ...block('Elsewhere, store a token', 1), output })
-    await terminal.paste(block('Rotate a stored token'))
-    await deploy({ ...readSaved(), TOKEN: issue(DAY) })
-    await terminal.paste(block('Check the logins'))
-    await deploy({ ...before, TOKEN: issue(DAY) })
-    await expect.poll(status, SLOWLY).toContain('refuses the login events')
-  })
+  test(
+    'the guide stores a token, reads it, rotates it and shows one that ends',
+    FULL_ONLY,
+    async () => {
+      const terminal = openTerminal(workspace, {})
+      const block = (heading: string, at = 0) =>
+        blockUnder(readPage('docs/guides/logins.md'), heading, at)
+      const readSaved = () =>
+        parseEnv(readFileSync(inside('secrets.env'), 'utf8')) as Record<string, string>
+      write({ api })
+      const registries = readPage('docs/guides/private-registries.md')
+      await terminal.paste(blockUnder(registries, "Use the Pods' pull secrets"))
+      await terminal.paste(block('Elsewhere, store a token'))
+      const before = readSaved()
+      const output = new RegExp(`^${before.PROD_EU_EVENTS_TOKEN}$`)
+      await terminal.paste({ ...block('Elsewhere, store a token', 1), output })
+      await terminal.paste(block('Rotate a stored token'))
+      await deploy({ ...readSaved(), TOKEN: issue(DAY) })
+      await terminal.paste(block('Check the logins'))
+      await deploy({ ...before, TOKEN: issue(DAY) })
+      await expect.poll(status, SLOWLY).toContain('refuses the login events')
+    },
+  )
 
   test('the advice for ended tokens, followed to the letter, gives logins that last', async () => {
     onTestFinished(() => rmSync(inside('controller.env')))

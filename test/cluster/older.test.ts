@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { describeVariants } from '#test/runner/variants.ts'
 import { type KubeObject, pod, workload } from './parts/objects.ts'
 import { DENIED, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -13,7 +14,7 @@ function old(object: KubeObject, pods = 1): Promise<KubeObject> {
 }
 
 describeCluster('objects from before the webhooks', () => {
-  describe.each(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
+  describeVariants(['Deny', 'Audit', 'Warn'])('under %s', (action) => {
     installed(() => ({ policies: [stage.policy('signed', { validationActions: [action] })] }))
 
     test('a Deployment that names a tag is scaled in its one ReplicaSet', async () => {

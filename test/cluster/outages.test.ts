@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { REGISTRY_CALL_TIMEOUT_MS } from '#shared/limits/registry.ts'
 import { ownRequestsCondition } from '#shared/tools/webhook/own-requests.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import {
   readBlocks,
   readBreakGlassCommand,
@@ -45,7 +47,7 @@ describeCluster('outages', () => {
   describe.each(['mutate', 'validate'])('of %s under Fail', (phase) => {
     installed(() => ({ cluster: impatient(phase) }))
 
-    test.each(STATES)('while it is %s, not even a signed Pod gets in', async (state, reason) => {
+    testVariants(STATES)('while it is %s, not even a signed Pod gets in', async (state, reason) => {
       const refusal = await stage.functions.while({ [phase]: state }, () =>
         ns.refusal('create -f -', pod(images.signed.tag)),
       )
@@ -77,7 +79,7 @@ describeCluster('outages', () => {
     })
   })
 
-  describe("and the API server's own requests", () => {
+  describe("and the API server's own requests", FULL_ONLY, () => {
     const rule = {
       apiGroups: ['networking.k8s.io', 'scheduling.k8s.io'],
       operations: ['*'],
@@ -124,7 +126,7 @@ describeCluster('outages', () => {
     })
   })
 
-  describe('of both functions under Ignore', () => {
+  describe('of both functions under Ignore', FULL_ONLY, () => {
     installed(() => ({
       policies: [stage.policy('signed', { failurePolicy: 'Ignore' })],
       cluster: impatient('mutate', 'validate'),
@@ -204,7 +206,7 @@ describeCluster('outages', () => {
     })
   })
 
-  describe.each(['verify', 'deny'])('of the registry with onMissing: %s', (onMissing) => {
+  describeVariants(['verify', 'deny'])('of the registry with onMissing: %s', (onMissing) => {
     installed(() => ({
       policies: [
         stage.policy('signed', {
@@ -232,7 +234,7 @@ describeCluster('outages', () => {
     })
   })
 
-  describe('of a registry that several webhooks need', () => {
+  describe('of a registry that several webhooks need', FULL_ONLY, () => {
     installed(() => ({
       policies: ['a', 'b', 'c'].map((name) => stage.policy(name, ownWebhooks(name))),
     }))

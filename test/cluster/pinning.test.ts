@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { describeVariants } from '#test/runner/variants.ts'
 import { type KubeObject, type Workload, workload } from './parts/objects.ts'
 import { DENIED, exception, matching, UNSIGNED } from './parts/policies.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
@@ -35,7 +36,7 @@ function podSpecOf({ spec }: KubeObject) {
 }
 
 describeCluster('pinning', () => {
-  describe.each([
+  describeVariants([
     { name: 'creations and updates', operations: ['CREATE', 'UPDATE'] },
     { name: 'creations alone', operations: ['CREATE'] },
   ])('under a policy about image volumes in $name', ({ operations }) => {
@@ -124,7 +125,7 @@ describeCluster('pinning', () => {
     })
   })
 
-  describe.each([
+  describeVariants([
     { name: 'pin: pods', cluster: { pin: 'pods' }, inPods: 'pinned' },
     { name: 'mode: audit', cluster: { mode: 'audit' }, inPods: 'tag' },
   ] as const)('with $name', ({ cluster, inPods }) => {

@@ -4,6 +4,7 @@ import pLimit from 'p-limit'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { ordinaryIngress, UNIQUE_HOSTS } from '#test/fakes/listed-objects.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { followAdvice } from '#test/shared/policy/compile/load/advice.ts'
 import { load } from '#test/shared/policy/documents.ts'
 import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
@@ -72,7 +73,7 @@ describeCluster('policies', () => {
     })
   })
 
-  describe('after the advice of lint was followed', () => {
+  describe('after the advice of lint was followed', FULL_ONLY, () => {
     const NEW = { operations: ['CREATE'] }
     const DEPLOYMENTS = { ...NEW, apiGroups: ['apps'], resources: ['deployments'] }
     const ALL = '(object.spec.containers + object.spec.?ephemeralContainers.orValue([]))'
@@ -257,7 +258,7 @@ describeCluster('policies', () => {
     })
   })
 
-  describe('in several webhooks', () => {
+  describe('in several webhooks', FULL_ONLY, () => {
     const names = ['first', 'second', 'third']
     installed(() => ({ policies: names.map((name) => stage.policy(name, ownWebhooks(name))) }))
 
@@ -275,7 +276,7 @@ describeCluster('policies', () => {
     })
   })
 
-  describe('that deny and warn', () => {
+  describe('that deny and warn', FULL_ONLY, () => {
     installed(() => ({
       policies: [stage.policy('signed', { validationActions: ['Deny', 'Warn'] })],
     }))
@@ -289,7 +290,7 @@ describeCluster('policies', () => {
     })
   })
 
-  describe('that list more Ingresses than one page holds', () => {
+  describe('that list more Ingresses than one page holds', FULL_ONLY, () => {
     const ingress = (name: string, host = name) => ({
       ...ordinaryIngress(host),
       metadata: { name },
@@ -332,7 +333,7 @@ describeCluster('policies', () => {
     })
   })
 
-  describe('with equal specs', () => {
+  describe('with equal specs', FULL_ONLY, () => {
     const names = Array.from({ length: 12 }, (_, index) => `copy-${index}`)
     installed(() => ({ policies: names.map((name) => stage.policy(name)) }))
 

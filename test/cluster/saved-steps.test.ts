@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { pod } from './parts/objects.ts'
 import { isMissing, MISSING } from './parts/programs.ts'
 import { openServer, openTerraform } from './parts/saved-steps/targets.ts'
@@ -15,7 +16,7 @@ import { succeeded, Workspace } from './parts/workspace.ts'
 // of a rotation are those that going to Deny and adding a cluster need anyway.
 
 const LACKS_PROGRAMS =
-  MISSING.length > 0 || LACKS_TERRAFORM || ['tflint', 'script', 'openssl'].some(isMissing)
+  MISSING.length > 0 || LACKS_TERRAFORM || ['script', 'openssl'].some(isMissing)
 const WEBHOOKS = 'mutatingwebhookconfigurations,validatingwebhookconfigurations'
 const KINDS = `${WEBHOOKS},validatingadmissionpolicies,validatingadmissionpolicybindings,clusterroles,clusterrolebindings,roles,rolebindings,serviceaccounts,secrets`
 const OWN_NAMESPACE = '/api/v1/namespaces/countersign-system'
@@ -168,10 +169,10 @@ describe.skipIf(LACKS_PROGRAMS)('the steps that init saves', () => {
       user = await startProject(world, openServer)
     })
     describe('at first', testFirstSteps)
-    describe('later', testLaterSteps)
+    describe('later', FULL_ONLY, testLaterSteps)
   })
 
-  describe('for terraform', () => {
+  describe('for terraform', FULL_ONLY, () => {
     beforeAll(async () => {
       user = await startProject(world, openTerraform)
     })
@@ -179,7 +180,7 @@ describe.skipIf(LACKS_PROGRAMS)('the steps that init saves', () => {
     describe('the module with Function URLs', () => {
       testFunctionUrls(async () => {
         succeeded(await workspace.run('cp', ['-a', user.folder, 'plans']))
-        return { workspace, project: openTerraformProject(workspace, world.tofu, 'plans') }
+        return openTerraformProject(workspace, world.tofu, 'plans')
       })
     })
     describe('later', testLaterSteps)

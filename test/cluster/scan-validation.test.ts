@@ -1,5 +1,5 @@
 // Changes one field at a time in the objects of valid-objects/, and compares the scan with a dry run.
-// TEST_SEED=7 draws other changes, TEST_SCALE=10 tries all, and `-t 'Pod '` runs one kind.
+// With TEST_FULL=1, TEST_SEED=7 draws other changes, TEST_SCALE=10 tries all, and `-t 'Pod '` runs one kind.
 // CHANGES_LOG=FILE appends a line of JSON for each change, with both answers.
 import { appendFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -8,6 +8,7 @@ import { getName, stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { Random } from '#test/generator/random.ts'
 import { SEED, scale } from '#test/runner/random.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import type { Api, Send } from './parts/api.ts'
 import { type ApiDocuments, readApiDocuments, schemaOfKind } from './parts/api-documents.ts'
 import { MUTATING_POLICY_FLAGS, startApiServer } from './parts/control-plane.ts'
@@ -28,6 +29,9 @@ const AT_ONCE = 8
 const BUSY_CODES = [429, 503, 504]
 /** The scan is right to refuse these: a dry run takes any node port, and kubectl needs a name. */
 const BEYOND_DRY_RUN = /provided port is not in the valid range|name or generateName is required/
+
+/** The kinds that nearly every repository has. */
+const MAIN_KINDS = ['Deployment', 'Service', 'ConfigMap', 'Secret', 'Ingress', 'Role']
 
 const ROWS = VALID_OBJECTS.map(({ file, object }) => ({
   title: `${file}: ${object.kind} ${getName(object)}`,
@@ -95,42 +99,42 @@ describe.skipIf(MISSING.length > 0)('a scan and a dry run', () => {
     expect(stored.map(({ kind }) => kind).filter((kind) => !tried.has(kind))).toEqual([])
   })
 
-  test.each(ROWS.map(({ title, object }) => [title, object] as const))(
-    'agree on changes to %s',
-    async (title, valid) => {
-      // Admission plugins learn of the stored objects from a cache.
-      await expect.poll(() => askServer(valid)).toEqual({ verdict: 'admitted', message: '' })
-      const isModelled = !title.startsWith('not-modelled.yaml')
-      expect(await askScan(valid)).toMatchObject({
-        verdict: isModelled ? 'admitted' : 'not modelled',
-      })
+  testVariants(
+    ROWS.map(({ title, object }) => [title, object] as const),
+    ([, { kind }]) => MAIN_KINDS.includes(`${kind}`),
+  )('agree on changes to %s', async (title, valid) => {
+    // Admission plugins learn of the stored objects from a cache.
+    await expect.poll(() => askServer(valid)).toEqual({ verdict: 'admitted', message: '' })
+    const isModelled = !title.startsWith('not-modelled.yaml')
+    expect(await askScan(valid)).toMatchObject({
+      verdict: isModelled ? 'admitted' : 'not modelled',
+    })
 
-      const random = new Random(
-        [...title].reduce((sum, each) => sum + each.charCodeAt(0), SEED * 1e5),
-      )
-      const schema = schemaOfKind(documentsOf(valid), stringAt(valid, 'kind'))
-      const changes = listChanges(valid, schema).filter(() => random.chance(SHARE))
-      const wrong: string[] = []
-      const hidden: string[] = []
-      let refused = 0
-      const work = async () => {
-        for (let change = changes.pop(); change; change = changes.pop()) {
-          const [object, text] = [applyChange(valid, change), describeChange(change)]
-          const [server, scan] = await Promise.all([askServer(object), askScan(object)])
-          if (LOG) appendFileSync(LOG, `${JSON.stringify({ title, text, server, scan, object })}\n`)
-          if (server.verdict === 'refused') refused++
-          if (scan.verdict === server.verdict || BEYOND_DRY_RUN.test(scan.message)) continue
-          const reason = (server.message || scan.message).slice(0, 300)
-          if (scan.verdict !== 'not modelled')
-            wrong.push(`${text}: wrongly ${scan.verdict}: ${reason}`)
-          else if (isModelled && server.verdict === 'refused') hidden.push(`${text}: ${reason}`)
-        }
+    const random = new Random(
+      [...title].reduce((sum, each) => sum + each.charCodeAt(0), SEED * 1e5),
+    )
+    const schema = schemaOfKind(documentsOf(valid), stringAt(valid, 'kind'))
+    const changes = listChanges(valid, schema).filter(() => random.chance(SHARE))
+    const wrong: string[] = []
+    const hidden: string[] = []
+    let refused = 0
+    const work = async () => {
+      for (let change = changes.pop(); change; change = changes.pop()) {
+        const [object, text] = [applyChange(valid, change), describeChange(change)]
+        const [server, scan] = await Promise.all([askServer(object), askScan(object)])
+        if (LOG) appendFileSync(LOG, `${JSON.stringify({ title, text, server, scan, object })}\n`)
+        if (server.verdict === 'refused') refused++
+        if (scan.verdict === server.verdict || BEYOND_DRY_RUN.test(scan.message)) continue
+        const reason = (server.message || scan.message).slice(0, 300)
+        if (scan.verdict !== 'not modelled')
+          wrong.push(`${text}: wrongly ${scan.verdict}: ${reason}`)
+        else if (isModelled && server.verdict === 'refused') hidden.push(`${text}: ${reason}`)
       }
-      await Promise.all(Array.from({ length: AT_ONCE }, work))
-      expect(wrong.sort()).toEqual([])
-      expect(hidden.length, hidden.join('\n')).toBeLessThanOrEqual(
-        Math.ceil(refused * MAX_HIDDEN_SHARE),
-      )
-    },
-  )
+    }
+    await Promise.all(Array.from({ length: AT_ONCE }, work))
+    expect(wrong.sort()).toEqual([])
+    expect(hidden.length, hidden.join('\n')).toBeLessThanOrEqual(
+      Math.ceil(refused * MAX_HIDDEN_SHARE),
+    )
+  })
 })

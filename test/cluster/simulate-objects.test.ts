@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import {
   type Edits,
   edited,
@@ -73,6 +74,7 @@ describe.skipIf(MISSING.length > 0)('objects in the chain and the API server', (
 
   test.each(Object.keys(SAMPLES))(
     'every value of %s is spoiled, on creation and on update',
+    FULL_ONLY,
     async (key) => {
       const object = sample(key, `spoiled-${count++}`)
       const gaps = Object.values(UNMODELLED[key] ?? {})

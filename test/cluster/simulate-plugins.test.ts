@@ -3,6 +3,7 @@ import { createDevCertificates } from '#cli/emulators/tls.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import { Random } from '#test/generator/random.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { listSeeds } from '#test/runner/random.ts'
 import {
   container,
@@ -110,12 +111,16 @@ describe.skipIf(MISSING.length > 0)('the simulated chain answers as the API serv
     test.each(examples)('$name', ({ name: _, ...situation }) => expectAgreement(situation))
   })
 
-  test.each(['baseline', 'restricted'])('in every version of the %s level', async (enforce) => {
-    for (let minor = 0; minor <= TYPES_MINOR + 1; minor++) {
-      const labels = modes({ enforce, 'enforce-version': `v1.${minor}` })
-      for (const object of OFFENDERS) await expectAgreement({ labels, object })
-    }
-  })
+  test.each(['baseline', 'restricted'])(
+    'in every version of the %s level',
+    FULL_ONLY,
+    async (enforce) => {
+      for (let minor = 0; minor <= TYPES_MINOR + 1; minor++) {
+        const labels = modes({ enforce, 'enforce-version': `v1.${minor}` })
+        for (const object of OFFENDERS) await expectAgreement({ labels, object })
+      }
+    },
+  )
 
   test.each(listSeeds(5))('when managers take turns at a Deployment, seed %i', async (seed) => {
     const random = new Random(seed)

@@ -9,6 +9,8 @@ import { readStatus } from '#functions/fleet/status.ts'
 import { KubeClient } from '#shared/cluster/kube-client.ts'
 import type { ClusterStatus, StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import type { Outage } from './parts/functions.ts'
 import { workload } from './parts/objects.ts'
 import { exception, trusting } from './parts/policies.ts'
@@ -218,6 +220,13 @@ const BREAKS: Break[] = [
   },
 ]
 
+const MAIN_BREAKS = [
+  'no webhooks',
+  'a revoked token',
+  'a validate function that is down',
+  'functions that still trust a key that the files have dropped',
+]
+
 describe.skipIf(MISSING.length > 0)('status', () => {
   const workspace = new Workspace()
   beforeAll(async () => {
@@ -257,30 +266,31 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     })
   })
 
-  test.each(BREAKS)('exits with $code, and names $name', async (row) => {
-    if (row.synced) await install(row.synced)
-    await row.change?.()
-    let advice: string | undefined
-    const look = async () => {
-      const found = await status()
-      advice = found.problems[0]?.fix
-      return { ...found, problems: listProblems(found) }
-    }
-    const expected = { code: row.code, problems: row.problems, ...row.row }
-    // An API server needs a moment to see a change of its webhooks.
-    await fleet.functions.while(row.outage ?? {}, () =>
-      expect.poll(look, { timeout: 20_000 }).toMatchObject(expected),
-    )
-    if (!row.isMended) return
-    const command = /run `(.*?)`/.exec(advice!)![1]!
-    // The contexts of this kubeconfig have only the rights of a sync.
-    succeeded(
-      await (command.startsWith('kubectl')
-        ? fleet.one.kubectl(command.replace('kubectl --context one ', ''))
-        : shell(command)),
-    )
-    expect(await look()).toMatchObject({ code: 0, problems: [] })
-  })
+  testVariants(BREAKS, ({ name }) => MAIN_BREAKS.includes(name))(
+    'exits with $code, and names $name',
+    async (row) => {
+      if (row.synced) await install(row.synced)
+      await row.change?.()
+      let advice: string | undefined
+      const look = async () => {
+        const found = await status()
+        advice = found.problems[0]?.fix
+        return { ...found, problems: listProblems(found) }
+      }
+      const expected = { code: row.code, problems: row.problems, ...row.row }
+      // An API server needs a moment to see a change of its webhooks.
+      await fleet.functions.while(row.outage ?? {}, () => expect.poll(look).toMatchObject(expected))
+      if (!row.isMended) return
+      const command = /run `(.*?)`/.exec(advice!)![1]!
+      // The contexts of this kubeconfig have only the rights of a sync.
+      succeeded(
+        await (command.startsWith('kubectl')
+          ? fleet.one.kubectl(command.replace('kubectl --context one ', ''))
+          : shell(command)),
+      )
+      expect(await look()).toMatchObject({ code: 0, problems: [] })
+    },
+  )
 
   test('notes audit mode and what ends soon, and exits with 0', async () => {
     const soon = new Date(Date.now() + 86_400_000).toISOString()
@@ -304,35 +314,43 @@ describe.skipIf(MISSING.length > 0)('status', () => {
     })
   })
 
-  test('ends at the timeout although the login plugin has a child that goes on', async () => {
-    const config = JSON.parse(readFileSync(`${workspace.folder}/.kube/config`, 'utf8'))
-    // The child holds the plugin's output until the command has ended and the test removes the file.
-    const args = ['-c', '(while [ -e waiting ]; do sleep 0.2; done) & wait']
-    const exec = {
-      apiVersion: 'client.authentication.k8s.io/v1',
-      command: 'sh',
-      args,
-      interactiveMode: 'Never',
-    }
-    workspace.write('plugin.json', { ...config, users: [{ name: 'one', user: { exec } }] })
-    const waiting = workspace.write('waiting', '')
-    onTestFinished(() => rmSync(waiting))
-    expect(await status('--cluster one --kubeconfig plugin.json --timeout 2s')).toMatchObject({
-      code: 2,
-    })
-  })
+  test(
+    'ends at the timeout although the login plugin has a child that goes on',
+    FULL_ONLY,
+    async () => {
+      const config = JSON.parse(readFileSync(`${workspace.folder}/.kube/config`, 'utf8'))
+      // The child holds the plugin's output until the command has ended and the test removes the file.
+      const args = ['-c', '(while [ -e waiting ]; do sleep 0.2; done) & wait']
+      const exec = {
+        apiVersion: 'client.authentication.k8s.io/v1',
+        command: 'sh',
+        args,
+        interactiveMode: 'Never',
+      }
+      workspace.write('plugin.json', { ...config, users: [{ name: 'one', user: { exec } }] })
+      const waiting = workspace.write('waiting', '')
+      onTestFinished(() => rmSync(waiting))
+      expect(await status('--cluster one --kubeconfig plugin.json --timeout 2s')).toMatchObject({
+        code: 2,
+      })
+    },
+  )
 
-  test('clusters whose functions hang end at the timeout, and keep what was found before', async () => {
-    await replace(VALIDATING, '/metadata/annotations/countersign.dev~1paused', 'why')
-    const { code, clusters } = await fleet.functions.while({ mutate: 'slow' }, () =>
-      status('--timeout 5s'),
-    )
-    expect([code, ...clusters.map(listProblems)]).toEqual([
-      1,
-      ['fail paused', 'unknown not-tested'],
-      ['unknown not-tested'],
-    ])
-  })
+  test(
+    'clusters whose functions hang end at the timeout, and keep what was found before',
+    FULL_ONLY,
+    async () => {
+      await replace(VALIDATING, '/metadata/annotations/countersign.dev~1paused', 'why')
+      const { code, clusters } = await fleet.functions.while({ mutate: 'slow' }, () =>
+        status('--timeout 5s'),
+      )
+      expect([code, ...clusters.map(listProblems)]).toEqual([
+        1,
+        ['fail paused', 'unknown not-tested'],
+        ['unknown not-tested'],
+      ])
+    },
+  )
 
   /** Kubernetes 1.34 has no manifest-based admission, so the client hides the stored webhooks. */
   test.each<[string, Outage, string, string[]]>([

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { countersign } from '#test/cli/harness.ts'
 import { hashOf } from '#test/fakes/review.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { openGuide } from './parts/guide.ts'
 import { MISSING, SEARCH_PATH } from './parts/programs.ts'
 import { type Fleet, startFleet, TOKENS } from './parts/sync.ts'
@@ -186,16 +187,20 @@ describe.skipIf(MISSING.length > 0)('the tokens of a cluster', () => {
     expect(await fleet.one.verdicts()).toEqual(RIGHT)
   })
 
-  test('after a lost token, the advice and the printed steps rotate, and the cluster is never locked out', async () => {
-    await apply(OLD)
-    list([OLD, hashOf('lost')])
-    const refusal = await run('tokens rotate')
-    await fleet.project.countersign(/`countersign (.*?)`/.exec(refusal.said)![1]!)
-    const { said } = await run('tokens rotate')
-    await follow(said)
-    const token = readFileSync(inside('tokens/one.token'), 'utf8').trim()
-    expect([await applied(), listed()]).toEqual([[token], [hashOf(token)]])
-  })
+  test(
+    'after a lost token, the advice and the printed steps rotate, and the cluster is never locked out',
+    FULL_ONLY,
+    async () => {
+      await apply(OLD)
+      list([OLD, hashOf('lost')])
+      const refusal = await run('tokens rotate')
+      await fleet.project.countersign(/`countersign (.*?)`/.exec(refusal.said)![1]!)
+      const { said } = await run('tokens rotate')
+      await follow(said)
+      const token = readFileSync(inside('tokens/one.token'), 'utf8').trim()
+      expect([await applied(), listed()]).toEqual([[token], [hashOf(token)]])
+    },
+  )
 
   /** Takes the numbered steps of a command's output, and checks the cluster after each. */
   async function follow(output: string): Promise<void> {

@@ -15,6 +15,7 @@ export default suiteConfig('test/cluster', {
   ...startFirst('test/cluster', [
     'quiet',
     'saved-steps',
+    'changes',
     'terraform-api',
     'deployed',
     'scan-validation',

@@ -2,12 +2,17 @@ import { describe, test } from 'vitest'
 import { runAlwaysIf } from './full.ts'
 
 /** As in vitest's `each`, a row that is an array is the list of arguments. */
-type Body<Row> = (...args: Row extends readonly unknown[] ? Row : [Row]) => unknown
+type Body<Row> = (...args: Row extends readonly unknown[] ? [...Row] : [Row]) => unknown
 type Define = (name: string, options: object, body: never) => void
 
 function withVariants(each: (rows: unknown[]) => Define) {
-  return <const Row>(rows: readonly Row[], isMain = (_: Row, at: number) => at === 0) =>
+  return <Row extends [unknown] | object | string>(
+    rows: readonly Row[],
+    isMain = (_: Row, at: number): boolean => at === 0,
+  ) =>
     (name: string, body: Body<Row>): void => {
+      if (rows.length > 0 && !rows.some(isMain))
+        throw new Error(`"${name}" has no main row: pick one, or mark the table FULL_ONLY`)
       for (const [at, row] of rows.entries())
         each([row])(name, runAlwaysIf(isMain(row, at)), body as never)
     }

@@ -8,7 +8,7 @@ type Filling = 'absent' | 'null' | 'zero' | 'filled'
 
 /** Deeper than any type but the schema of a CRD, which contains itself. */
 const MAX_DEPTH = 14
-const RANDOM_SAMPLES = scale(6)
+const RANDOM_SAMPLES = scale(30)
 
 const words = (text: string) => text.split(' ')
 const DIGEST = `sha256:${'a'.repeat(64)}`

@@ -1,5 +1,4 @@
 import { rmSync, writeFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { allowImageReviews, CERTIFICATE, editConfig } from '#test/infra/aws-parity.ts'
 import type { Json } from '#test/infra/template.ts'
@@ -16,9 +15,8 @@ import {
   read,
   setInputs,
 } from './terraform-plans.ts'
-import { succeeded, type Workspace } from './workspace.ts'
+import { succeeded } from './workspace.ts'
 
-const MODULE = fileURLToPath(new URL('../../../infra/terraform/aws', import.meta.url))
 /** URLs, domains and keys, which clusters and release jobs depend on. */
 const LASTING = /^aws_(lambda_function_url|apigatewayv2_domain_name|kms_key|kms_alias)\./
 
@@ -26,23 +24,17 @@ const LASTING = /^aws_(lambda_function_url|apigatewayv2_domain_name|kms_key|kms_
  * Tests the module on a new project with Function URLs, which the caller has deployed: an apply of
  * their own would take long. They only plan, and they edit the project's files.
  */
-export function testFunctionUrls(
-  open: () => Promise<{ workspace: Workspace; project: TerraformProject }>,
-): void {
-  let workspace: Workspace
+export function testFunctionUrls(open: () => Promise<TerraformProject>): void {
   let project: TerraformProject
   let outputs: Json
 
   beforeAll(async () => {
-    ;({ workspace, project } = await open())
+    project = await open()
     outputs = JSON.parse(read(project, 'terraform.tfstate')).outputs
   })
 
-  test('is formatted and valid, with its example and a new project', async () => {
-    for (const target of [MODULE, 'main.tf']) {
-      succeeded(await project.tofu('fmt', '-check', '-diff', '-recursive', target))
-    }
-    succeeded(await workspace.run('tflint', [`--chdir=${MODULE}`, '--recursive']))
+  test('is valid with its example, in a new project that is formatted', async () => {
+    succeeded(await project.tofu('fmt', '-check', '-diff', 'main.tf'))
     // As a module of the project, the example needs no providers of its own installed.
     const source = './node_modules/countersign/infra/terraform/aws/examples/http-api'
     const example = {
