@@ -8,9 +8,9 @@ import { SEED, scale } from '#test/runner/random.ts'
  * `test/generator/invariants.ts` (printed they parse to the same tree, reloaded they give the same value at the same cost, …).
  */
 const RUNS: readonly [Kind, number][] = [
-  ['sound', 100],
-  ['flawed', 60],
-  ['damaged', 140],
+  ['sound', 500],
+  ['flawed', 300],
+  ['damaged', 700],
 ]
 
 describe.each(PROFILES)('in the %s profile', (profile) => {
