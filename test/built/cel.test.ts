@@ -5,6 +5,7 @@ import { type Cluster, createCluster } from '#test/fakes/cluster.ts'
 import { publish } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
 import { podWith } from '#test/fakes/world.ts'
+import { pairWith, testVariants } from '#test/runner/variants.ts'
 import { keyAttestor, load, policyDocument } from '#test/shared/policy/documents.ts'
 import { type Call, everyCall } from './cel-calls.ts'
 import { HTTP_HOST } from './cel-samples.ts'
@@ -81,15 +82,18 @@ describe.each([
     })
     afterAll(() => cluster?.close())
 
-    test.each(rows)('$id runs', async ({ expression, policy }) => {
-      const { message, warnings } = await cluster.create(
-        { operation: 'CREATE', object: podWith([pinned]) },
-        { policy: policy.metadata.name },
-      )
-      expect({ message, warnings }, expression).toEqual({
-        message: expect.stringMatching(/ failed: ran$/),
-        warnings: [],
-      })
-    })
+    testVariants(rows, pairWith(Object.values(runtimes), runtime))(
+      '$id runs',
+      async ({ expression, policy }) => {
+        const { message, warnings } = await cluster.create(
+          { operation: 'CREATE', object: podWith([pinned]) },
+          { policy: policy.metadata.name },
+        )
+        expect({ message, warnings }, expression).toEqual({
+          message: expect.stringMatching(/ failed: ran$/),
+          warnings: [],
+        })
+      },
+    )
   })
 })

@@ -13,6 +13,7 @@ import { KYVERNO_DEVIATIONS } from '#test/conformance/kyverno-deviations.ts'
 import { createMaterial, type Material } from '#test/conformance/kyverno-material.ts'
 import { createCluster } from '#test/fakes/cluster.ts'
 import type { Runtime } from '#test/fakes/runtime.ts'
+import { pairWith, testVariants } from '#test/runner/variants.ts'
 import { createRuntimes } from './runtimes.ts'
 
 /** Kyverno's own cases are no part of this repository. */
@@ -35,12 +36,15 @@ afterAll(() => material.close())
 const runtimes = await createRuntimes()
 
 describe.skipIf(!areThere).each(Object.entries(runtimes))('%s', (_, runtime) => {
-  test.each(folders)('%s comes out as Kyverno expects', async (folder) => {
-    const tally = new Tally(KYVERNO_DEVIATIONS)
-    await new Replay(path.join(CHAINSAW, folder), folder, { material, tally, runtime }).run()
-    expect(tally.failures).toEqual([])
-    expect(tally.passed + tally.known).toBeGreaterThan(0)
-  })
+  testVariants(folders, pairWith(Object.values(runtimes), runtime))(
+    '%s comes out as Kyverno expects',
+    async (folder) => {
+      const tally = new Tally(KYVERNO_DEVIATIONS)
+      await new Replay(path.join(CHAINSAW, folder), folder, { material, tally, runtime }).run()
+      expect(tally.failures).toEqual([])
+      expect(tally.passed + tally.known).toBeGreaterThan(0)
+    },
+  )
 
   test("the resources of Kyverno's command line tests are reported as these expect", async () => {
     const work = await mkdtemp(path.join(tmpdir(), 'countersign-kyverno-'))

@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants, pairWith } from '#test/runner/variants.ts'
 import {
   COSIGN_2,
   COSIGN_3,
@@ -65,118 +67,125 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
     )
 
   describe.each(REGISTRIES)('on %s', (registry) => {
-    describe.each([...WRITERS.filter(({ layout }) => layout !== 'oci-1-1'), COSIGN_3_CONFIGURED])(
-      'with $name',
+    describeVariants(
+      [...WRITERS.filter(({ layout }) => layout !== 'oci-1-1'), COSIGN_3_CONFIGURED],
+      pairWith(REGISTRIES, registry),
+    )('with $name', (writer) => {
+      let good: Pushed
+      beforeAll(async () => {
+        good = await signers.push(registry, 'vuln')
+        await scan(writer, good, 'clean')
+      })
+
+      test('one counts', () => agree(writer, good, { good: true }))
+
+      test.each([
+        { name: 'with one bit changed', change: ONE_BIT, says: /signature does not match this/ },
+        {
+          name: 'with a changed statement',
+          change: ONE_MORE_MEMBER,
+          says: /signature does not match this/,
+        },
+        {
+          name: 'of another image',
+          change: UNCHANGED,
+          text: 'another',
+          says: /statement is for/,
+        },
+      ])('one $name does not', async ({ change, text, says }) => {
+        const bad = await signers.push(registry, 'vuln', text)
+        await transplant(good, bad, writer, change, 'att')
+        await agree(writer, bad, { good: false, says })
+      })
+
+      test.each([
+        {
+          name: 'by another key',
+          flags: '--key=stranger.key --type=vuln',
+          says: /signature does not match this/,
+        },
+        {
+          name: 'of another type',
+          flags: `--key=ours.key --type=${OWN}`,
+          says: /not found, found \["https:\/\/example.com\/scan\/v1"\]/,
+        },
+      ])('one $name does not', async ({ flags, says }) => {
+        const image = await signers.push(registry, 'vuln')
+        await scan(writer, image, 'clean', 1, flags)
+        await agree(writer, image, { good: false, says })
+      })
+
+      test('one is no signature', async () => {
+        const image = await signers.push(registry, 'signed')
+        await transplant(good, image, writer, UNCHANGED, 'att')
+        await judge(
+          image.reference,
+          signers.read(writer, 'verify --key=ours.pub', image.reference),
+          {
+            good: false,
+            says: /no signature found/,
+            cosignDiffers: writer.layout === 'bundle' ? ANY_BUNDLE_SIGNS : undefined,
+          },
+        )
+      })
+    })
+
+    describeVariants([COSIGN_2, COSIGN_3, COSIGN_3_CONFIGURED], pairWith(REGISTRIES, registry))(
+      'of three by $name',
       (writer) => {
-        let good: Pushed
-        beforeAll(async () => {
-          good = await signers.push(registry, 'vuln')
-          await scan(writer, good, 'clean')
-        })
+        const newestIs = (version: string): Expected =>
+          version === 'clean'
+            ? { good: true }
+            : { good: false, says: /not extractPayload/, cosignDiffers: READS_NO_PAYLOAD }
+        const ROWS = [
+          { newest: 'clean', others: 'critical' },
+          { newest: 'critical', others: 'clean' },
+        ]
 
-        test('one counts', () => agree(writer, good, { good: true }))
+        test.each(ROWS)(
+          'the latest scan is read, though attested second: $newest',
+          async ({ newest, others }) => {
+            const image = await signers.push(registry, 'vuln')
+            for (const day of [1, 3, 2]) await scan(writer, image, day === 3 ? newest : others, day)
+            await agree(writer, image, newestIs(newest))
+          },
+        )
 
-        test.each([
-          { name: 'with one bit changed', change: ONE_BIT, says: /signature does not match this/ },
-          {
-            name: 'with a changed statement',
-            change: ONE_MORE_MEMBER,
-            says: /signature does not match this/,
+        test.each(ROWS)(
+          'the last is read where no time is signed: $newest',
+          async ({ newest, others }) => {
+            const image = await signers.push(registry, 'own')
+            const flags = `--key=ours.key --type=${OWN}`
+            for (const day of [1, 2]) await scan(writer, image, others, day, flags)
+            // cosign dates a referrer to the second.
+            const second = () => Math.floor(Date.now() / 1000)
+            const before = second()
+            await expect.poll(second).toBeGreaterThan(before)
+            await scan(writer, image, newest, 3, flags)
+            await agree(writer, image, newestIs(newest), OWN)
           },
-          {
-            name: 'of another image',
-            change: UNCHANGED,
-            text: 'another',
-            says: /statement is for/,
-          },
-        ])('one $name does not', async ({ change, text, says }) => {
-          const bad = await signers.push(registry, 'vuln', text)
-          await transplant(good, bad, writer, change, 'att')
-          await agree(writer, bad, { good: false, says })
-        })
-
-        test.each([
-          {
-            name: 'by another key',
-            flags: '--key=stranger.key --type=vuln',
-            says: /signature does not match this/,
-          },
-          {
-            name: 'of another type',
-            flags: `--key=ours.key --type=${OWN}`,
-            says: /not found, found \["https:\/\/example.com\/scan\/v1"\]/,
-          },
-        ])('one $name does not', async ({ flags, says }) => {
-          const image = await signers.push(registry, 'vuln')
-          await scan(writer, image, 'clean', 1, flags)
-          await agree(writer, image, { good: false, says })
-        })
-
-        test('one is no signature', async () => {
-          const image = await signers.push(registry, 'signed')
-          await transplant(good, image, writer, UNCHANGED, 'att')
-          await judge(
-            image.reference,
-            signers.read(writer, 'verify --key=ours.pub', image.reference),
-            {
-              good: false,
-              says: /no signature found/,
-              cosignDiffers: writer.layout === 'bundle' ? ANY_BUNDLE_SIGNS : undefined,
-            },
-          )
-        })
+        )
       },
     )
-
-    describe.each([COSIGN_2, COSIGN_3, COSIGN_3_CONFIGURED])('of three by $name', (writer) => {
-      const newestIs = (version: string): Expected =>
-        version === 'clean'
-          ? { good: true }
-          : { good: false, says: /not extractPayload/, cosignDiffers: READS_NO_PAYLOAD }
-      const ROWS = [
-        { newest: 'clean', others: 'critical' },
-        { newest: 'critical', others: 'clean' },
-      ]
-
-      test.each(ROWS)(
-        'the latest scan is read, though attested second: $newest',
-        async ({ newest, others }) => {
-          const image = await signers.push(registry, 'vuln')
-          for (const day of [1, 3, 2]) await scan(writer, image, day === 3 ? newest : others, day)
-          await agree(writer, image, newestIs(newest))
-        },
-      )
-
-      test.each(ROWS)(
-        'the last is read where no time is signed: $newest',
-        async ({ newest, others }) => {
-          const image = await signers.push(registry, 'own')
-          const flags = `--key=ours.key --type=${OWN}`
-          for (const day of [1, 2]) await scan(writer, image, others, day, flags)
-          // cosign dates a referrer to the second.
-          const second = () => Math.floor(Date.now() / 1000)
-          const before = second()
-          await expect.poll(second).toBeGreaterThan(before)
-          await scan(writer, image, newest, 3, flags)
-          await agree(writer, image, newestIs(newest), OWN)
-        },
-      )
-    })
   })
 
-  test('among a hundred, the signature and the newest are found, also in a copy', async () => {
-    const image = await signers.push('docker-registry', 'nightly')
-    await signers.write(COSIGN_3, 'sign --key=ours.key', image.reference)
-    for (let day = 1; day <= 100; day++)
-      await scan(
-        day % 2 ? COSIGN_3 : COSIGN_3_CONFIGURED,
-        image,
-        day === 100 ? 'clean' : 'critical',
-        day,
-      )
-    await agree(COSIGN_3, image, { good: true })
-    const copy = signers.at('olareg', 'nightly').holding(image.descriptor)
-    succeeded(await signers.run('oras', `${ORAS_COPY} ${image.reference} ${copy.name}:1`))
-    await agree(COSIGN_3, copy, { good: true })
-  })
+  test(
+    'among a hundred, the signature and the newest are found, also in a copy',
+    FULL_ONLY,
+    async () => {
+      const image = await signers.push('docker-registry', 'nightly')
+      await signers.write(COSIGN_3, 'sign --key=ours.key', image.reference)
+      for (let day = 1; day <= 100; day++)
+        await scan(
+          day % 2 ? COSIGN_3 : COSIGN_3_CONFIGURED,
+          image,
+          day === 100 ? 'clean' : 'critical',
+          day,
+        )
+      await agree(COSIGN_3, image, { good: true })
+      const copy = signers.at('olareg', 'nightly').holding(image.descriptor)
+      succeeded(await signers.run('oras', `${ORAS_COPY} ${image.reference} ${copy.name}:1`))
+      await agree(COSIGN_3, copy, { good: true })
+    },
+  )
 })

@@ -8,6 +8,7 @@ import { ROOT } from '#test/docs/pages.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'
 import { type CloudEmulator, startClouds } from '#test/fakes/clouds.ts'
 import { startProxy } from '#test/fakes/proxy.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import {
   cosign,
   countersign,
@@ -92,7 +93,7 @@ describeSigning('Azure Key Vault, as the fake has it', [], () => {
     expect(verify(`sha${algorithm.slice(2)}`, Buffer.from('message'), key, signature)).toBe(true)
   })
 
-  test.each([
+  testVariants([
     { kind: 'P-256', layout: 'bundle', hash: 256 },
     { kind: 'P-521', layout: 'tag', hash: 512 },
     { kind: 3072, layout: 'tag', hash: 384 },

@@ -13,6 +13,7 @@ import {
   UNTIL_TOMORROW,
   VALID,
 } from '#test/fakes/pki.ts'
+import { describeVariants, pairWith } from '#test/runner/variants.ts'
 import {
   COSIGN_2,
   COSIGN_3,
@@ -89,76 +90,79 @@ describe.skipIf(LACKS_SIGNERS)('certificates of one’s own', () => {
   afterAll(() => workspace.close())
 
   describe.each(REGISTRIES)('on %s', (registry) => {
-    describe.each([COSIGN_2, COSIGN_3, COSIGN_3_TAGS])('with $name', (writer) => {
-      const isBundle = writer.layout === 'bundle'
-      test.each<Row>([
-        {
-          name: 'one under the trusted chain counts',
-          policy: 'chain',
-          signs: ['leaf', 'chain'],
-          good: true,
-        },
-        { name: 'the pinned one counts', policy: 'pinned', signs: ['leaf', 'chain'], good: true },
-        {
-          name: 'one under the trusted root counts where the layout carries the intermediate',
-          policy: 'root',
-          signs: ['leaf', 'chain'],
-          good: !isBundle,
-          says: isBundle ? MISSING : undefined,
-        },
-        {
-          name: 'one without its intermediate does not',
-          policy: 'root',
-          signs: ['leaf'],
-          good: false,
-          says: MISSING,
-        },
-        {
-          name: 'one of another authority does not',
-          policy: 'chain',
-          signs: ['stranger', 'foreign'],
-          good: false,
-          says: MISSING,
-        },
-        {
-          name: 'an expired one does not',
-          policy: 'chain',
-          signs: ['expired'],
-          good: false,
-          says: EXPIRED,
-        },
-        {
-          name: 'an expired one that is pinned with its chain does not',
-          policy: 'expired',
-          signs: ['expired'],
-          good: false,
-          says: EXPIRED,
-        },
-        {
-          name: 'an expired one that is pinned alone counts as a key',
-          policy: 'expired-alone',
-          signs: ['expired'],
-          good: true,
-          cosignDiffers: 'cosign wants every certificate to be valid and to chain to a root',
-        },
-      ])('$name', async ({ policy, signs: [certificate, chain], name: _, ...expected }) => {
-        const { reference } = await signers.push(registry, policy)
-        const brought = `--certificate=${certificate}.crt ${chain ? `--certificate-chain=${chain}.crt` : ''}`
-        await signers.write(writer, `sign --key=signer.key ${brought}`, reference)
-        const { cert, certChain } = TRUSTS[policy]!
-        const trusted = isBundle
-          ? `--trusted-root=${certChain ?? 'foreign'}.json`
-          : `${cert ? `--certificate=${cert}.crt` : ''} ${certChain ? `--certificate-chain=${certChain}.crt` : ''}`
-        const anyone = '--certificate-identity-regexp=.* --certificate-oidc-issuer-regexp=.*'
-        const { report } = await judge(
-          reference,
-          signers.read(writer, `verify ${trusted} ${anyone}`, reference),
-          expected,
-        )
-        expect(report.includes('attestor a: the certificate expired at 2025-02-01')).toBe(
-          cert === 'expired',
-        )
-      })
-    })
+    describeVariants([COSIGN_2, COSIGN_3, COSIGN_3_TAGS], pairWith(REGISTRIES, registry))(
+      'with $name',
+      (writer) => {
+        const isBundle = writer.layout === 'bundle'
+        test.each<Row>([
+          {
+            name: 'one under the trusted chain counts',
+            policy: 'chain',
+            signs: ['leaf', 'chain'],
+            good: true,
+          },
+          { name: 'the pinned one counts', policy: 'pinned', signs: ['leaf', 'chain'], good: true },
+          {
+            name: 'one under the trusted root counts where the layout carries the intermediate',
+            policy: 'root',
+            signs: ['leaf', 'chain'],
+            good: !isBundle,
+            says: isBundle ? MISSING : undefined,
+          },
+          {
+            name: 'one without its intermediate does not',
+            policy: 'root',
+            signs: ['leaf'],
+            good: false,
+            says: MISSING,
+          },
+          {
+            name: 'one of another authority does not',
+            policy: 'chain',
+            signs: ['stranger', 'foreign'],
+            good: false,
+            says: MISSING,
+          },
+          {
+            name: 'an expired one does not',
+            policy: 'chain',
+            signs: ['expired'],
+            good: false,
+            says: EXPIRED,
+          },
+          {
+            name: 'an expired one that is pinned with its chain does not',
+            policy: 'expired',
+            signs: ['expired'],
+            good: false,
+            says: EXPIRED,
+          },
+          {
+            name: 'an expired one that is pinned alone counts as a key',
+            policy: 'expired-alone',
+            signs: ['expired'],
+            good: true,
+            cosignDiffers: 'cosign wants every certificate to be valid and to chain to a root',
+          },
+        ])('$name', async ({ policy, signs: [certificate, chain], name: _, ...expected }) => {
+          const { reference } = await signers.push(registry, policy)
+          const brought = `--certificate=${certificate}.crt ${chain ? `--certificate-chain=${chain}.crt` : ''}`
+          await signers.write(writer, `sign --key=signer.key ${brought}`, reference)
+          const { cert, certChain } = TRUSTS[policy]!
+          const trusted = isBundle
+            ? `--trusted-root=${certChain ?? 'foreign'}.json`
+            : `${cert ? `--certificate=${cert}.crt` : ''} ${certChain ? `--certificate-chain=${certChain}.crt` : ''}`
+          const anyone = '--certificate-identity-regexp=.* --certificate-oidc-issuer-regexp=.*'
+          const { report } = await judge(
+            reference,
+            signers.read(writer, `verify ${trusted} ${anyone}`, reference),
+            expected,
+          )
+          expect(report.includes('attestor a: the certificate expired at 2025-02-01')).toBe(
+            cert === 'expired',
+          )
+        })
+      },
+    )
   })
 })

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { startLambda } from '#test/contract/runtimes/lambda.ts'
 import { startWorker } from '#test/contract/runtimes/workerd.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import {
   COSIGN_2,
   COSIGN_3_CONFIGURED,
@@ -83,7 +84,7 @@ describe.skipIf(LACKS_SIGNERS)('a large SBOM', () => {
     return reference
   }
 
-  test.each(REGISTRIES)(
+  testVariants(REGISTRIES)(
     'on %s is not fetched for the signature or a scan, whatever its annotation',
     async (registry) => {
       const { reference } = await signers.push(registry, 'scanned')
@@ -97,7 +98,7 @@ describe.skipIf(LACKS_SIGNERS)('a large SBOM', () => {
     },
   )
 
-  describe.each([
+  describeVariants([
     { writer: COSIGN_2, registry: 'docker-registry' },
     { writer: COSIGN_3_CONFIGURED, registry: 'olareg' },
   ] as const)('by $writer.name on $registry', ({ writer, registry }) => {

@@ -11,6 +11,8 @@ import { startKms } from '#cli/emulators/kms/server.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
 import { reroutedTo } from '#test/docs/terminal.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { serveMoto } from './parts/moto.ts'
 import {
   CLI,
@@ -47,7 +49,7 @@ describeSigning('signing with AWS, as moto has it', ['moto_server'], () => {
     env = { AWS_ENDPOINT_URL: moto }
   })
 
-  test.each(['ECC_NIST_P256', 'ECC_NIST_P384', 'ECC_NIST_P521', 'RSA_3072'] as const)(
+  testVariants(['ECC_NIST_P256', 'ECC_NIST_P384', 'ECC_NIST_P521', 'RSA_3072'] as const)(
     'cosign verifies what a key of %s signs and attests',
     async (spec) => {
       await newKey(spec, spec)
@@ -79,7 +81,7 @@ describeSigning('signing with AWS, as moto has it', ['moto_server'], () => {
     await passes(cosign(3, `verify-attestation ${what} --insecure-ignore-tlog`, embedded))
   })
 
-  test('every spelling of a key signs', async () => {
+  test('every spelling of a key signs', FULL_ONLY, async () => {
     const { id, arn } = await newKey('far', 'ECC_NIST_P256', 'us-west-2')
     const config = workspace.write('aws-config', '[profile far]\nregion = us-west-2\n')
     const ofProfile = { ...env, AWS_REGION: '', AWS_CONFIG_FILE: config, AWS_PROFILE: 'far' }

@@ -13,6 +13,7 @@ import { pasteAttestor, type SigningRun } from '#test/fakes/signers.ts'
 import { signingConfigOf, startSigningServices, TIMESTAMP } from '#test/fakes/signing-services.ts'
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
 import { policyText } from '#test/fakes/world.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
   CLI,
@@ -84,7 +85,7 @@ describeSigning(
       keyless = `${identity()} ${ROOT} --insecure-ignore-sct`
     })
 
-    test.each(REGISTRIES)('a token of GitHub Actions signs on %s', async (registry) => {
+    testVariants(REGISTRIES)('a token of GitHub Actions signs on %s', async (registry) => {
       const env = {
         ACTIONS_ID_TOKEN_REQUEST_URL: `${issuer.url}/actions?api-version=2.0`,
         ACTIONS_ID_TOKEN_REQUEST_TOKEN: RUNNER_TOKEN,
@@ -98,7 +99,7 @@ describeSigning(
 
     const WORKLOAD = 'spiffe://example.com/builder'
 
-    test.each([
+    testVariants([
       ['without email_verified', 'lenient', { email_verified: undefined }, EMAIL],
       ['with email_verified false', 'lenient', { email_verified: false }, EMAIL],
       ['whose subject counts and whose email does not', 'spiffe', { sub: WORKLOAD }, WORKLOAD],
@@ -128,13 +129,13 @@ describeSigning(
       await roundTrip(await newImage(), signer, keyless, { BROWSER: browser }, STAMPED)
     })
 
-    test.each(['bundle', 'tag'])('a timestamp alone dates a keyless %s', async (layout) => {
+    testVariants(['bundle', 'tag'])('a timestamp alone dates a keyless %s', async (layout) => {
       const signer = `--signing-config services.json --no-tlog-upload --layout ${layout} ${ROOT}`
       const env = { SIGSTORE_ID_TOKEN: issuer.token() }
       await roundTrip(await newImage(), signer, `${keyless} --insecure-ignore-tlog`, env, STAMPED)
     })
 
-    test.each([
+    testVariants([
       ['P-256', 256],
       ['P-384', 384],
       ['P-521', 512],
@@ -342,7 +343,7 @@ describeSigning('signing with public logs, all rerouted to this machine', ['scri
     expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('is refused') })
   })
 
-  test.each(['bundle', 'tag'])('with --yes, cosign verifies a logged %s', async (layout) => {
+  testVariants(['bundle', 'tag'])('with --yes, cosign verifies a logged %s', async (layout) => {
     const flags = `--yes --layout ${layout}`
     await roundTrip(await newImage(), flags, `${identity()} ${ROOT}`, env)
     const image = await newImage()

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
+import { describeVariants, testVariants } from '#test/runner/variants.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
   cosign,
@@ -33,13 +35,16 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     workspace.write('review.json', '{ "reviewer": "Zoë", "ticket": 12345678901234567890 }\n')
   })
 
-  describe.each(PLACES)('as $layout on $registry', ({ registry, layout }) => {
+  describeVariants(
+    PLACES,
+    ({ registry, layout }) => (registry === 'olareg') === (layout === 'bundle'),
+  )('as $layout on $registry', ({ registry, layout }) => {
     const sign = (line: string) => passes(countersign(`${line} --layout ${layout}`))
 
     // A registry does not read what it stores, so one of them gets every kind of key.
     const kinds = registry === 'olareg' ? KEY_KINDS : KEY_KINDS.slice(0, 1)
 
-    test.each(kinds)('cosign verifies a signature and an attestation by %s', async (kind) => {
+    testVariants(kinds)('cosign verifies a signature and an attestation by %s', async (kind) => {
       const image = await newImage(registry)
       const type = '--type https://example.com/review/v1'
       expect(await sign(`sign ${image.replace(/@.*/, ':1')} --key ${kind}.key`)).toBe(`${image}\n`)
@@ -97,7 +102,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
 
     // With the referrers API no tag is shared, and olareg itself loses referrers that arrive at once.
     if (layout === 'tag' || registry !== 'olareg')
-      test('six signers at once all keep their signatures', async () => {
+      test('six signers at once all keep their signatures', FULL_ONLY, async () => {
         const image = await newImage(registry)
         const names = ['a', 'b', 'c', 'd', 'e', 'f']
         for (const name of names) writeKey(name)
@@ -119,7 +124,7 @@ describeSigning('what sign and attest write with a key file', ['oras', 'script']
     })
   })
 
-  test.each(LAYOUTS)('an SBOM of 20 MB is attested as a %s', async (layout) => {
+  test.each(LAYOUTS)('an SBOM of 20 MB is attested as a %s', FULL_ONLY, async (layout) => {
     const image = await newImage()
     const components = Array.from({ length: 20_000 }, (_, at) => ({ name: `${at}`.padEnd(990) }))
     workspace.write('sbom.json', { bomFormat: 'CycloneDX', components })

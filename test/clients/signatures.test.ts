@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
+import { describeVariants, pairWith } from '#test/runner/variants.ts'
 import {
   COSIGN_2,
   COSIGN_2_BUNDLES,
@@ -64,36 +65,39 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
     // A registry does not read what it stores, so one of them gets every kind of key.
     const keys = registry === 'olareg' ? ['p256', 'p384', 'p521', 'rsa3072'] : ['p256']
 
-    describe.each(WRITERS)('with $name', (writer) => {
+    describeVariants(WRITERS, pairWith(REGISTRIES, registry))('with $name', (writer) => {
       const signed = async (folder: string, flags = '--key=p256.key') => {
         const image = await signers.push(registry, folder)
         await signers.write(writer, `sign ${flags}`, image.reference)
         return image
       }
 
-      describe.each(keys)('a signature by %s', (key) => {
-        let good: Pushed
-        beforeAll(async () => {
-          good = await signed(key, `--key=${key}.key`)
-        })
+      describeVariants(keys, (key) => key === 'p256' || writer === COSIGN_3)(
+        'a signature by %s',
+        (key) => {
+          let good: Pushed
+          beforeAll(async () => {
+            good = await signed(key, `--key=${key}.key`)
+          })
 
-        test('counts', () => agree(writer, good, { good: true }, key))
+          test('counts', () => agree(writer, good, { good: true }, key))
 
-        test.each([
-          { name: 'with one bit changed', change: ONE_BIT, says: NOT_OURS },
-          { name: 'over a changed payload', change: ONE_MORE_MEMBER, says: NOT_OURS },
-          {
-            name: 'moved to another image',
-            change: UNCHANGED,
-            text: 'another',
-            says: /is for .*, expected/,
-          },
-        ])('$name does not', async ({ change, text, says }) => {
-          const bad = await signers.push(registry, key, text)
-          await transplant(good, bad, writer, change)
-          await agree(writer, bad, { good: false, says }, key)
-        })
-      })
+          test.each([
+            { name: 'with one bit changed', change: ONE_BIT, says: NOT_OURS },
+            { name: 'over a changed payload', change: ONE_MORE_MEMBER, says: NOT_OURS },
+            {
+              name: 'moved to another image',
+              change: UNCHANGED,
+              text: 'another',
+              says: /is for .*, expected/,
+            },
+          ])('$name does not', async ({ change, text, says }) => {
+            const bad = await signers.push(registry, key, text)
+            await transplant(good, bad, writer, change)
+            await agree(writer, bad, { good: false, says }, key)
+          })
+        },
+      )
 
       test('a signature that was moved unchanged to the same image counts', async () => {
         const same = await signers.push(registry, 'p256')
@@ -142,43 +146,46 @@ describe.skipIf(LACKS_SIGNERS)('cosign, verify and dev', () => {
       })
     })
 
-    describe.each([COSIGN_2, COSIGN_3])('with $name', (writer) => {
-      test('an unsigned image has no signature', async () => {
-        await agree(writer, await signers.push(registry, 'p256'), { good: false, says: UNSIGNED })
-      })
+    describeVariants([COSIGN_2, COSIGN_3], pairWith(REGISTRIES, registry))(
+      'with $name',
+      (writer) => {
+        test('an unsigned image has no signature', async () => {
+          await agree(writer, await signers.push(registry, 'p256'), { good: false, says: UNSIGNED })
+        })
 
-      test.each([
-        { flags: '', platform: { good: false, says: UNSIGNED } },
-        { flags: '--recursive', platform: { good: true } },
-      ])(
-        'an index signed with "$flags" counts, and its platforms: $platform.good',
-        async ({ flags, platform }) => {
-          const { target, holding } = signers.at(registry, 'p256')
-          const { index, platforms } = await pushMultiArchImage(target, { text: 'two', tag: '1' })
-          await signers.write(writer, `sign --key=p256.key ${flags}`, holding(index).reference)
-          await agree(
-            writer,
-            { ...holding(index), reference: `${holding(index).name}:1` },
-            { good: true },
-          )
-          await agree(writer, holding(platforms.arm64), platform)
-        },
-      )
+        test.each([
+          { flags: '', platform: { good: false, says: UNSIGNED } },
+          { flags: '--recursive', platform: { good: true } },
+        ])(
+          'an index signed with "$flags" counts, and its platforms: $platform.good',
+          async ({ flags, platform }) => {
+            const { target, holding } = signers.at(registry, 'p256')
+            const { index, platforms } = await pushMultiArchImage(target, { text: 'two', tag: '1' })
+            await signers.write(writer, `sign --key=p256.key ${flags}`, holding(index).reference)
+            await agree(
+              writer,
+              { ...holding(index), reference: `${holding(index).name}:1` },
+              { good: true },
+            )
+            await agree(writer, holding(platforms.arm64), platform)
+          },
+        )
 
-      test.each([
-        { program: 'cosign', command: 'copy', carries: 'tag' },
-        { program: 'oras', command: ORAS_COPY, carries: 'bundle' },
-      ])(
-        '$program copies a signature to the other registry if it is a $carries',
-        async ({ program, command, carries }) => {
-          const image = await signers.push(registry, 'p256')
-          await signers.write(writer, 'sign --key=p256.key', image.reference)
-          const other = REGISTRIES.find((each) => each !== registry)!
-          const copy = signers.at(other, 'p256').holding(image.descriptor)
-          succeeded(await signers.run(program, `${command} ${image.reference} ${copy.name}:1`))
-          await agree(writer, copy, { good: writer.layout === carries })
-        },
-      )
-    })
+        test.each([
+          { program: 'cosign', command: 'copy', carries: 'tag' },
+          { program: 'oras', command: ORAS_COPY, carries: 'bundle' },
+        ])(
+          '$program copies a signature to the other registry if it is a $carries',
+          async ({ program, command, carries }) => {
+            const image = await signers.push(registry, 'p256')
+            await signers.write(writer, 'sign --key=p256.key', image.reference)
+            const other = REGISTRIES.find((each) => each !== registry)!
+            const copy = signers.at(other, 'p256').holding(image.descriptor)
+            succeeded(await signers.run(program, `${command} ${image.reference} ${copy.name}:1`))
+            await agree(writer, copy, { good: writer.layout === carries })
+          },
+        )
+      },
+    )
   })
 })

@@ -17,6 +17,7 @@ import { hashOf, pod, review } from '#test/fakes/review.ts'
 import { call, recordsOf } from '#test/fakes/served.ts'
 import { checkSignature } from '#test/fakes/sigv4-check.ts'
 import { vaultSigner } from '#test/fakes/vault/signer.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { type RealVault, serveVault } from './parts/vault.ts'
 
@@ -176,19 +177,23 @@ describe.skipIf(['vault', 'etcd', 'kube-apiserver', 'kubectl'].some(isMissing))(
         .toBe('ended')
     }
 
-    test('an idle server and an idle controller keep their periodic tokens', async () => {
-      const login = { tokenEnv: 'VAULT' }
-      const server = await start(SERVE, login, { VAULT: await createToken({ period: '6s' }) })
-      const token = await createToken({ period: '6s' })
-      await start('controller', login, { VAULT: token })
-      await outlive('8s')
-      expect(await server.admit()).toBe('admitted')
-      expect((await vault.call('auth/token/lookup', { token })).data.ttl).toBeGreaterThan(0)
-      expect([
-        ...server.logged('vault-token-ends'),
-        ...server.logged('vault-token-not-renewed'),
-      ]).toEqual([])
-    })
+    test(
+      'an idle server and an idle controller keep their periodic tokens',
+      FULL_ONLY,
+      async () => {
+        const login = { tokenEnv: 'VAULT' }
+        const server = await start(SERVE, login, { VAULT: await createToken({ period: '6s' }) })
+        const token = await createToken({ period: '6s' })
+        await start('controller', login, { VAULT: token })
+        await outlive('8s')
+        expect(await server.admit()).toBe('admitted')
+        expect((await vault.call('auth/token/lookup', { token })).data.ttl).toBeGreaterThan(0)
+        expect([
+          ...server.logged('vault-token-ends'),
+          ...server.logged('vault-token-not-renewed'),
+        ]).toEqual([])
+      },
+    )
 
     test.each([
       [

@@ -14,6 +14,7 @@ import { mint, mintRoot, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
 import { publish, workflow } from '#test/fakes/publish.ts'
 import { createRegistries } from '#test/fakes/registries.ts'
 import { type Runtime, SOURCES } from '#test/fakes/runtime.ts'
+import { describeVariants, pairWith } from '#test/runner/variants.ts'
 
 // Kyverno's acceptance cases of image policies in our own words: what each folder of test/fixtures says is
 // played through the chain of an API server and both functions, against registries that answer under the real names, with images signed here.
@@ -68,12 +69,15 @@ const other = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 const sigstore = new LocalSigstore(SOURCES.now() / 1000)
 let signedDigest: string
 
-/** Plays every fixture on each of these runtimes, by name. */
+/** Plays every fixture on one of these runtimes, and in a full run on each. */
 export function describeFixtures(runtimes: Readonly<Record<string, Runtime>>): void {
   beforeAll(publishImages)
   afterAll(() => registries.close())
   describe.each(Object.entries(runtimes))('%s', (_, runtime) => {
-    describe.each(readdirSync(FOLDER).sort())('%s', (name) => describeFixture(name, runtime))
+    describeVariants(readdirSync(FOLDER).sort(), pairWith(Object.values(runtimes), runtime))(
+      '%s',
+      (name) => describeFixture(name, runtime),
+    )
   })
 }
 

@@ -3,6 +3,7 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { POLICY_FILE } from '#cli/commands/init/files.ts'
 import { toReviewPolicy } from '#cli/common/sample-policies/demo.ts'
+import { testVariants } from '#test/runner/variants.ts'
 import { handlerStatuses, type OwnRepository, ownRepository } from './project.ts'
 import { osls, suite, withoutTools } from './tools.ts'
 
@@ -40,7 +41,7 @@ async function walk(repository: OwnRepository, options: string, deploy: string):
 }
 
 describe.skipIf(withoutTools)(suite('the steps that init prints'), () => {
-  test.each([
+  testVariants([
     ['Function URLs and a signing key', '--region eu-west-1', 'AWS::Lambda::Url'],
     [
       'a domain and a local key',
@@ -69,7 +70,7 @@ describe.skipIf(withoutTools)(suite('the steps that init prints'), () => {
     SLOW,
   )
 
-  test.each([
+  testVariants([
     ['workers.dev', '', { name: 'countersign', workers_dev: true }],
     [
       'a known address on workers.dev',

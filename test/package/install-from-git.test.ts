@@ -1,3 +1,4 @@
+// @module-tag full
 import { beforeAll, describe, expect, test } from 'vitest'
 import { packageVersion } from '#cli/common/package.ts'
 import { commitSources, INSTALL_MS, installsIn } from './installs.ts'

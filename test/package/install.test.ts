@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'
 import { ROOT } from '#test/docs/pages.ts'
+import { FULL_ONLY } from '#test/runner/full.ts'
 import { commitSources, INSTALL_MS, installsIn } from './installs.ts'
 import { copyPackedFile, type Scratch, scratch } from './scratch.ts'
 import { expectEveryTargetBuilds, initProject, readPin } from './targets.ts'
@@ -52,6 +53,7 @@ describe('the packed file', () => {
   })
 
   test('is upgraded in a project by one command, even to a build of the same version', {
+    ...FULL_ONLY,
     timeout: INSTALL_MS,
   }, () => {
     const next = folder('next')
@@ -72,7 +74,7 @@ describe('the packed file', () => {
     expect(existsSync(project.path('countersign-playground.html'))).toBe(true)
   })
 
-  test('runs through npx', { timeout: INSTALL_MS }, () => {
+  test('runs through npx', { ...FULL_ONLY, timeout: INSTALL_MS }, () => {
     const args = ['--yes', `--package=${tarball}`, 'countersign', '--version']
     const ran = folder('empty').run('npx', args, { npm_config_cache: folder('cache').folder })
     expect(succeeded(ran).stdout.trim()).toBe(version)
@@ -107,6 +109,7 @@ describe('the packed file', () => {
 
 // Here and not in install-from-git.test.ts, because it needs the wrangler that this file installs.
 test('installs a commit over HTTPS, whose projects pin that commit and build', {
+  ...FULL_ONLY,
   timeout: INSTALL_MS,
 }, async () => {
   const clone = commitSources(home)

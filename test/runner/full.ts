@@ -6,8 +6,3 @@ export const FULL_TAG = 'full'
 
 /** The options of a test or a `describe` that only a full run includes. */
 export const FULL_ONLY = { tags: [FULL_TAG] }
-
-/** The options of a combination that every run includes if it is a main one, and else only a full run. */
-export function runAlwaysIf(isMain: boolean): { tags?: string[] } {
-  return isMain ? {} : FULL_ONLY
-}

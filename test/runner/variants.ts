@@ -1,5 +1,5 @@
 import { describe, test } from 'vitest'
-import { runAlwaysIf } from './full.ts'
+import { FULL_ONLY } from './full.ts'
 
 /** As in vitest's `each`, a row that is an array is the list of arguments. */
 type Body<Row> = (...args: Row extends readonly unknown[] ? [...Row] : [Row]) => unknown
@@ -10,11 +10,15 @@ function withVariants(each: (rows: unknown[]) => Define) {
     rows: readonly Row[],
     isMain = (_: Row, at: number): boolean => at === 0,
   ) =>
-    (name: string, body: Body<Row>): void => {
+    (name: string, body: Body<Row>, timeout?: number): void => {
       if (rows.length > 0 && !rows.some(isMain))
         throw new Error(`"${name}" has no main row: pick one, or mark the table FULL_ONLY`)
       for (const [at, row] of rows.entries())
-        each([row])(name, runAlwaysIf(isMain(row, at)), body as never)
+        each([row])(
+          name,
+          { ...(!isMain(row, at) && FULL_ONLY), ...(timeout && { timeout }) },
+          body as never,
+        )
     }
 }
 
