@@ -10,8 +10,8 @@ import { YamlTexts } from './texts.ts'
 
 /** What the library says about shallow lines between quotes or brackets, which kubectl accepts. */
 const SHALLOW = /not indented enough|sufficiently indented/
-/** The library also refuses a comment on a line of its own before a comma. */
-const COMMENT_BEFORE_COMMA = /\n#.*\n\s*,/
+/** The library also refuses a comment that starts its line, before a comma or a closing brace. */
+const UNSEPARATED = /^Comments must be separated/
 
 test('the fast parser gives the values, places and comments of the library, or gives up', () => {
   const texts = new YamlTexts(SEED)
@@ -19,9 +19,10 @@ test('the fast parser gives the values, places and comments of the library, or g
   for (let round = 0; round < scale(1200); round++) {
     const text = texts.mutated(texts.written({ a: texts.value(2), b: texts.value(1) }))
     const fast = readCommonYaml(text, 1000)
-    if (fast === undefined || COMMENT_BEFORE_COMMA.test(text)) continue
+    if (fast === undefined) continue
     const slow = readUncommonYaml(text)
-    if ('errors' in slow && SHALLOW.test(slow.errors[0]?.message ?? '')) continue
+    const { message = '', offset = 0 } = ('errors' in slow && slow.errors[0]) || {}
+    if (SHALLOW.test(message) || (UNSEPARATED.test(message) && text[offset - 1] === '\n')) continue
     deepStrictEqual({ text, ...fast }, { text, ...slow })
     compared++
   }
