@@ -130,6 +130,16 @@ describe.skipIf(MISSING.length > 0)('the kinds of the simulator', () => {
     expect([...differences]).toEqual([])
     expect(shown).toBeGreaterThan(50)
   })
+
+  test.each([[[104, 105, null]], [[]], [[256]], [[1.5]], [[{}]]])(
+    'bytes that are written as the list %j are decoded alike',
+    async (a) => {
+      const resource = WITNESSED.find(({ gvr }) => gvr.resource === 'secrets')!
+      const metadata = { name: 'a', namespace: 'default' }
+      const object = { apiVersion: 'v1', kind: 'Secret', metadata, data: { a } }
+      expect(differencesFrom(await witness(pathOf(resource), object), object, resource)).toEqual([])
+    },
+  )
 })
 
 function pathOf({ gvr, subresource, isNamespaced }: ServedResource): string {

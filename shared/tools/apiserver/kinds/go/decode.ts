@@ -1,3 +1,4 @@
+import { toBase64 } from '../../../../bytes.ts'
 import {
   isJsonObject,
   type JsonObject,
@@ -155,6 +156,7 @@ class Decoder {
   #leaf(base: string, name: string, value: JsonValue): JsonValue {
     const leaf = getLeaf(base)
     if (value === null) return leaf.zero
+    if (base === '[]byte' && Array.isArray(value)) return this.#bytes(value)
     try {
       const result = leaf.read(value)
       if (result !== undefined) return result
@@ -168,6 +170,16 @@ class Decoder {
       this.error ??= this.#located(thrown.message)
       return null
     }
+  }
+
+  /** Go reads bytes from a list of numbers too, and writes them as base64. */
+  #bytes(items: JsonValue[]): JsonValue {
+    const isByte = (item: JsonValue) => typeof item === 'number' && item === (item & 0xff)
+    const wrong = items.find((item) => item !== null && !isByte(item))
+    if (wrong === undefined) return toBase64(Uint8Array.from(items, Number))
+    const found = jsonType(wrong) === 'number' ? `number ${stringifyJson(wrong)}` : jsonType(wrong)
+    this.error ??= this.#located(this.#mismatch(found, 'uint8'))
+    return null
   }
 
   #mismatch(found: string, expected: string): string {
