@@ -96,7 +96,8 @@ print_left_out() {
 read_arguments() {
   local word
   chosen=()
-  export TEST_FULL=
+  # The suites advise TEST_FULL=1, so that counts as --full.
+  if [ "${TEST_FULL-}" != 1 ]; then export TEST_FULL=; fi
   for word in "$@"; do
     if [ "$word" = --full ]; then
       TEST_FULL=1

@@ -30,6 +30,7 @@ function runCi(tests: string, args: string[], env = {}) {
   for (const name of ['.ci', 'node_modules', 'test'])
     symlinkSync(`${ROOT}/${name}`, project.path(name))
   const { code, stdout, stderr } = project.run('bash', ['-uc', RUN, 'run', 'check', ...args], {
+    TEST_FULL: '',
     TEST_SEED: '',
     TEST_SCALE: '',
     ...env,
@@ -78,6 +79,10 @@ test.each<[string, string, string[], number, RegExp]>([
   ['refuses an unknown argument', VARIANTS, ['--ful'], 2, /unknown argument --ful/],
 ])('a run %s', (_, tests, args, code, output) => {
   expect(runCi(tests, args)).toEqual({ code, output: expect.stringMatching(output) })
+})
+
+test('TEST_FULL=1, as a run advises it, runs every variant', () => {
+  expect(runCi(VARIANTS, [], { TEST_FULL: '1' }).output).toMatch(/\n4 passed, 0 failed\n$/)
 })
 
 test.each([
