@@ -1,3 +1,4 @@
+import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import type { EngineDecision } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
@@ -8,7 +9,7 @@ export const METRICS_NAMESPACE = 'Countersign'
 /** The environment variable that holds the deployment's stage. */
 export const STAGE_VARIABLE = 'COUNTERSIGN_STAGE'
 
-/** The inputs of the metrics. Only `calls`, `seal`, `staleWebhook` and `patched` of the decision's record are read. */
+/** The inputs of the metrics. Only `calls`, `seal`, `staleWebhook`, `patched` and `policies` of the decision's record are read. */
 interface Measured {
   decision?: EngineDecision
   error?: AdmissionError | undefined
@@ -53,6 +54,7 @@ export function embeddedMetrics(
   const further = {
     ...(staleWebhook === true && { staleWebhooks: 1 }),
     ...(Boolean(patched) && { mutations: 1 }),
+    ...(hasUnknownLog(decision?.record ?? {}) && { unknownLogs: 1 }),
   }
   return {
     reviews: 1,
@@ -63,6 +65,14 @@ export function embeddedMetrics(
     ...further,
     _aws: { Timestamp: time, CloudWatchMetrics: define(Object.keys(further)) },
   }
+}
+
+/** True if a policy could not decide, because a signature is in a log that no trusted root lists. */
+export function hasUnknownLog({ policies = [] }: { policies?: unknown }): boolean {
+  // The engine writes this member of a decision's record.
+  return (policies as readonly PolicyRecord[]).some(({ errors }) =>
+    errors?.some(({ code }) => code === 'SIGNATURE_LOG_UNKNOWN'),
+  )
 }
 
 /**

@@ -11,7 +11,7 @@ import type { SignatureVerdict } from './layouts/examine.ts'
 import type { SignerAndTrust } from './sigstore/attestor.ts'
 import type { SigstoreSigner } from './sigstore/types.ts'
 import type { CheckStep, CosignAttestor, CosignKeyAttestor } from './types.ts'
-import { quote } from './untrusted.ts'
+import { isUnknownLog, quote } from './untrusted.ts'
 
 export interface SignatureCheck {
   /** Verifies one signature against an attestor. Never rejects. */
@@ -51,7 +51,12 @@ export function createSignatureCheck(
       const result = await (attestor.kind === 'cosign-key'
         ? checkByKey(content, attestor, getKey(attestor), sources)
         : checkBySigstore(content, attestor, undefined, sources))
-      return result.kind === 'verified' ? checkAnnotations(result, content, attestor) : result
+      if (result.kind === 'verified') return checkAnnotations(result, content, attestor)
+      if (result.kind === 'rejected' || !isUnknownLog(result.error)) return result
+      // No log makes up for an annotation that differs.
+      const steps = result.steps?.filter(({ passed }) => passed) ?? []
+      const annotated = checkAnnotations({ ...result, steps }, content, attestor)
+      return annotated.kind === 'rejected' ? annotated : { ...result, isPartial: true }
     } catch (thrown) {
       const part = attestor.kind === 'cosign-key' ? 'key of attestor' : 'attestor'
       const error = toAdmissionError(thrown, `${part} ${attestor.name}`)

@@ -23,6 +23,16 @@ export function isContentError(error: AdmissionError): boolean {
   return CONTENT_ERRORS.has(error.code)
 }
 
+/** True for a signature that names the attestor, but is in a log that no trusted root lists. */
+export function isUnknownLog({ code }: Pick<AdmissionError, 'code'>): boolean {
+  return code === 'SIGNATURE_LOG_UNKNOWN'
+}
+
+/** True for an error that follows from what is published, and so is cached like a rejection. */
+export function willRecur(error: AdmissionError): boolean {
+  return error.code === 'REGISTRY_TOO_LARGE' || isUnknownLog(error)
+}
+
 /** The error for published content that is malformed or does not sign this image. */
 export function malformed(reason: string, cause?: unknown): AdmissionError {
   return new AdmissionError('SIGNATURE_MALFORMED', reason, { cause })

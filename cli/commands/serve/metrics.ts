@@ -1,6 +1,7 @@
 import type { Gauge } from 'prom-client'
 import { Metrics, type Samples } from '#cli/common/metrics/samples.ts'
 import type { Config } from '#functions/deployment/config.ts'
+import { hasUnknownLog } from '#functions/middleware/metrics.ts'
 import type { BundleState } from '#functions/policy-bundle/refresher.ts'
 
 /** Seconds, from a sealed review to the longest timeout of a webhook. */
@@ -65,6 +66,11 @@ export class WorkerMetrics {
     'Reviews in which MutatingPolicies changed the object.',
     PHASE,
   )
+  readonly #unknownLogs = this.#all.counter(
+    'unknown_logs_total',
+    'Reviews that a signature from an unknown transparency log kept from a verdict.',
+    PHASE,
+  )
   readonly #registryCalls = this.#all.counter('registry_calls_total', 'Calls to registries.', PHASE)
   readonly #kmsCalls = this.#all.counter('kms_calls_total', 'Calls to key services.', PHASE)
   readonly #refused = this.#all.counter('refused_total', 'Requests that failed authentication.', [
@@ -114,6 +120,7 @@ export class WorkerMetrics {
         this.#duration.zero(labels)
         this.#registryCalls.inc(labels, 0)
         this.#kmsCalls.inc(labels, 0)
+        this.#unknownLogs.inc(labels, 0)
         if (staleWebhooks === 'evaluate' && phase !== 'image-review')
           this.#staleWebhooks.inc(labels, 0)
       }
@@ -174,6 +181,7 @@ export class WorkerMetrics {
     this.#duration.observe({ cluster, phase }, Math.max(0, ms) / 1000)
     if (staleWebhook) this.#staleWebhooks.inc({ cluster, phase })
     if (patched) this.#mutations.inc({ cluster, phase })
+    if (hasUnknownLog({ policies })) this.#unknownLogs.inc({ cluster, phase })
     if (calls?.registry) this.#registryCalls.inc({ cluster, phase }, calls.registry)
     if (calls?.kms) this.#kmsCalls.inc({ cluster, phase }, calls.kms)
   }

@@ -14,6 +14,7 @@ export const NO_SEALING_KEY = 'the key service is unavailable: the mutate phase 
 export function outage({ code, host, reason, mirror }: AdmissionError, image: string): string {
   if (code === 'KMS_UNAVAILABLE') return 'the key service is unavailable: '
   if (code === 'SECRET_UNAVAILABLE') return 'a secret of Countersign is unavailable: '
+  if (code === 'SIGNATURE_LOG_UNKNOWN') return 'a transparency log is not in the trusted root: '
   // The host may be a token service, or hold only signatures. The reference has been parsed before.
   const registry = () => mirror ?? host ?? apiHost(parseReference(image))
   if (code === 'REGISTRY_UNREACHABLE') return `registry ${registry()} is unavailable: `

@@ -16,6 +16,7 @@ import type {
   VerificationContext,
   Verifier,
 } from '../types.ts'
+import { willRecur } from '../untrusted.ts'
 
 /** The attestation methods of `Verifier`. */
 export type AttestationVerifier = Pick<
@@ -89,8 +90,8 @@ function cacheKey(
 
 /**
  * Caches a success for long and a rejection briefly, since an attestation may be pushed next.
- * Nothing is cached of a search that an error cut short, unless that is a bound: it will recur, and
- * such a search is the slowest.
+ * Nothing is cached of a search that an error cut short, unless the error will recur, as a bound
+ * does after the slowest of searches.
  */
 function cacheVerdict(
   verdicts: AttestationCache,
@@ -101,7 +102,7 @@ function cacheVerdict(
   const { status } = verification
   const unread = status === 'verified' ? verification.unread : undefined
   const error = status === 'inconclusive' ? verification.error : unread
-  if (error !== undefined && error.code !== 'REGISTRY_TOO_LARGE') return
+  if (error !== undefined && !willRecur(error)) return
   const ttl = status === 'verified' ? FACT_TTL_MS : REJECTION_TTL_MS
   const candidates = verification.candidates.slice(0, MAX_CACHED_CANDIDATES)
   verdicts.set(id, { ...verification, candidates }, now + ttl)

@@ -43,7 +43,7 @@ export type SignatureVerdict =
     | { kind: 'rejected'; detail: string }
     /**
      * The key or trust is unavailable. Ends the search, since other signatures would fail alike,
-     * unless only some versions of the key are unavailable (`isPartial`).
+     * unless only some versions of the key, or this signature's log, are lacking (`isPartial`).
      */
     | { kind: 'inconclusive'; error: AdmissionError; isPartial?: true }
   ) & {

@@ -1,3 +1,4 @@
+import { equal } from '../../bytes.ts'
 import type { SignerIdentity } from '../types.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { allows, areValidAt, buildChain, isSelfIssued } from '../x509/chain.ts'
@@ -6,11 +7,11 @@ import { printName } from '../x509/name.ts'
 import { findChain, whyUnchained } from './authority.ts'
 import { readIdentity } from './fulcio.ts'
 import type { IdentityMatch } from './identity.ts'
-import { Refusal } from './refusal.ts'
-import { sctError } from './sct.ts'
+import { Refusal, UnknownLog } from './refusal.ts'
+import { listSctLogs, sctError } from './sct.ts'
 import { refuseUnsupportedKey } from './signer.ts'
 import { notValid, type SigningTimes } from './signing-times.ts'
-import type { RootExpectation, SigstoreSigner, Trust } from './types.ts'
+import type { RootExpectation, SigstoreSigner } from './types.ts'
 
 /**
  * Verifies the certificate's profile, then that it and its chain to a trust anchor were valid at
@@ -52,11 +53,15 @@ export function describeLapse(
 export async function verifyScts(
   certificate: Certificate,
   chain: readonly Certificate[],
-  { certificateLogs, thresholds }: Trust,
+  { trust: { certificateLogs, thresholds }, roots }: RootExpectation,
 ): Promise<void> {
   const [, issuer = certificate] = chain
   const error = await sctError(certificate, issuer, certificateLogs, thresholds.certificateLogs)
-  if (error !== undefined) throw new Refusal(`certificate is not trusted: ${error}`)
+  if (error === undefined) return
+  const known = roots.flatMap((root) => root.certificateLogs)
+  const unknown = listSctLogs(certificate).find((id) => !known.some((log) => equal(log.id, id)))
+  if (unknown !== undefined) throw new UnknownLog('certificate', unknown)
+  throw new Refusal(`certificate is not trusted: ${error}`)
 }
 
 /**

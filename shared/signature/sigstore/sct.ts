@@ -60,6 +60,12 @@ export async function sctError(
     : `seen by ${seen.size} known certificate logs, expected ${expected}${error}`
 }
 
+/** The IDs of the logs that the certificate has SCTs from, unverified. Throws `SIGNATURE_MALFORMED`. */
+export function listSctLogs({ values }: Certificate): Bytes[] {
+  const list = values.get(SCT_LIST)
+  return list === undefined ? [] : readScts(list).map(({ logId }) => logId)
+}
+
 /** The entry that CT logs sign: the issuer's key hash and the TBSCertificate without its SCTs. */
 function precertificateEntry(certificate: Certificate, issuer: Certificate): Bytes {
   const fields = DerReader.only(certificate.tbs, 'certificate').rest()

@@ -121,4 +121,8 @@ export interface Expectation {
 }
 
 /** An `Expectation` under one of its trusted roots. */
-export type RootExpectation = Pick<Expectation, 'signer' | 'now'> & { trust: Trust }
+export interface RootExpectation extends Pick<Expectation, 'signer' | 'now'> {
+  trust: Trust
+  /** All trusted roots. The others vouch for nothing, but a log of theirs is not unknown. */
+  roots: readonly Trust[]
+}

@@ -146,7 +146,9 @@ test('verify-bundle asks the public-good instance when no trusted root is named'
   const { code, err } = await run('message.json', IDENTITY, 'artifact', [])
   expect({ code, err }).toEqual({
     code: 1,
-    err: expect.stringMatching(/^countersign verify-bundle: rejected: /),
+    err: expect.stringMatching(
+      /^countersign verify-bundle: could not be told: .* unknown transparency log/,
+    ),
   })
 })
 

@@ -81,7 +81,14 @@ const byKey = ['--key', '$/key.pub']
 const chain = ['--certificate-chain', '$/ca.pem']
 
 describe('verify without a policy', () => {
-  test.each<{ name: string; repository: string; args: string[]; last: string; code?: 1 }>([
+  test.each<{
+    name: string
+    repository: string
+    args: string[]
+    last: string
+    code?: 1
+    failure?: string
+  }>([
     {
       name: 'an identity whose signature is under the tag',
       repository: 'keyless',
@@ -119,6 +126,7 @@ describe('verify without a policy', () => {
       args: identity,
       code: 1,
       last: 'log',
+      failure: 'inconclusive',
     },
     {
       name: 'what a bundle says beside the image',
@@ -173,13 +181,13 @@ describe('verify without a policy', () => {
       code: 1,
       last: 'certificate',
     },
-  ])('$name', async ({ repository, args, last, code = 0 }) => {
+  ])('$name', async ({ repository, args, last, code = 0, failure = 'rejected' }) => {
     const ran = await verify(repository, args)
     expect(ran.code).toBe(code)
     // What came with the program may have become old.
     if (args.includes('--trusted-root')) expect(ran.err).toBe('')
     const findings = JSON.parse(ran.out)
-    expect(findings.verdict).toBe(code === 0 ? 'verified' : 'rejected')
+    expect(findings.verdict).toBe(code === 0 ? 'verified' : failure)
     const [{ checks }] = findings.attestors[0].signatures
     expect(checks.at(-1)).toMatchObject({ check: last, passed: code === 0 })
     expect(checks.slice(0, -1).every(({ passed }: { passed: boolean }) => passed)).toBe(true)

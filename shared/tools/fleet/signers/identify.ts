@@ -1,8 +1,12 @@
 import type { SignedContent } from '../../../signature/content.ts'
 import { checkSigstore } from '../../../signature/sigstore/attestor.ts'
+import { findChain } from '../../../signature/sigstore/authority.ts'
 import { parseSigstoreBundle } from '../../../signature/sigstore/bundle.ts'
 import { type CertificateIdentity, readIdentity } from '../../../signature/sigstore/fulcio.ts'
 import { readLayerEvidence } from '../../../signature/sigstore/layer.ts'
+import type { Trust } from '../../../signature/sigstore/types.ts'
+import { isUnknownLog } from '../../../signature/untrusted.ts'
+import type { Certificate } from '../../../signature/x509/certificate.ts'
 import { type KeylessSigner, toKeylessSigner } from './attestor.ts'
 import type { KeylessTrust } from './trust.ts'
 
@@ -22,29 +26,48 @@ export async function identifySigner(
   trusts: readonly KeylessTrust[],
   now: number,
 ): Promise<Signature> {
-  if (!hasFulcioCertificate(content)) return { kind: 'key' }
+  const certificate = readFulcioCertificate(content)
+  if (certificate === undefined) return { kind: 'key' }
   let furthest = { steps: -1, reason: 'no trusted root is known' }
+  let isLogMissing = false
   for (const { trust, fields } of trusts) {
     let signer: KeylessSigner | undefined
     let steps = 0
-    const identity = (certificate: CertificateIdentity) => {
-      signer = toKeylessSigner(certificate, fields)
+    const identity = (named: CertificateIdentity) => {
+      signer = toKeylessSigner(named, fields)
       return { isMatch: signer !== undefined }
     }
     const verdict = await checkSigstore(content, { identity }, trust, now, () => steps++)
-    if (verdict.status === 'inconclusive') throw verdict.error
+    if (verdict.status === 'inconclusive' && !isUnknownLog(verdict.error)) throw verdict.error
+    isLogMissing ||= verdict.status === 'inconclusive'
     if (verdict.status === 'verified' && signer !== undefined) return { kind: 'keyless', signer }
     // The root under which most checks passed is the one that the signature was made for.
     if (verdict.status === 'rejected' && steps > furthest.steps)
       furthest = { steps, reason: verdict.reason }
   }
+  if (isLogMissing) {
+    // A log is unknown only if none of the roots has it.
+    const all = trusts.flatMap(({ trust }) => trust)
+    const verdict = await checkSigstore(content, { identity: () => ({ isMatch: true }) }, all, now)
+    if (verdict.status === 'inconclusive') {
+      if (await isIssuedUnder(all, certificate)) throw verdict.error
+      return { kind: 'unverified', reason: verdict.error.message }
+    }
+  }
   return { kind: 'unverified', reason: furthest.reason }
 }
 
-function hasFulcioCertificate({ bundle, layer }: SignedContent): boolean {
+/** Tells a new log of a trusted Sigstore, which hides a signer, from a Sigstore that nobody trusts. */
+async function isIssuedUnder(roots: readonly Trust[], certificate: Certificate): Promise<boolean> {
+  const issued = { signing: { times: [certificate.notBefore] }, untrusted: [] }
+  const chains = await Promise.all(roots.map((root) => findChain(certificate, root, issued)))
+  return chains.some((chain) => typeof chain !== 'string')
+}
+
+function readFulcioCertificate({ bundle, layer }: SignedContent): Certificate | undefined {
   const evidence = bundle
     ? parseSigstoreBundle(bundle, { entries: false })
     : layer && readLayerEvidence(layer, { certificate: true, entries: false })
   const certificate = evidence?.certificate
-  return certificate !== undefined && readIdentity(certificate).issuer !== undefined
+  return certificate && readIdentity(certificate).issuer !== undefined ? certificate : undefined
 }

@@ -28,7 +28,7 @@ import {
   SUBJECT,
 } from '#test/fakes/sigstore.ts'
 import { scale } from '#test/runner/random.ts'
-import { AT, IDENTITY, refused, UNWITNESSED } from './setup.ts'
+import { AT, IDENTITY, inUnknownLog, refused, UNWITNESSED } from './setup.ts'
 
 const world = new SigstoreWorld()
 const ROOT: SigstoreTrust = { root: JSON.stringify(world.trustedRoot()) }
@@ -314,13 +314,6 @@ describe('a layer is rejected', () => {
       reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
-      name: 'with an entry of an unknown log',
-      rekor: 'unknown',
-      timestamp: SIGNED_AT,
-      reason:
-        'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root',
-    },
-    {
       name: 'by a key without a log entry',
       plainKey: true,
       rekor: 'none',
@@ -481,6 +474,11 @@ describe('a layer is rejected', () => {
     { name: 'without a trusted signing time', rekor: 'none', trust: GITHUB, reason: UNWITNESSED },
   ])('$name', async ({ name: _, reason, ...setup }) => {
     expect(await judge(setup)).toMatchObject(refused(reason))
+  })
+
+  test('unless its log is unknown, which is inconclusive', async () => {
+    const verdict = await judge({ rekor: 'unknown', timestamp: SIGNED_AT })
+    expect(verdict).toMatchObject(inUnknownLog('signature'))
   })
 
   test('unless the layer itself is missing, which is inconclusive as an internal error', async () => {

@@ -82,7 +82,6 @@ test.each<{
       }),
     expected: 'rejected',
   },
-  { name: 'a foreign log', bundle: { rekor: 'unknown' }, expected: 'rejected' },
   {
     name: 'a foreign timestamp authority',
     bundle: { rekor: 'v2' },
@@ -122,6 +121,12 @@ test.each<{
     ours: (await judgeBundle(document, root)).status,
     theirs: theirVerdict(document, root),
   }).toEqual({ ours: expected, theirs: expected })
+})
+
+test('neither accepts a foreign log, which we cannot tell from a new one', async () => {
+  const [document, root] = [world.bundle({ rekor: 'unknown' }), world.trustedRoot()]
+  expect(theirVerdict(document, root)).toBe('rejected')
+  expect((await judgeBundle(document, root)).status).toBe('inconclusive')
 })
 
 test.each([

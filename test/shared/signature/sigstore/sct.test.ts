@@ -13,7 +13,7 @@ import { mintSigner, type SctOptions, SignerWorld } from '#test/fakes/fulcio.ts'
 import { mintIntermediate, mintRoot } from '#test/fakes/pki.ts'
 import type { Json } from '#test/fakes/sigstore.ts'
 import { scale } from '#test/runner/random.ts'
-import { AT, judgeBundle, refused } from './setup.ts'
+import { AT, inUnknownLog, judgeBundle, refused } from './setup.ts'
 
 const anchor = mintRoot()
 const issuer = mintIntermediate(anchor)
@@ -97,10 +97,13 @@ describe('a certificate is verified with these certificate timestamps', () => {
   })
 })
 
+test('a certificate with only the timestamp of an unknown log is inconclusive', async () => {
+  expect(await judge({ scts: [sct({ log: stranger })] })).toMatchObject(inUnknownLog('certificate'))
+})
+
 describe('a certificate is rejected with these certificate timestamps', () => {
   test.each<{ name: string; verdict: Json } & Setup>([
     { name: 'none', verdict: few(0, 1) },
-    { name: 'one of an unknown log', scts: [sct({ log: stranger })], verdict: few(0, 1) },
     {
       name: 'two of one log, if two logs are required',
       scts: [sct(), sct({ time: AT - 1 })],

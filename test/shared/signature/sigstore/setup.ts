@@ -1,3 +1,4 @@
+import { expect } from 'vitest'
 import { type Bytes, utf8 } from '#shared/bytes.ts'
 import { createIdentityMatcher } from '#shared/signature/sigstore/identity.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
@@ -38,3 +39,12 @@ export const refused = (reason: string): BundleVerdict => ({ status: 'rejected',
 
 export const UNWITNESSED =
   'the signature has no trusted signing time: it has no timestamp, and no time signed by a trusted log'
+
+/** The verdict on a signature or certificate from a log that no trusted root lists. */
+export const inUnknownLog = (signed: 'signature' | 'certificate') => ({
+  status: 'inconclusive',
+  error: {
+    code: 'SIGNATURE_LOG_UNKNOWN',
+    message: expect.stringMatching(`^the ${signed} is in an unknown .*log, with ID [0-9a-f]{16}: `),
+  },
+})

@@ -71,6 +71,18 @@ describe('the status of an image', () => {
     expect(JSON.stringify(report)).not.toContain('acme/shop')
   })
 
+  test('is unknown for a trusted certificate in an unknown log, which is named', async () => {
+    const report = await list([
+      podOf(await push([keylessSigner(sigstore, { leaf, rekor: 'unknown' })])),
+    ])
+    const errors = [expect.stringContaining('unknown transparency log')]
+    expect(report).toMatchObject({
+      exitCode: 2,
+      identities: [],
+      images: [{ status: 'unknown', errors }],
+    })
+  })
+
   test('is unverified for a signature of another image', async () => {
     const [image, other] = [await push([]), await push([])]
     const [signed] = await signImage(image.target, other, [byRun()], 'tag')

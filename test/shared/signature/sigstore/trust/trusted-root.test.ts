@@ -14,7 +14,7 @@ import type { SigstoreTrust } from '#shared/signature/types.ts'
 import { mintRoot, pemOf } from '#test/fakes/pki.ts'
 import { ARTIFACT, type Json, SIGNED_AT, SigstoreWorld } from '#test/fakes/sigstore.ts'
 import { mintTsa } from '#test/fakes/tsa.ts'
-import { AT, UNWITNESSED as NO_TIME, refused } from '../setup.ts'
+import { AT, inUnknownLog, UNWITNESSED as NO_TIME, refused } from '../setup.ts'
 import { changedRoot, judge, keyPem, OURS, pems, ROOT, type Setup, world } from './setup.ts'
 
 /** From a Sigstore instance with different keys. */
@@ -89,30 +89,13 @@ describe('a signature is verified', () => {
 })
 
 describe('a signature is rejected', () => {
-  const FOREIGN_ENTRIES =
-    'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root'
   const issued =
     'certificate is not trusted: its issuer CN=Example CA is unknown: an intermediate certificate is missing, or it is from another authority'
   test.each<{ name: string; reason: string } & Setup>([
     {
-      name: 'with a foreign root',
-      trust: { root: FOREIGN },
-      reason: FOREIGN_ENTRIES,
-    },
-    {
       name: 'with foreign authorities that replace those of the root',
       trust: { root: ROOT, roots: pemOf(mintRoot()) },
       reason: issued,
-    },
-    {
-      name: 'with a foreign log key that replaces that of the root',
-      trust: { root: ROOT, rekorPubKey: keyPem(newPair()) },
-      reason: FOREIGN_ENTRIES,
-    },
-    {
-      name: 'with a foreign certificate log key that replaces that of the root',
-      trust: { root: ROOT, ctLogPubKey: keyPem(newPair()) },
-      reason: 'certificate is not trusted: seen by 0 known certificate logs, expected 1',
     },
     {
       name: 'with a foreign timestamp authority that replaces that of the root',
@@ -156,6 +139,34 @@ describe('a signature is rejected', () => {
       reason: 'certificate is not trusted: seen by 0 known certificate logs, expected 1',
     },
     {
+      name: 'with fewer trusted times than required',
+      trust: OURS,
+      thresholds: { times: 2 },
+      reason: 'timestamps from 1 trusted sources, expected 2',
+    },
+  ])('$name', async ({ name: _, reason, ...setup }) => {
+    expect(await judge(setup)).toEqual(refused(reason))
+  })
+})
+
+describe('a signature is inconclusive', () => {
+  test.each<{ name: string; signed: 'signature' | 'certificate' } & Setup>([
+    {
+      name: 'with a foreign root',
+      trust: { root: FOREIGN },
+      signed: 'signature',
+    },
+    {
+      name: 'with a foreign log key that replaces that of the root',
+      trust: { root: ROOT, rekorPubKey: keyPem(newPair()) },
+      signed: 'signature',
+    },
+    {
+      name: 'with a foreign certificate log key that replaces that of the root',
+      trust: { root: ROOT, ctLogPubKey: keyPem(newPair()) },
+      signed: 'certificate',
+    },
+    {
       name: 'with a log id that includes another origin',
       trust: { ...OURS, rekorPubKey: keyPem(world.rekor2) },
       bundle: { rekor: 'v2' },
@@ -164,16 +175,10 @@ describe('a signature is rejected', () => {
         const { checkpoint } = bundle.verificationMaterial.tlogEntries[0].inclusionProof
         checkpoint.envelope = checkpoint.envelope.replaceAll('log2', 'log3')
       },
-      reason: FOREIGN_ENTRIES,
+      signed: 'signature',
     },
-    {
-      name: 'with fewer trusted times than required',
-      trust: OURS,
-      thresholds: { times: 2 },
-      reason: 'timestamps from 1 trusted sources, expected 2',
-    },
-  ])('$name', async ({ name: _, reason, ...setup }) => {
-    expect(await judge(setup)).toEqual(refused(reason))
+  ])('$name', async ({ name: _, signed, ...setup }) => {
+    expect(await judge(setup)).toMatchObject(inUnknownLog(signed))
   })
 })
 

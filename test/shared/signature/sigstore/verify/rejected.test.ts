@@ -166,10 +166,9 @@ describe('a bundle is rejected', () => {
       reason: 'found in 0 trusted transparency logs, expected 1',
     },
     {
-      name: 'only an entry of an unknown log',
-      bundle: { rekor: 'unknown', timestamps: [SIGNED_AT] },
-      reason:
-        'found in 0 trusted transparency logs, expected 1; it has entries from logs that are not in the trusted root',
+      name: 'another identity, in an unknown log',
+      bundle: { rekor: 'unknown', leaf: { names: { uri: ['https://evil.test'] } } },
+      reason: expect.stringMatching(/unknown transparency log.*names another identity$/),
     },
     {
       name: 'fewer logs than the root asks for',
@@ -641,7 +640,7 @@ test('with deeply nested ASN.1', async () => {
   expect(verdict).toMatchObject({ status: 'rejected' })
 })
 
-test('if it is cut off, and a changed byte never makes it inconclusive', async () => {
+test('if it is cut off, and a changed byte is inconclusive only in the ID of a log', async () => {
   const trust = await loadTrustedRoots(utf8(JSON.stringify(world.trustedRoot())))
   const identity = await createIdentityMatcher([{ issuer: ISSUER, subject: SUBJECT }])
   const whole = utf8(JSON.stringify(world.bundle()))
@@ -651,9 +650,10 @@ test('if it is cut off, and a changed byte never makes it inconclusive', async (
       const cut = await verifyBundle(whole.subarray(0, at), wanted)
       const changed = whole.slice()
       changed[at] = (changed[at] ?? 0) ^ by
-      const { status } = await verifyBundle(changed, wanted)
+      const verdict = await verifyBundle(changed, wanted)
+      const code = verdict.status === 'inconclusive' ? verdict.error.code : undefined
       // White space and names of members that nobody reads may change without harm.
-      return cut.status === 'rejected' && status !== 'inconclusive'
+      return cut.status === 'rejected' && [undefined, 'SIGNATURE_LOG_UNKNOWN'].includes(code)
     }),
     { numRuns: scale(60) },
   )
