@@ -9,7 +9,7 @@ import type { Connection } from './connection.ts'
 import { describeErrorCode } from './errors.ts'
 import { assertIntact } from './intact.ts'
 import { ACCEPT_MANIFESTS, descriptorInHeaders, readManifest } from './manifest.ts'
-import { addTagged, askReferrersApi } from './referrers.ts'
+import { addTaggedResponse, askReferrersApi, fallbackTag } from './referrers.ts'
 import {
   type Descriptor,
   formatRepository,
@@ -96,8 +96,7 @@ export class RegistryApi {
 
   async #lookForReferrers(repository: Repository, digest: string): Promise<Look<Referrers>> {
     const ask = () => askReferrersApi(this.#connection, repository, digest)
-    // The tag schema of the distribution specification: the digest with `-` for `:`.
-    const tag = digest.replace(':', '-')
+    const tag = fallbackTag(digest)
     const what = manifestName(repository, tag)
     const askTag = () => this.#look(repository, this.#manifestRequest(repository, tag), what)
     const { known } = this.#connection.auth
@@ -108,10 +107,11 @@ export class RegistryApi {
     if (listing.needsTag) {
       tagged = await (early ?? askTag())
       // Signers write that tag only where there is no API, whatever has answered in its place.
-      if (tagged.value) return { value: await addTagged(listing.referrers, tagged.value, what) }
+      if (tagged.value)
+        return { value: await addTaggedResponse(listing.referrers, tagged.value, what) }
       if (listing.isUnconfirmed && !tagged.nothing?.error) listing = await ask()
     }
-    const { referrers } = listing
+    const referrers = { ...listing.referrers, ...(tagged && { fromTag: [] }) }
     const error = tagged?.nothing?.error ?? listing.error
     if (referrers.descriptors.length + referrers.omitted > 0)
       return { value: { ...referrers, ...(error && { error }) } }

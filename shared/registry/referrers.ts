@@ -1,6 +1,6 @@
 import { AdmissionError, type ErrorCode } from '../errors.ts'
 import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
-import { getOwn } from '../json.ts'
+import { getOwn, type JsonObject } from '../json.ts'
 import { MAX_MANIFEST_BYTES } from '../limits/registry.ts'
 import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
 import { checkNoApi } from './absence.ts'
@@ -114,12 +114,27 @@ async function followRedirect(
   return isPackagePage ? { ...listing, error: undefined, isUnconfirmed: false } : listing
 }
 
+/** The tag schema of the distribution specification: the digest with `-` for `:`. */
+export function fallbackTag(digest: string): string {
+  return digest.replace(':', '-')
+}
+
 /**
  * Adds the entries of what a fallback tag holds. If that is no index there are none, as the
  * distribution specification says under "Listing Referrers": anyone who can push it could also push
  * an empty index.
  */
-export async function addTagged(
+export function addTagged(listed: Referrers, index: JsonObject = {}): Referrers {
+  const found = new Map(listed.descriptors.map((each) => [each.digest, each]))
+  const added = readDescriptors(index).filter(({ digest }) => !found.has(digest))
+  for (const each of added) found.set(each.digest, each)
+  const all = atMost(found, listed.omitted > 0)
+  const fromTag = all.descriptors.slice(listed.descriptors.length).map(({ digest }) => digest)
+  return { ...all, fromTag }
+}
+
+/** As `addTagged`, for a response that has not been checked. */
+export async function addTaggedResponse(
   listed: Referrers,
   tagged: GuardedResponse,
   what: string,
@@ -128,9 +143,7 @@ export async function addTagged(
     if (thrown instanceof UnconfirmedManifest) return thrown
     throw thrown
   })
-  const all = [...listed.descriptors, ...readDescriptors(tryParseObject(tagged) ?? {})]
-  const found = new Map(all.map((descriptor) => [descriptor.digest, descriptor]))
-  return { ...atMost(found, listed.omitted > 0), isFromTag: true, ...(error && { error }) }
+  return { ...addTagged(listed, tryParseObject(tagged)), ...(error && { error }) }
 }
 
 function toRequest(url: URL): GuardedRequest {

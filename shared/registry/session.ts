@@ -55,6 +55,8 @@ class Session implements DirectSession {
   readonly #absence: AbsenceCheck
   readonly #scope: string
   readonly #answers = new Map<string, Promise<unknown>>()
+  /** The images whose manifests this session has been shown. */
+  readonly #images = new Set<string>()
 
   constructor(
     options: SessionOptions,
@@ -138,6 +140,7 @@ class Session implements DirectSession {
       ? this.#once(`recent ${key}`, () => this.#known(key) ?? current())
       : current())
     this.#absence.noteShown(repository)
+    this.#images.add(this.#keyOf('image', repository, descriptor.digest))
     // The next question is about the pinned image.
     void this.#once(keyOf(descriptor.digest), async () => descriptor)
     return { reference, repository, descriptor }
@@ -161,8 +164,15 @@ class Session implements DirectSession {
     return found
   }
 
-  manifest(repository: Repository, reference: string): Promise<Manifest | undefined> {
-    const key = this.#keyOf('manifest', repository, reference)
+  manifest(
+    repository: Repository,
+    reference: string,
+    isAfterImage = false,
+  ): Promise<Manifest | undefined> {
+    const image = isAfterImage
+      ? undefined
+      : /sha256-[0-9a-f]{64}/.exec(reference)?.[0].replace('-', ':')
+    const key = this.#markIfEarly(this.#keyOf('manifest', repository, reference), repository, image)
     return this.#once(key, async () => {
       const manifest = await this.#shared(
         key,
@@ -183,8 +193,9 @@ class Session implements DirectSession {
     return this.#once(key, () => this.#shared(key, ask, ({ length }) => length))
   }
 
-  referrers(repository: Repository, digest: string): Promise<Referrers> {
-    const key = this.#keyOf('referrers', repository, digest)
+  referrers(repository: Repository, digest: string, isAfterImage = false): Promise<Referrers> {
+    const image = isAfterImage ? undefined : digest
+    const key = this.#markIfEarly(this.#keyOf('referrers', repository, digest), repository, image)
     const ask = () => this.#api.referrers(repository, digest)
     return this.#once(key, () => this.#shared(key, ask, (found) => JSON.stringify(found).length))
   }
@@ -211,6 +222,17 @@ class Session implements DirectSession {
   /** Names a question, and the cluster and login that ask it. */
   #keyOf(method: string, { host, repository }: Repository, ...rest: (string | number)[]): string {
     return this.#scope + JSON.stringify([method, host, repository, rest])
+  }
+
+  /**
+   * Keeps apart, here and between reviews, a question about an image's signatures that is first
+   * asked before the manifest with that digest has been shown.
+   */
+  #markIfEarly(key: string, repository: Repository, digest: string | undefined): string {
+    if (digest === undefined) return key
+    const early = `early ${key}`
+    const isShown = this.#images.has(this.#keyOf('image', repository, digest))
+    return isShown && !this.#answers.has(early) ? key : early
   }
 
   /** Memoises `run` by key. */

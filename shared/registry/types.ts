@@ -23,8 +23,11 @@ export interface Referrers {
   omitted: number
   /** Set if the list may lack entries, because a part of it was served wrongly. */
   error?: AdmissionError
-  /** Set if it is from the fallback tag, which keeps the entries of deleted manifests. */
-  isFromTag?: true
+  /**
+   * Set if the fallback tag has been read: the digests that it alone lists. It keeps the entries of
+   * deleted manifests.
+   */
+  fromTag?: readonly string[]
 }
 
 /** A repository and its API `host[:port]` (registry-1.docker.io for docker.io). */
@@ -80,6 +83,13 @@ export const CREDENTIAL_PROVIDERS = ['default', 'amazon', 'azure', 'google', 'gi
  */
 export type ResolvePurpose = 'pin' | 'write'
 
+/** The search of one source. That of a mirror can let the next source start before it has ended. */
+export type SourceSearch<T> = (
+  session: RegistrySession,
+  mirror?: Repository,
+  askNext?: () => void,
+) => Promise<T>
+
 /**
  * The registry as one request sees it: identical calls are made once, all of them end with the
  * request's signal, at most `MAX_CONCURRENT_CALLS` are under way. Throws AdmissionError only.
@@ -95,8 +105,17 @@ export interface RegistrySession {
    * which may be never. Requests that are sent before that would each get a 401.
    */
   whenLoggedIn?(repository: Repository): Promise<void> | undefined
-  /** A manifest by digest or tag, hashed. Undefined only on the evidence that `absence.ts` demands. */
-  manifest(repository: Repository, reference: string): Promise<Manifest | undefined>
+  /**
+   * A manifest by digest or tag, hashed. Undefined only on the evidence that `absence.ts` demands.
+   *
+   * A caller that has read an image's manifest can set `isAfterImage` for a tag that is named after
+   * its digest. It then gets no answer that may be older than that manifest.
+   */
+  manifest(
+    repository: Repository,
+    reference: string,
+    isAfterImage?: boolean,
+  ): Promise<Manifest | undefined>
   /** A blob by descriptor: size and digest checked, at most `maxBytes`. */
   blob(repository: Repository, descriptor: Descriptor, maxBytes: number): Promise<Bytes>
   /**
@@ -107,8 +126,11 @@ export interface RegistrySession {
   readonly maxAttestationBytes: number
   /** The first bytes of a blob, unchecked. Undefined if the registry gives no range, or fails. */
   blobStart(repository: Repository, digest: string, length: number): Promise<Bytes | undefined>
-  /** Referrers of a digest: the referrers API, or the fallback tag where it does not exist. At most `MAX_REFERRERS`. */
-  referrers(repository: Repository, digest: string): Promise<Referrers>
+  /**
+   * Referrers of a digest: the referrers API, or the fallback tag where it does not exist. At most
+   * `MAX_REFERRERS`. See `manifest` for `isAfterImage`.
+   */
+  referrers(repository: Repository, digest: string, isAfterImage?: boolean): Promise<Referrers>
   /**
    * A session of the same request with other credentials, memoised by their names. It shares the
    * request's budget, but neither responses nor tokens.
@@ -118,11 +140,7 @@ export interface RegistrySession {
    * Present if there are mirrors. Runs `search` on sessions that read the repository from one
    * source each, its mirrors if `mayMirror` and then itself, until one search does not throw.
    */
-  searchSources?<T>(
-    repository: Repository,
-    search: (session: RegistrySession, mirror?: Repository) => Promise<T>,
-    mayMirror: boolean,
-  ): Promise<T>
+  searchSources?<T>(repository: Repository, search: SourceSearch<T>, mayMirror: boolean): Promise<T>
   /**
    * Runs `ask`, which fills a cache. Where reviews share questions and another one is at this
    * question, it waits for that one and then looks at what is `cached` first.

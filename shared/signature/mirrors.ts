@@ -5,8 +5,8 @@ import { startResolving, toRepository } from '../registry/resolve.ts'
 import {
   formatRepository,
   type LocatedImage,
-  type RegistrySession,
   type Repository,
+  type SourceSearch,
 } from '../registry/types.ts'
 import { getStore } from './content.ts'
 import { withSource } from './layouts/source.ts'
@@ -103,14 +103,22 @@ async function search<V extends Verdict>(
   const located = { ...image, descriptor: { digest } }
   let candidates: readonly Candidate[] = []
   let rejection: V | undefined
-  const searchOne = async (registry: RegistrySession, mirror?: Repository) => {
+  const searchOne: SourceSearch<V> = async (registry, mirror, askNext) => {
     // As without mirrors, an image that its registry lacks is an error, and not unsigned.
     const { resolving } =
       mirror === undefined && isOwn
         ? await startResolving(registry, { ...image.reference, digest })
         : image
     const cluster = mirror ? toScope(context.cluster, mirror) : context.cluster
-    const verdict = await verify({ ...located, resolving }, { ...context, cluster, registry })
+    // A mirror may fetch signatures only with their image. The next source does not wait for that.
+    const beforeSecondLook = async () => {
+      askNext?.()
+      if (isOwn) await registry.resolve({ ...image.reference, digest }).catch(ignoreNotFound)
+    }
+    const verdict = await verify(
+      { ...located, resolving },
+      { ...context, cluster, registry, ...(mirror && { beforeSecondLook }) },
+    )
     await resolving
     if (verdict.candidates.length > 0) candidates = verdict.candidates
     if (verdict.status === 'inconclusive') throw verdict.error
@@ -125,6 +133,11 @@ async function search<V extends Verdict>(
     if (rejection !== undefined && error.code === 'REGISTRY_NOT_FOUND') return rejection
     return { status: 'inconclusive', error, candidates }
   }
+}
+
+/** A mirror may hold signatures without the image. */
+function ignoreNotFound(thrown: unknown): void {
+  if (!(thrown instanceof AdmissionError) || thrown.code !== 'REGISTRY_NOT_FOUND') throw thrown
 }
 
 /** The repository of the attestor's signatures, whose own name decides which mirrors it has. */

@@ -209,6 +209,8 @@ export interface VerificationContext {
   signal: AbortSignal
   /** Examine every signature of an image even after one has verified. */
   thorough?: boolean
+  /** Awaited when a first search has found no valid signature: see `searchWithSecondLook`. */
+  beforeSecondLook?: (() => Promise<unknown>) | undefined
 }
 
 /** Verifies signatures and attestations. Never throws: errors become `inconclusive` verdicts. */

@@ -10,6 +10,7 @@ import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import { credentialsFrom, parseDockerConfig } from '#shared/registry/credentials.ts'
+import { startResolving } from '#shared/registry/resolve.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
@@ -26,6 +27,7 @@ const cases = drawCases(
     habits: anyHabits,
     program: fc.constantFrom(...REGISTRIES),
     layout: fc.constantFrom(...LAYOUTS),
+    isPinned: fc.boolean(),
   }),
   20,
 )
@@ -35,6 +37,8 @@ describe.skipIf([...REGISTRIES, 'crane'].some(isMissing))('behind a front end', 
   const upstreams = new Map<string, string>()
   /** What follows `shop/<layout>` in the name of its signature's manifest. */
   const signatures = new Map<string, string>()
+  /** By repository. */
+  const digests = new Map<string, string>()
   const counts = { cases: 0, readByCrane: 0, verified: 0 }
   let workspace: Workspace
   let frontEnd: FrontEnd
@@ -73,6 +77,7 @@ describe.skipIf([...REGISTRIES, 'crane'].some(isMissing))('behind a front end', 
       for (const layout of LAYOUTS) {
         const target = { url, repository: `shop/${layout}` }
         const descriptor = await pushImage(target, { text: layout, tag: '1' })
+        digests.set(`${host}/${target.repository}`, descriptor.digest)
         const image = { descriptor, reference: `${host}/${target.repository}` }
         const [pushed] = await signImage(target, image, [localSigner(privateKey)], layout)
         const name = layout === 'tag' ? `:${signatureTag(descriptor.digest)}` : `@${pushed?.digest}`
@@ -102,24 +107,25 @@ describe.skipIf([...REGISTRIES, 'crane'].some(isMissing))('behind a front end', 
     }).session(signal)
     const verifier = createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) })
     const attestor = await attestorOf(publicKey)
-    return registry
-      .resolve(parseReference(image))
+    return startResolving(registry, parseReference(image))
       .then((found) => verifier.verifyImage(found, attestor, { cluster: '', registry, signal }))
       .then((verdict) => ('error' in verdict ? verdict.error.message : verdict.status), String)
   }
 
-  test.each(cases)('what crane reads is verified: case %#', async ({ habits, program, layout }) => {
+  test.each(cases)('what crane reads is verified: case %#', async (scene) => {
+    const { habits, program, layout, isPinned } = scene
     const upstream = upstreams.get(program) ?? ''
     const places = { origin: `http://${host}`, storage: `http://${storage}`, upstream }
     const repository = `${host}/shop/${layout}`
     frontEnd = new FrontEnd(places, habits)
     const isRead = await readWithCrane(repository, signatures.get(`${program} ${layout}`) ?? '')
     frontEnd = new FrontEnd(places, habits)
-    const verdicts = [await verify(`${repository}:1`), await verify(`${host}/shop/unsigned:1`)]
+    const signed = isPinned ? `${repository}@${digests.get(repository)}` : `${repository}:1`
+    const verdicts = [await verify(signed), await verify(`${host}/shop/unsigned:1`)]
     counts.cases++
     counts.readByCrane += Number(isRead)
     counts.verified += Number(verdicts[0] === 'verified')
-    const about = fc.stringify({ habits, program, layout })
+    const about = fc.stringify(scene)
     if (isRead) expect(verdicts, about).toEqual(['verified', 'rejected'])
     expect(verdicts[0], about).not.toBe('rejected')
     expect(frontEnd.leaks, about).toEqual([])

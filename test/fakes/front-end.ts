@@ -45,7 +45,10 @@ const HABITS = {
     '405',
     '406',
     'GHCR',
+    "a cache's own empty list",
   ],
+  /** When a repository outside `security/` gets its content. */
+  filled: ['from the start', 'on the first pull of an image'],
   absence: Object.keys(ABSENCES) as (keyof typeof ABSENCES)[],
 } as const
 
@@ -72,6 +75,11 @@ export interface FrontEndPlaces {
   upstream: string
 }
 
+interface ManifestRequest {
+  method: string
+  accept: string
+}
+
 const ROUTE = /^\/v2\/(.+)\/(manifests|blobs|referrers|tags)\/(.+)$/
 const INDEX = 'application/vnd.oci.image.index.v1+json'
 const API_HEADER = { 'docker-distribution-api-version': 'registry/2.0' }
@@ -83,6 +91,7 @@ export class FrontEnd {
   readonly leaks: string[] = []
   readonly #places: FrontEndPlaces
   readonly #habits: Habits
+  readonly #pulled = new Set<string>()
 
   constructor(places: FrontEndPlaces, habits: Partial<Habits> = {}) {
     this.#places = places
@@ -103,12 +112,27 @@ export class FrontEnd {
     if (name === undefined) return this.#ping(authorization)
     const refusal = this.#refuse(name, authorization)
     if (refusal !== undefined) return refusal
+    if (kind === 'manifests' && !reference.startsWith('sha256-'))
+      return this.#pull(name, reference, { method, accept })
+    if (!this.#isFilled(name)) return refuse(404, 'NAME_UNKNOWN')
     if (kind === 'referrers') return this.#listReferrers(url)
     if (kind === 'manifests') return this.#getManifest(name, reference, { method, accept })
     if (kind === 'blobs' && this.#habits.blobs === 'redirected')
       return Response.redirect(this.#places.storage + url.pathname, 307)
     return fetch(this.#places.upstream + url.pathname)
   }) satisfies FetchPort
+
+  #isFilled(name: string): boolean {
+    const isAlways = this.#habits.filled === 'from the start' || name.startsWith('security/')
+    return isAlways || this.#pulled.has(name)
+  }
+
+  /** Requests that are sent beside this one arrive while it waits for the registry. */
+  async #pull(name: string, reference: string, request: ManifestRequest): Promise<Response> {
+    const response = await this.#getManifest(name, reference, request)
+    if (response.ok) this.#pulled.add(name)
+    return response
+  }
 
   #ping(authorization: string | undefined): Response {
     const { login, ping } = this.#habits
@@ -177,6 +201,8 @@ export class FrontEnd {
         const manifests = listed.length === 0 && referrers !== 'listed' ? null : listed
         return toIndex(manifests)
       }
+      case "a cache's own empty list":
+        return toIndex([])
       case "Go's 404":
         return new Response('404 page not found\n', { status: 404, headers: API_HEADER })
       case 'GHCR':
@@ -202,7 +228,7 @@ export class FrontEnd {
   async #getManifest(
     name: string,
     reference: string,
-    { method, accept }: { method: string; accept: string },
+    { method, accept }: ManifestRequest,
   ): Promise<Response> {
     const { head, type, digest, absence, referrers } = this.#habits
     const absent = () => Response.json(ABSENCES[absence], { status: 404 })

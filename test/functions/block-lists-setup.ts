@@ -180,7 +180,10 @@ export const lacking = (code: string) => () => refuse(404, code)
 export const ERROR = expect.stringMatching(/^Policy built error: /)
 
 /** What becomes of the image with the scene's mark, and of the one without. */
-export async function admitBoth(scene: Scene): Promise<string[]> {
+export async function admitBoth(
+  scene: Scene,
+  name: 'tagged' | 'pinned' = 'tagged',
+): Promise<string[]> {
   const { admit } = await serveBlockList(scene)
-  return [await admit(images[scene.mark ?? 'tag'].tagged), await admit(images.clean.tagged)]
+  return [await admit(images[scene.mark ?? 'tag'][name]), await admit(images.clean[name])]
 }

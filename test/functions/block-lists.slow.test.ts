@@ -76,6 +76,14 @@ describe('a blocked image is an error, which is not remembered,', () => {
       { on: /sha256-\w+$/, answer: 'a page with 404' },
       { referrers: '404' },
     ],
+    ...(['a page with 404', 'a page with 503'] as const).map(
+      (answer): [string, Mark, Fault, Partial<Habits>] => [
+        `after an empty list of referrers, and ${answer} for the fallback tag`,
+        'dsse',
+        { on: /sha256-\w+$/, answer },
+        { referrers: "a cache's own empty list" },
+      ],
+    ),
     [
       'after a redirect to a page',
       'dsse',
@@ -100,6 +108,25 @@ describe('a blocked image is an error, which is not remembered,', () => {
 describe('a signature is found', () => {
   test.each(MARKS)('as %s with another content type', async (mark) => {
     expect(await admitBoth({ mark, habits: { type: "Docker's" } })).toEqual(['blocked', 'admitted'])
+  })
+
+  describe.each<Partial<Habits>>([
+    { filled: 'on the first pull of an image' },
+    { referrers: "a cache's own empty list" },
+    { filled: 'on the first pull of an image', referrers: "a cache's own empty list" },
+    { filled: 'on the first pull of an image', referrers: 'GHCR' },
+  ])('at the second look, with the habits %j,', (habits) => {
+    test.each(MARKS)('as %s', async (mark) => {
+      expect(await admitBoth({ mark, habits }, 'pinned')).toEqual(['blocked', 'admitted'])
+    })
+  })
+
+  test('under the fallback tag, beside a list that has other referrers', async () => {
+    const sbom = { ...images.clean.descriptor, artifactType: 'application/spdx+json' }
+    const headers = { 'content-type': 'application/vnd.oci.image.index.v1+json' }
+    const answer = () => Response.json({ schemaVersion: 2, manifests: [sbom] }, { headers })
+    const scene = { habits: { referrers: '404' }, faults: [{ on: /referrers/, answer }] } as const
+    expect(await admitBoth({ ...scene, mark: 'dsse' })).toEqual(['blocked', 'admitted'])
   })
 
   test('after one bare 404 of the referrers API', async () => {
@@ -164,6 +191,19 @@ function looksEmptyToAnyClient({ habits, login, faults }: Required<Scene>): bool
     .reduce((sum, { times = 0 }) => sum + times, 0)
   return (hidesFromAll && !login.startsWith('config')) || bare > 1
 }
+
+const anyWorkingScene = fc.record({
+  habits: anyHabits.filter(({ digest }) => digest !== 'wrong for signature tags'),
+  mark: fc.constantFrom(...MARKS),
+  name: fc.constantFrom('tagged' as const, 'pinned' as const),
+})
+
+test.each(drawCases(anyWorkingScene, 20))(
+  'no habit of a registry changes a verdict: case %#',
+  async (scene) => {
+    expect(await admitBoth(scene, scene.name), fc.stringify(scene)).toEqual(['blocked', 'admitted'])
+  },
+)
 
 test.each(drawCases(anyScene, 20))(
   'no fault of a registry admits a blocked image: case %#',

@@ -13,6 +13,19 @@ import {
 
 useBlockedImages()
 
+test.each<[string, Scene]>([
+  [
+    'a registry fetches it only with its image',
+    { habits: { filled: 'on the first pull of an image' } },
+  ],
+  [
+    'a cache lists no referrers',
+    { habits: { referrers: "a cache's own empty list" }, mark: 'dsse' },
+  ],
+])('a signature is found although %s', async (_, scene) => {
+  expect(await admitBoth(scene, 'pinned')).toEqual(['blocked', 'admitted'])
+})
+
 describe('a list in a private repository', () => {
   describe.each<Habits['stranger']>(['401', '403', '404'])(
     'that gives strangers %s',

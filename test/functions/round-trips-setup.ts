@@ -124,12 +124,16 @@ export async function startInstance({ signed = 'tag', login, referrersApi }: Sce
     ALL_PHASES,
   )
 
-  async function push(repository: string, tag: string) {
+  async function push(
+    repository: string,
+    tag: string,
+    signingKey = (key.material as { privateKey: KeyObject }).privateKey,
+  ) {
     const target = { url: registry.url, repository, login: LOGIN }
     const descriptor = await pushImage(target, { text: repository + tag, tag })
     const image = { descriptor, reference: `${host}/${repository}` }
     const [signer, layout] = [
-      localSigner((key.material as { privateKey: KeyObject }).privateKey),
+      localSigner(signingKey),
       signed.endsWith('tag') ? 'tag' : 'dsse',
     ] as const
     if (signed.startsWith('notary')) {

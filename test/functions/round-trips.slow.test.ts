@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { useWorld, world } from '#test/shared/engine/attestations/setup.ts'
 import { type Scene, startInstance } from './round-trips-setup.ts'
@@ -19,6 +20,7 @@ const CASES = [
 async function expectTrips(
   trips: string,
   mutate: (onCall: (name: string) => Promise<void>) => Promise<string>,
+  expected = 'pass',
 ) {
   const due = trips
     .split(' > ')
@@ -42,7 +44,7 @@ async function expectTrips(
       if (due[0]?.missing.length === 0) for (const answer of due.shift()!.waiting) answer()
     })
   })
-  expect(status).toBe('pass')
+  expect(status).toBe(expected)
 }
 
 describe.each<[string, Scene, string[]]>([
@@ -165,6 +167,26 @@ test('an image without signatures costs no request for a key', async () => {
   const calls: string[] = []
   expect(await mutate(tag, async (name) => void calls.push(name))).toBe('fail')
   expect(calls).not.toContain('key')
+})
+
+test.each<[Scene, 'tag' | 'digest', string]>([
+  [{}, 'tag', 'tag > .sig > blob > referrers > index'],
+  [{}, 'digest', 'manifest .sig > blob > referrers > .sig index'],
+  [{ referrersApi: false }, 'tag', 'tag > .sig > blob > index referrers'],
+  [
+    { signed: 'attestation tag' },
+    'digest',
+    'manifest .att referrers > blob > .att index referrers',
+  ],
+])("with %j, another signer's image by %s takes %s", async (scene, by, trips) => {
+  const { push, mutate } = await startInstance(scene)
+  await mutate((await push('app', '1')).tag)
+  const image = await push(
+    'app',
+    '2',
+    generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey,
+  )
+  await expectTrips(trips, (onCall) => mutate(image[by], onCall), 'fail')
 })
 
 test('a token that has run out is renewed without a challenge', async () => {

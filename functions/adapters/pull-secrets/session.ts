@@ -32,14 +32,14 @@ export function withPullSecrets(base: DirectSession, options: PullOptions): Regi
   return {
     resolve: (reference, purpose) =>
       at(toRepository(reference)).resolve((each) => each.resolve(reference, purpose)),
-    manifest: (where, reference) =>
+    manifest: (where, ...rest) =>
       at(where).ask(
-        (each) => each.manifest(where, reference),
+        (each) => each.manifest(where, ...rest),
         (found) => found === undefined,
       ),
-    referrers: (where, digest) =>
+    referrers: (where, ...rest) =>
       at(where).ask(
-        (each) => each.referrers(where, digest),
+        (each) => each.referrers(where, ...rest),
         ({ descriptors }) => descriptors.length === 0,
       ),
     blob: (where, ...rest) => at(where).ask((each) => each.blob(where, ...rest)),

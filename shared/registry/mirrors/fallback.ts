@@ -17,8 +17,11 @@ export interface FallbackOptions {
 
 /** One question for the sources of a route. */
 export interface Question<T> {
-  /** Throws unless the mirror has the answer: what a mirror lacks proves nothing. */
-  atMirror(mirror: Repository): Promise<T>
+  /**
+   * Throws unless the mirror has the answer: what a mirror lacks proves nothing. `askNext` ends its
+   * head start.
+   */
+  atMirror(mirror: Repository, askNext: () => void): Promise<T>
   atOrigin(): Promise<T>
 }
 
@@ -47,7 +50,12 @@ export class Fallback {
         clearTimeout(timer)
         const at = started++
         const mirror = mirrors[at]
-        const answer = mirror ? question.atMirror(mirror) : askOrigin(route, question.atOrigin)
+        const askNext = () => {
+          if (mirror && !isAnswered && at === started - 1) startNext()
+        }
+        const answer = mirror
+          ? question.atMirror(mirror, askNext)
+          : askOrigin(route, question.atOrigin)
         if (mirror !== undefined) {
           const { host } = mirror
           const passOver = () => {
@@ -67,7 +75,7 @@ export class Fallback {
           const error = toAdmissionError(thrown, 'reading a registry')
           errors[at] = error
           if (mirror && isFailure(error)) onFailure(mirror.host, error.message)
-          if (mirror && at === started - 1) startNext()
+          askNext()
           if (++failed > mirrors.length)
             reject(combine(errors[mirrors.length] ?? error, mirrors, errors))
         })

@@ -15,6 +15,7 @@ import {
   type Repository,
   type ResolvedImage,
   type ResolvePurpose,
+  type SourceSearch,
 } from '../types.ts'
 import { Fallback, type FallbackOptions } from './fallback.ts'
 import type { FindRoute } from './rules.ts'
@@ -84,9 +85,13 @@ class MirroredSession implements Required<RegistrySession> {
     return this.#origin.whenLoggedIn?.(repository)
   }
 
-  manifest(repository: Repository, reference: string): Promise<Manifest | undefined> {
+  manifest(
+    repository: Repository,
+    reference: string,
+    isAfterImage?: boolean,
+  ): Promise<Manifest | undefined> {
     return this.#send(repository, isDigest(reference), (session, at) =>
-      session.manifest(at, reference),
+      session.manifest(at, reference, isAfterImage),
     )
   }
 
@@ -103,20 +108,22 @@ class MirroredSession implements Required<RegistrySession> {
     return this.#send(repository, false, (session, at) => session.blobStart(at, digest, length))
   }
 
-  referrers(repository: Repository, digest: string): Promise<Referrers> {
-    return this.#send(repository, false, (session, at) => session.referrers(at, digest))
+  referrers(repository: Repository, digest: string, isAfterImage?: boolean): Promise<Referrers> {
+    return this.#send(repository, false, (session, at) =>
+      session.referrers(at, digest, isAfterImage),
+    )
   }
 
   searchSources<T>(
     repository: Repository,
-    search: (session: RegistrySession, mirror?: Repository) => Promise<T>,
+    search: SourceSearch<T>,
     mayMirror: boolean,
   ): Promise<T> {
     const route = this.#routing.findRoute(repository)
     if (route === undefined) return search(this)
     const bind = (binding: Binding) => this.#derive(JSON.stringify(binding), this.#origin, binding)
     return this.#routing.fallback.ask(mayMirror ? route : { ...route, mirrors: [] }, {
-      atMirror: (mirror) => search(bind({ repository, mirror }), mirror),
+      atMirror: (mirror, askNext) => search(bind({ repository, mirror }), mirror, askNext),
       atOrigin: () => search(bind({ repository })),
     })
   }

@@ -3,12 +3,14 @@ import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { FACT_TTL_MS, MAX_CACHE_ENTRIES, REJECTION_TTL_MS } from '../../limits/cache.ts'
 import { MAX_CACHED_CANDIDATES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits/signature.ts'
 import { toRepository } from '../../registry/resolve.ts'
-import type { LocatedImage, Repository } from '../../registry/types.ts'
+import type { LocatedImage, RegistrySession, Repository } from '../../registry/types.ts'
 import { createSignatureCheck, type KeySources } from '../check.ts'
 import { getStore, toSubject } from '../content.ts'
+import { attestationTag } from '../layouts/cosign.ts'
 import type { Finders } from '../layouts/discover.ts'
 import { sourceSession, withSource } from '../layouts/source.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
+import { searchWithSecondLook } from '../second-look.ts'
 import type {
   Attestation,
   AttestationVerification,
@@ -54,10 +56,14 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
       const { repository, descriptor } = image
       const id = cacheKey(repository, descriptor.digest, attestation, attestor, context.cluster)
       const cached = () => verdicts.get(id, now())
+      const run = (registry: RegistrySession) =>
+        examine(image, attestation, attestor, { ...context, registry }, sources).catch(inconclusive)
       const verify = async () => {
-        const examined = examine(image, attestation, attestor, context, sources)
-        const verification = await examined.catch(inconclusive)
-        await image.resolving
+        const places = 'intoto' in attestation ? { tagOf: attestationTag } : { isNested: true }
+        const verification = await searchWithSecondLook(
+          { image, attestor, run, ...places },
+          context,
+        )
         cacheVerdict(verdicts, id, verification, now())
         return verification
       }

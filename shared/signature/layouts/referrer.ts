@@ -86,7 +86,8 @@ export async function listReferrers(
   const read = async (digest: string) => {
     const manifest = await registry.manifest(repository, digest)
     if (manifest !== undefined) return manifest
-    if (listing.isFromTag) throw malformed('the referrer is listed but does not exist')
+    if (listing.fromTag?.includes(digest))
+      throw malformed('the referrer is listed but does not exist')
     throw notFound(repository, `manifest ${digest} does not exist`)
   }
   return { ...listing, read }

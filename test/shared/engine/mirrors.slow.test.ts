@@ -9,11 +9,12 @@ import type { Live } from '#shared/engine/host-calls/types.ts'
 import { createImageReview } from '#shared/engine/image-review.ts'
 import { createInstanceState } from '#shared/engine/instance.ts'
 import { parseReference } from '#shared/image/reference.ts'
-import type { CredentialsPort } from '#shared/ports.ts'
+import type { CredentialsPort, FetchPort } from '#shared/ports.ts'
 import { createRegistryClient } from '#shared/registry/client.ts'
 import type { MirrorRule } from '#shared/registry/mirrors/rules.ts'
 import { createKmsKeys } from '#shared/signature/keys/kms.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
+import { FrontEnd, type Habits } from '#test/fakes/front-end.ts'
 import { mint } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
 import {
@@ -63,19 +64,22 @@ beforeEach(() => {
 
 interface Setting extends Partial<MirrorRule> {
   headStartMs?: number
+  /** Takes the first mirror's requests. */
+  frontEnd?: FetchPort
   /** Told when the search of one source has ended without a signature. */
   onRejected?: () => void
 }
 
 /** Clients with a login for each host, named after it. The origin is `world.registry`. */
-function createLive({ headStartMs = 60_000, onRejected, ...rule }: Setting = {}): Live {
+function createLive({ headStartMs = 60_000, onRejected, frontEnd, ...rule }: Setting = {}): Live {
   for (const { requests } of [world.registry, first, second]) requests.length = 0
   const now = () => world.clock.now
   const loginAs =
     (username: string): CredentialsPort =>
     async (host) => ({ kind: 'basic', username, password: host })
   const registry = createRegistryClient({
-    fetch,
+    fetch: (url, init) =>
+      (frontEnd && url.startsWith(`${first.url}/`) ? frontEnd : fetch)(url, init),
     now,
     random: () => 0,
     tagTtlMs: 10_000,
@@ -169,7 +173,23 @@ describe('a mirror that has everything', () => {
   })
 })
 
+test.each<Partial<Habits>>([
+  { filled: 'on the first pull of an image' },
+  { referrers: "a cache's own empty list" },
+])('a mirror with the habit %j shows its bundle without the origin', async (habits) => {
+  const one = await sign(await copy(await image()), 'release', 'dsse')
+  const places = { origin: first.url, upstream: first.url, storage: second.url }
+  const frontEnd = new FrontEnd(places, { ...habits, login: 'none' }).fetch
+  expect(await decide(one.pinned, SIGNED, { frontEnd, askOrigin: false })).toBe('admitted')
+})
+
 describe('a mirror that lacks the signature', () => {
+  test('does not hold up the origin with its second look', async () => {
+    const one = await sign(await image())
+    first.failures.add({ kind: 'stall' }, { on: /manifests\/sha256:/ })
+    expect(await decide(one.pinned)).toBe('admitted')
+  })
+
   const LACKING: [string, (one: PushedImage) => Promise<unknown>][] = [
     ['no image', async () => undefined],
     ['no signature', (one) => copy(one)],

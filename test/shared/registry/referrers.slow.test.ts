@@ -12,7 +12,7 @@ const SBOM = {
   artifactType: 'application/vnd.example.sbom',
   layers: [{ mediaType: 'text/plain', bytes: Buffer.from('sbom') }],
 }
-const NONE = { descriptors: [], omitted: 0 }
+const NONE = { descriptors: [], omitted: 0, fromTag: [] }
 const HTML = { 'content-type': 'text/html' }
 
 /** Where GHCR sends a request for referrers: a page of github.com, with the digest cut off. */
@@ -172,6 +172,7 @@ describe('a fallback tag', () => {
       descriptors: [listed],
     },
   ])('that holds $name', async ({ type, content, descriptors }) => {
-    expect(await holding(content, type)).toEqual({ descriptors, omitted: 0, isFromTag: true })
+    const fromTag = descriptors.map(({ digest }) => digest)
+    expect(await holding(content, type)).toEqual({ descriptors, omitted: 0, fromTag })
   })
 })

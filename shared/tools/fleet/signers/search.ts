@@ -5,6 +5,7 @@ import { findBundles } from '../../../signature/layouts/bundle-referrers.ts'
 import { findTagSignatures } from '../../../signature/layouts/cosign.ts'
 import { examineLayout } from '../../../signature/layouts/examine.ts'
 import { findNotarySignatures } from '../../../signature/notary/image.ts'
+import { lookEverywhere } from '../../../signature/second-look.ts'
 import type { Candidate } from '../../../signature/types.ts'
 import { describeOmitted } from '../../../signature/verdict.ts'
 import type { Signature } from './identify.ts'
@@ -60,9 +61,10 @@ export async function searchSignatures(
 
 async function searchSource(
   image: ResolvedImage,
-  registry: RegistrySession,
+  session: RegistrySession,
   identify: Identify,
 ): Promise<Search> {
+  const registry = lookEverywhere(session, image.repository)
   const subject = toSubject(image)
   const signatures = new Map<string, Signature>()
   const examine = <Content>(

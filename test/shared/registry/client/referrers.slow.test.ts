@@ -24,7 +24,7 @@ describe('referrers', () => {
     expect(await session.referrers(app(registry), image.digest)).toEqual({
       descriptors: [{ ...pushed, artifactType: sbom.artifactType }],
       omitted: 0,
-      ...(!referrersApi && { isFromTag: true }),
+      ...(!referrersApi && { fromTag: [pushed.digest] }),
     })
     const hex = image.digest.replace(':', '-')
     const fallback = referrersApi ? [] : [`GET /v2/app/manifests/${hex}`]
@@ -38,7 +38,7 @@ describe('referrers', () => {
     const registry = await start({ referrersApi })
     const image = await pushImage(target(registry), { text: 'one' })
     const session = client([registry]).session(never())
-    const none = { descriptors: [], omitted: 0 }
+    const none = { descriptors: [], omitted: 0, ...(!referrersApi && { fromTag: [] }) }
     expect(await session.referrers(app(registry), image.digest)).toEqual(none)
   })
 
@@ -183,7 +183,7 @@ describe('referrers', () => {
     expect(await session.referrers(app(registry), subject)).toEqual({
       descriptors: numbered(MAX_REFERRERS),
       omitted,
-      isFromTag: true,
+      fromTag: numbered(MAX_REFERRERS).map(({ digest }) => digest),
     })
   })
 

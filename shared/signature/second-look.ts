@@ -1,0 +1,114 @@
+import { toAdmissionError } from '../errors.ts'
+import { startEarly } from '../lazy.ts'
+import { UnconfirmedManifest } from '../registry/intact.ts'
+import { addTagged, fallbackTag } from '../registry/referrers.ts'
+import {
+  formatRepository,
+  type LocatedImage,
+  type Referrers,
+  type RegistrySession,
+  type Repository,
+} from '../registry/types.ts'
+import { getStore, toSubject } from './content.ts'
+import { sourceSession, withSource } from './layouts/source.ts'
+import type { Attestor, VerificationContext } from './types.ts'
+import { isContentError } from './untrusted.ts'
+
+/** One search for an attestor's signatures or attestations. */
+export interface Search<Verdict> {
+  image: LocatedImage
+  attestor: Attestor
+  /** Names the tag that the search reads beside the image's referrers, if it reads one. */
+  tagOf?: ((digest: string, prefix?: string) => string) | undefined
+  /** Set if it also looks for the signatures of referrers, which may be anywhere. */
+  isNested?: boolean
+  /** Never rejects. */
+  run(registry: RegistrySession): Promise<Verdict>
+}
+
+/**
+ * Runs a search, and looks once more before it rejects an image, because a block list admits on a
+ * rejection. The first look saves trips in two ways that can miss a signature. It asks beside the
+ * image's manifest, although some registries fetch a repository only when its image is pulled. And
+ * it believes the referrers API, which a cache may answer from its own records.
+ *
+ * Throws if the image's manifest cannot be read.
+ */
+export async function searchWithSecondLook<Verdict extends { status: string }>(
+  search: Search<Verdict>,
+  { registry, beforeSecondLook }: VerificationContext,
+): Promise<Verdict> {
+  const first = await search.run(registry)
+  await search.image.resolving
+  if (first.status !== 'rejected') return first
+  await beforeSecondLook?.()
+  const complete = lookEverywhere(registry, search.image.repository)
+  // No signature is checked twice for nothing. After an error, the search itself reports it.
+  const hasMore = search.isNested || (await findsMore(search, registry, complete).catch(() => true))
+  return hasMore ? search.run(complete) : first
+}
+
+async function findsMore(
+  { image, attestor, tagOf }: Search<unknown>,
+  registry: RegistrySession,
+  complete: RegistrySession,
+): Promise<boolean> {
+  const subject = withSource(toSubject(image), attestor)
+  const [store, { digest, tagPrefix }] = [getStore(subject), subject]
+  const [before, after] = [sourceSession(registry, attestor), sourceSession(complete, attestor)]
+  const hasTagChanged = async (tag: string) => {
+    const [was, is] = await Promise.all([before.manifest(store, tag), after.manifest(store, tag)])
+    return was?.descriptor.digest !== is?.descriptor.digest
+  }
+  const hasNewReferrers = async () => {
+    const was = await before.referrers(store, digest)
+    if (was.fromTag === undefined) void startEarly(after.manifest(store, fallbackTag(digest)))
+    const { descriptors, omitted, error } = await after.referrers(store, digest)
+    const known = new Set(was.descriptors.map((each) => each.digest))
+    return error !== undefined || omitted > 0 || descriptors.some((each) => !known.has(each.digest))
+  }
+  const found = await Promise.all([
+    tagOf !== undefined && hasTagChanged(tagOf(digest, tagPrefix)),
+    hasNewReferrers(),
+  ])
+  return found.includes(true)
+}
+
+/**
+ * The session for a search that must miss nothing, once the manifest of the image in `own` has been
+ * read. It takes no older answer from that repository, and its referrers include the fallback tag's.
+ */
+export function lookEverywhere(session: RegistrySession, own: Repository): RegistrySession {
+  const isOwn = (repository: Repository) => formatRepository(repository) === formatRepository(own)
+  const manifest: RegistrySession['manifest'] = (repository, reference) =>
+    session.manifest(repository, reference, isOwn(repository))
+  return {
+    manifest,
+    async referrers(repository, digest) {
+      const listed = await session.referrers(repository, digest, isOwn(repository))
+      if (listed.fromTag !== undefined) return listed
+      return manifest(repository, fallbackTag(digest)).then(
+        (tagged) => addTagged(listed, tagged?.json),
+        (thrown: unknown) => addUnreadTag(listed, thrown),
+      )
+    },
+    withCredentials: (names) => lookEverywhere(session.withCredentials(names), own),
+    resolve: (...call) => session.resolve(...call),
+    blob: (...call) => session.blob(...call),
+    attestation: (...call) => session.attestation(...call),
+    blobStart: (...call) => session.blobStart(...call),
+    maxAttestationBytes: session.maxAttestationBytes,
+    context: session.context,
+    get calls() {
+      return session.calls
+    },
+  }
+}
+
+/** What the API has listed still counts, whatever is wrong with the fallback tag. */
+function addUnreadTag(listed: Referrers, thrown: unknown): Referrers {
+  const error = toAdmissionError(thrown, 'reading the fallback tag')
+  if (isContentError(error)) return listed
+  const index = error instanceof UnconfirmedManifest ? error.manifest.json : undefined
+  return { ...addTagged(listed, index), error }
+}
