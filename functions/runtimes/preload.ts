@@ -93,6 +93,7 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
   const hasCloudKey = keys.some((each) => /^(?:azure|gcp)kms:/.test(each))
   const hasTrust = attestors.some((each) => each.kind !== 'notary' && each.trust !== undefined)
   const hasStatement = policies.some((each) => each.attestations.some((one) => 'intoto' in one))
+  const hasReferrer = policies.some((each) => each.attestations.some((one) => 'referrer' in one))
   return [
     [hasKmsKey, () => import('#shared/signature/keys/kms-aws.ts')],
     [hasKmsKey && (kms.pinned === undefined || kms.verifyRemotely), loadKms],
@@ -111,6 +112,7 @@ function toVerify({ kms, registries }: Config, policies: readonly CompiledPolicy
     ],
     [hasTrust, () => import('#shared/signature/sigstore/attestor.ts')],
     [hasStatement, () => import('#shared/signature/attestation/statement.ts')],
+    [hasReferrer, () => import('#shared/signature/attestation/cosign-referrer.ts')],
     [
       attestors.some(({ kind }) => kind === 'notary'),
       () => import('#shared/signature/notary/image.ts'),

@@ -127,7 +127,8 @@ export interface SignerIdentity {
 export interface Candidate extends Partial<SignerIdentity> {
   /**
    * `tag` for the `.sig` scheme; found by referrers, `bundle` for a Sigstore bundle, `referrer` for
-   * the `.sig` scheme as a referrer and `notary` for a Notary Project envelope.
+   * the `.sig` scheme as a referrer or a referrer that cosign has signed, and `notary` for a Notary
+   * Project envelope.
    */
   source: 'tag' | 'bundle' | 'referrer' | 'notary'
   /** Where it is: `sha256:… layer 2`. */
@@ -182,7 +183,10 @@ export interface AttestedBlob {
 export interface VerifiedPayload {
   /** JSON: the in-toto statement, or the layer of the referrer. Caches drop large ones. */
   bytes?: Bytes
-  /** The source blob. Its digest allows exactly these bytes to be fetched again. */
+  /**
+   * The source blob. Its digest allows exactly these bytes to be fetched again. It is the image's
+   * index itself if each platform has a payload of its own, and none can be read then.
+   */
   blob: AttestedBlob
 }
 

@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { IN_TOTO } from '#shared/signature/dsse.ts'
 import { succeeded, Workspace } from '#test/cluster/parts/workspace.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
 import { describeVariants, pairWith } from '#test/runner/variants.ts'
 import {
@@ -39,6 +41,8 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
       own: { cosign, type: OWN, expressions: [ATTESTED, CLEAN] },
       nightly: { cosign, type: 'vuln', expressions: [SIGNED, ATTESTED, CLEAN] },
       signed: { cosign },
+      referrer: { cosign, kind: 'referrer', type: IN_TOTO, expressions: [ATTESTED, CLEAN] },
+      platforms: { cosign, kind: 'referrer', type: OWN, expressions: [ATTESTED] },
     })
   })
   afterAll(() => workspace.close())
@@ -66,7 +70,53 @@ describe.skipIf(LACKS_SIGNERS)('attestations', () => {
       expected,
     )
 
+  /** Has oras attach a statement as Docker does, and gives the reference of the referrer. */
+  async function attach({ name, reference }: Pushed, version = 'clean'): Promise<string> {
+    workspace.write('statement.json', { predicateType: OWN, predicate: { scanner: { version } } })
+    const flags = `--plain-http --format=json --artifact-type=${IN_TOTO} --annotation=in-toto.io/predicate-type=${OWN}`
+    const attached = await signers.run('oras', `attach ${flags} ${reference} statement.json`)
+    return `${name}@${JSON.parse(succeeded(attached).stdout).digest}`
+  }
+
   describe.each(REGISTRIES)('on %s', (registry) => {
+    describeVariants(WRITERS.toReversed(), pairWith(REGISTRIES, registry))(
+      'a referrer by oras that $name signs',
+      (writer) => {
+        const sign = (referrer: string, key = 'ours') =>
+          signers.write(writer, `sign --key=${key}.key`, referrer)
+        const byCosign = (referrer: string) =>
+          signers.read(writer, 'verify --key=ours.pub', referrer)
+
+        test('counts with the right key only, and its payload is read', async () => {
+          const [good, bad] = [
+            await signers.push(registry, 'referrer'),
+            await signers.push(registry, 'referrer'),
+          ]
+          const [ours, theirs] = [await attach(good), await attach(bad)]
+          await attach(good, 'unsigned')
+          await Promise.all([sign(ours), sign(theirs, 'stranger')])
+          await judge(good.reference, byCosign(ours), { good: true })
+          await judge(bad.reference, byCosign(theirs), { good: false, says: /does not match this/ })
+        })
+
+        test.each([
+          { name: 'counts for an index if every platform has one', good: true },
+          {
+            name: 'does not if one is unsigned',
+            good: false,
+            says: /linux\/arm64".*no cosign signature/s,
+          },
+        ])('$name', async ({ good, says }) => {
+          const { target, holding } = signers.at(registry, 'platforms')
+          const { index, platforms } = await pushMultiArchImage(target, { text: 'a', tag: '1' })
+          await sign(await attach(holding(platforms.amd64)))
+          const second = await attach(holding(platforms.arm64))
+          if (good) await sign(second)
+          await judge(holding(index).reference, byCosign(second), { good, says })
+        })
+      },
+    )
+
     describeVariants(
       [...WRITERS.filter(({ layout }) => layout !== 'oci-1-1'), COSIGN_3_CONFIGURED],
       pairWith(REGISTRIES, registry),

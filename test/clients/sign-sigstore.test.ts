@@ -3,6 +3,7 @@ import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { utf8 } from '#shared/bytes.ts'
+import { IN_TOTO } from '#shared/signature/dsse.ts'
 import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { fetchAt, startRelay } from '#test/built/relay.ts'
@@ -14,6 +15,8 @@ import { signingConfigOf, startSigningServices, TIMESTAMP } from '#test/fakes/si
 import { startTufMirror, TufRepository } from '#test/fakes/tuf.ts'
 import { policyText } from '#test/fakes/world.ts'
 import { testVariants } from '#test/runner/variants.ts'
+import { policyDocument } from '#test/shared/policy/documents.ts'
+import { ATTESTED } from './parts/judges.ts'
 import { REGISTRIES } from './parts/registries.ts'
 import {
   CLI,
@@ -52,7 +55,7 @@ async function roundTrip(image: string, signer: string, verifier: string, env = 
 
 describeSigning(
   "signing with Sigstore's Fulcio and Rekor v2",
-  [...SIGSTORE_PROGRAMS, 'curl'],
+  [...SIGSTORE_PROGRAMS, 'curl', 'oras'],
   () => {
     const ROOT = '--trusted-root root.json'
     const STAMPED = '--use-signed-timestamps'
@@ -153,7 +156,7 @@ describeSigning(
      * Signs a new image with the token of a run of GitHub Actions. Rekor v2 has dropped the entry
      * type that this cosign sends, so its signatures have only a timestamp.
      */
-    async function signInRun(by: string, run: SigningRun) {
+    async function signInRun(by: string, run: SigningRun, signed?: string) {
       const {
         repository = 'acme/shop',
         file = 'release',
@@ -169,7 +172,7 @@ describeSigning(
         repository_visibility: 'public',
         email: undefined,
       })
-      const image = await newImage()
+      const image = signed ?? (await newImage())
       const env = { SIGSTORE_ID_TOKEN: token }
       await passes(
         by === 'cosign'
@@ -225,13 +228,48 @@ describeSigning(
         )
         const printed = await passes(audit([images[0]!, await newImage()], before, '--signers'))
         expect(printed).toContain('2 Pods in 1 cluster: 1 signed keyless, 1 unsigned.')
-        const judged = await audit(images, pasteAttestor(printed), '-o', 'json')
-        const { workloads } = (JSON.parse(judged.stdout) as AuditReport).clusters[0]!
-        expect(workloads.map(({ findings }) => findings[0]?.type ?? 'pass').join(' ')).toBe(
-          'pass pass fail fail fail',
-        )
+        expect(await judge(images, pasteAttestor(printed))).toBe('pass pass fail fail fail')
       },
     )
+
+    /** A new image whose statement oras has attached, and cosign has signed in this run. */
+    async function attachInRun(run: SigningRun): Promise<string> {
+      const image = await newImage()
+      const args = ['attach', '--plain-http', '--format=json', `--artifact-type=${IN_TOTO}`]
+      const { digest } = JSON.parse(
+        await passes(workspace.run('oras', [...args, image, 'review.json'])),
+      )
+      await signInRun('cosign', run, image.replace(/@.*/, `@${digest}`))
+      return image
+    }
+
+    const trustOfCosign = () => ({
+      trustedRoot: { value: JSON.stringify(services.trustedRoot) },
+      ctlog: { insecureIgnoreSCT: true, insecureIgnoreTlog: true },
+    })
+
+    /** The type of each Pod's first finding under this policy. */
+    async function judge(images: readonly string[], policy: string): Promise<string> {
+      const judged = await audit(images, policy, '-o', 'json')
+      const { workloads } = (JSON.parse(judged.stdout) as AuditReport).clusters[0]!
+      return workloads.map(({ findings }) => findings[0]?.type ?? 'pass').join(' ')
+    }
+
+    test('a referrer that cosign has signed keyless counts for its identity only', async () => {
+      const images = await Promise.all([{}, { repository: 'acme/fork' }].map(attachInRun))
+      const subject = 'https://github.com/acme/shop/.github/workflows/release.yml@refs/tags/v1.0.0'
+      const keyless = { identities: [{ issuer: issuers.actions.url, subject }] }
+      const policy = policyDocument({
+        attestors: [{ name: 'a', cosign: { keyless, ...trustOfCosign() } }],
+        attestations: [{ name: 'a', referrer: { type: IN_TOTO } }],
+        validations: [
+          {
+            expression: `images.containers.all(i, ${ATTESTED} && extractPayload(i, attestations.a).passed)`,
+          },
+        ],
+      })
+      expect(await judge(images, JSON.stringify(policy))).toBe('pass fail')
+    })
 
     test('audit --signers tells the known from the unknown keys of cosign 2', async () => {
       const images = [await newImage(), await newImage()]

@@ -52,6 +52,8 @@ export interface AttestationLayout<Content> extends Layout<Content> {
   statedIn(content: Content): Dates['stated']
   /** Bytes that the review may download. */
   maxBytes: number
+  /** Set to stop at the first that verifies, whatever its age. */
+  isAnyEnough?: boolean
 }
 
 /** The result of one layout, with its newest verified attestation. */
@@ -173,7 +175,7 @@ class Search<Content> {
   ): Promise<Listed<Content>[]> {
     let createdAt: number | undefined
     try {
-      createdAt = await found.created?.()
+      createdAt = this.#place.isAnyEnough ? undefined : await found.created?.()
     } catch (thrown) {
       if (thrown instanceof UnwantedPredicate) {
         others.push(thrown.predicateType)
@@ -256,6 +258,7 @@ class Search<Content> {
 
   #mayBeNewer({ createdAt }: Listing): boolean {
     if (this.newest === undefined) return true
+    if (this.#place.isAnyEnough) return false
     const signedAt = signedTimeOf(this.newest)
     if (this.#place.source === 'tag') {
       // cosign appends, and anyone who can reorder the layers can drop them. So this only has to

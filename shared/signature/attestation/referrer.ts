@@ -2,8 +2,9 @@ import { AdmissionError } from '../../errors.ts'
 import { fieldAt } from '../../json/fields.ts'
 import { startEarly } from '../../lazy.ts'
 import type { Descriptor, Manifest, RegistrySession } from '../../registry/types.ts'
-import type { FoundSignatures, Subject } from '../content.ts'
-import { examineLayout, type LayoutResult, type SignatureVerdict } from '../layouts/examine.ts'
+import { type FoundSignatures, getStore, type Subject } from '../content.ts'
+import { IN_TOTO } from '../dsse.ts'
+import { byVersion, type LayoutResult, type SignatureVerdict } from '../layouts/examine.ts'
 import {
   assertSubject,
   CREATED_ANNOTATION,
@@ -12,10 +13,8 @@ import {
   statedType,
   unlisted,
 } from '../layouts/referrer.ts'
-import { notaryLayout } from '../notary/image.ts'
-import type { RevocationLoader } from '../revocation/load.ts'
 import { UnwantedPredicate } from '../statement.ts'
-import type { AttestationVerification, NotaryAttestor } from '../types.ts'
+import type { AttestationVerification } from '../types.ts'
 import { malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
 import { describeOmitted } from '../verdict.ts'
 import { findNewest } from './newest.ts'
@@ -24,14 +23,24 @@ import { conclude } from './verdict.ts'
 /** Referrers of one artifact type whose own signatures are looked at, for one image and attestor. */
 const MAX_ATTESTED_REFERRERS = 128
 
-export interface ReferrerSources {
+/** Docker gives all its statements one artifact type, and tells them apart by this annotation. */
+const PREDICATE_ANNOTATION = 'in-toto.io/predicate-type'
+
+/** How the referrers of an image are read, and their signatures verified. */
+export interface ReferrerSearch {
   registry: RegistrySession
-  /** Epoch milliseconds. */
-  now: number
-  /** Needed by attestors that check revocation. */
-  revocation: RevocationLoader | undefined
+  tool: keyof typeof TOOLS
+  /** Examines the signatures of one referrer in each place that they may be in. Never rejects. */
+  examine(artifact: Descriptor, about: Subject): Promise<readonly LayoutResult[]>
   thorough: boolean
+  /** Set if nobody will read the payload, so that any referrer that verifies is enough. */
+  isAnyEnough?: boolean
 }
+
+const TOOLS = {
+  notary: { source: 'notary', unsigned: 'it has no Notary Project signature' },
+  cosign: { source: 'referrer', unsigned: 'it has no cosign signature' },
+} as const
 
 /** A referrer of the image: its manifest, which must be signed, and its only layer. */
 interface Referrer {
@@ -42,108 +51,123 @@ interface Referrer {
 }
 
 /**
- * Verifies that a referrer of this artifact type has its own Notary Project signature by the
- * attestor. The newest one that verifies supplies the payload. Kyverno's `extractPayload` falls
- * back to any referrer of the type; here an unverified payload is never read.
+ * Verifies that a referrer of this type has a signature of its own. The newest one that verifies
+ * supplies the payload. Kyverno's `extractPayload` falls back to any referrer of the type; here an
+ * unverified payload is never read.
  */
 export async function examineReferrers(
   subject: Subject,
-  artifactType: string,
-  attestor: NotaryAttestor,
-  { registry, now, revocation, thorough }: ReferrerSources,
+  type: string,
+  { registry, tool, examine, thorough, isAnyEnough = false }: ReferrerSearch,
 ): Promise<AttestationVerification> {
-  const { repository } = subject
+  const { source, unsigned } = TOOLS[tool]
+  const store = getStore(subject)
   const examined = await findNewest<Referrer>(
     {
-      source: 'notary',
+      source,
       where: `referrers of ${subject.digest}`,
       maxAttempts: MAX_ATTESTED_REFERRERS,
-      find: () => findReferrers(subject, artifactType, registry),
+      find: () => findReferrers(subject, type, registry),
       async check({ artifact }) {
-        const about = { repository, digest: artifact.digest }
-        const image = { artifact, subject: about, registry, now, revocation }
-        return toVerdict(await examineLayout(notaryLayout(attestor, image), thorough), about)
+        const about = { ...subject, repository: store, digest: artifact.digest }
+        return toVerdict(await examine(artifact, about), about, unsigned)
       },
       statedIn: ({ createdAt: at }) =>
         at === undefined ? undefined : { at, field: CREATED_ANNOTATION },
       maxBytes: registry.maxAttestationBytes,
+      isAnyEnough,
     },
     thorough,
   )
-  return conclude(
-    [examined],
-    { subject, type: `artifact type ${artifactType}` },
-    async ({ layer }) => ({
-      bytes: await registry.attestation(repository, layer),
-      blob: { digest: layer.digest, size: layer.size },
-    }),
-  )
+  const kind = isPredicateType(type) ? 'predicate type' : 'artifact type'
+  const wanted = { subject: { ...subject, repository: store }, type: `${kind} ${type}` }
+  return conclude([examined], wanted, async ({ layer }) => ({
+    ...(!isAnyEnough && { bytes: await registry.attestation(store, layer) }),
+    blob: { digest: layer.digest, size: layer.size },
+  }))
+}
+
+/** An artifact type is a media type, so a URL cannot be one. */
+function isPredicateType(type: string): boolean {
+  return type.includes('://')
+}
+
+/** The narrowest type by which a policy can ask for a referrer; undefined if the listing lacks it. */
+export function getListedType(referrer: Descriptor): string | undefined {
+  const type = listedType(referrer)
+  return type === IN_TOTO ? (referrer.annotations?.[PREDICATE_ANNOTATION] ?? type) : type
 }
 
 async function findReferrers(
   subject: Subject,
-  artifactType: string,
+  type: string,
   registry: RegistrySession,
 ): Promise<FoundSignatures<Referrer>> {
-  const listing = await listReferrers(registry, subject.repository, subject.digest)
-  const isOther = (each: Descriptor) => (listedType(each) ?? artifactType) !== artifactType
+  const store = getStore(subject)
+  const listing = await listReferrers(registry, store, subject.digest)
+  const typeOf = isPredicateType(type) ? getListedType : listedType
+  // A listing may leave annotations out, and then only the manifest has the predicate type.
+  const possible = [undefined, type, ...(isPredicateType(type) ? [IN_TOTO] : [])]
+  const isOther = (each: Descriptor) => !possible.includes(typeOf(each))
   const wanted = listing.descriptors.filter((each) => !isOther(each))
   const [only, second] = wanted
   // Among several, the manifests decide whose signatures are needed.
-  if (only && !second && listedType(only))
-    void startEarly(registry.referrers(subject.repository, only.digest))
+  if (only && !second && listedType(only)) void startEarly(registry.referrers(store, only.digest))
   const signatures = wanted.map(({ digest, size, annotations }) => {
-    const read = async () => readReferrer(await listing.read(digest), subject, artifactType)
+    const read = async () => readReferrer(await listing.read(digest), subject, type)
     const created = async () =>
       parseInstant(annotations?.[CREATED_ANNOTATION]) ?? (await read()).createdAt
     return { location: digest, read, created, screen: async () => size }
   })
-  const others = listing.descriptors.filter(isOther).map((each) => quote(each.artifactType))
+  const others = listing.descriptors.filter(isOther).map((each) => quote(typeOf(each)))
   // Among undated ones the search prefers the last, and Kyverno the first that is listed.
   return { signatures: signatures.toReversed(), ...unlisted(listing), others }
 }
 
-function readReferrer(
-  { json, descriptor }: Manifest,
-  subject: Subject,
-  artifactType: string,
-): Referrer {
-  const stated = statedType(json)
-  if (stated !== artifactType)
-    throw new UnwantedPredicate(quote(stated), 'of another artifact type')
-  assertSubject(json, subject.digest)
+function readReferrer({ json, descriptor }: Manifest, subject: Subject, type: string): Referrer {
   const layers = fieldAt(json, 'layers')
+  const [layer] = Array.isArray(layers) ? layers : []
+  const artifactType = statedType(json)
+  const predicateType =
+    fieldAt(json, 'annotations', PREDICATE_ANNOTATION) ??
+    fieldAt(layer, 'annotations', PREDICATE_ANNOTATION)
+  const stated =
+    isPredicateType(type) && artifactType === IN_TOTO ? (predicateType ?? IN_TOTO) : artifactType
+  if (stated !== type) throw new UnwantedPredicate(quote(stated), 'of another type')
+  assertSubject(json, subject.digest)
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('invalid referrer descriptor, must have only one layer')
   }
   const createdAt = parseInstant(fieldAt(json, 'annotations', CREATED_ANNOTATION))
-  return { artifact: descriptor, layer: readDescriptor(layers[0]), createdAt }
+  return { artifact: descriptor, layer: readDescriptor(layer), createdAt }
 }
 
 /** The verdict on one referrer from its signatures. Throws when they could not be read. */
 function toVerdict(
-  { signer, candidates, error, omitted }: LayoutResult,
+  results: readonly LayoutResult[],
   about: Subject,
+  unsigned: string,
 ): SignatureVerdict {
+  const [best] = results.filter((each) => each.signer !== undefined).sort(byVersion)
+  const candidates = (best ? [best] : results).flatMap((each) => each.candidates)
   const decisive = candidates.find(({ verified }) => verified) ?? candidates[0]
-  const { checks, detail: said = '', issuer } = decisive ?? {}
+  const { checks, detail = '', signer: name, issuer } = decisive ?? {}
   const steps = checks && { steps: checks.filter(({ check }) => check !== 'content') }
-  if (signer !== undefined)
-    return {
-      kind: 'verified',
-      signer,
-      detail: said,
-      identity: { signer, ...(issuer && { issuer }) },
-      ...steps,
-    }
+  if (best?.signer !== undefined) {
+    const { signer, keyVersion, witnessedAt } = best
+    const identity = { signer: name ?? signer, ...(issuer && { issuer }) }
+    return { kind: 'verified', signer, keyVersion, witnessedAt, detail, identity, ...steps }
+  }
   // Thrown instead of returned, so that the other referrers are still examined.
+  const error = results.find((each) => each.error !== undefined)?.error
   if (error !== undefined) throw error
+  const omitted = results.flatMap((each) => each.omitted)
   if (omitted.length > 0)
     throw new AdmissionError('REGISTRY_TOO_LARGE', describeOmitted(omitted, about))
-  const details = candidates.slice(0, 3).map(({ detail }) => detail)
+  const details = candidates.slice(0, 3).map((each) => each.detail)
   return {
     kind: 'rejected',
-    detail: details.join('; ') || 'it has no Notary Project signature',
+    detail: details.join('; ') || unsigned,
     ...(steps?.steps.length ? steps : {}),
   }
 }

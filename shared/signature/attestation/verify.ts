@@ -1,5 +1,6 @@
 import { Cache } from '../../cache.ts'
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
+import type { ImageReference } from '../../image/types.ts'
 import { FACT_TTL_MS, MAX_CACHE_ENTRIES, REJECTION_TTL_MS } from '../../limits/cache.ts'
 import { MAX_CACHED_CANDIDATES, MAX_CACHED_PAYLOAD_BYTES } from '../../limits/signature.ts'
 import { toRepository } from '../../registry/resolve.ts'
@@ -8,12 +9,14 @@ import { createSignatureCheck, type KeySources } from '../check.ts'
 import { getStore, toSubject } from '../content.ts'
 import { attestationTag } from '../layouts/cosign.ts'
 import type { Finders } from '../layouts/discover.ts'
+import { examineLayout } from '../layouts/examine.ts'
 import { sourceSession, withSource } from '../layouts/source.ts'
 import type { RevocationLoader } from '../revocation/load.ts'
 import { searchWithSecondLook } from '../second-look.ts'
 import type {
   Attestation,
   AttestationVerification,
+  AttestedBlob,
   Attestor,
   VerificationContext,
   Verifier,
@@ -33,10 +36,9 @@ type Sources = Omit<KeySources, 'signal'> & {
   thorough: boolean
 }
 
-/** Kyverno's messages for the two unsupported pairs of attestor and attestation kind. */
+/** Kyverno's message for the unsupported pair of attestor and attestation kind. */
 export const NOTARY_NEEDS_REFERRER =
   'notary verifier only supports oci 1.1 referrers as attestations'
-const COSIGN_NEEDS_IN_TOTO = 'cosign verifier only supports intoto referrers as attestations'
 
 /**
  * Verifies attestations and caches the verdicts with their payloads. The code that finds
@@ -73,6 +75,7 @@ export function attestationVerifier(sources: Sources): AttestationVerifier {
       )
     },
     async readPayload(reference, attestation, attestor, blob, registry) {
+      if ('referrer' in attestation) await assertOnePayload(reference, blob, registry)
       const { extractPayload } = await import('./statement.ts')
       const about = { repository: toRepository(reference), digest: reference.digest ?? '' }
       const store = getStore(withSource(about, attestor))
@@ -122,30 +125,53 @@ async function examine(
   sources: Sources,
 ): Promise<AttestationVerification> {
   const subject = withSource(toSubject(image), attestor)
-  if ('referrer' in attestation) {
-    if (attestor.kind !== 'notary') {
-      return { status: 'rejected', reason: COSIGN_NEEDS_IN_TOTO, candidates: [] }
-    }
-    const { examineReferrers } = await import('./referrer.ts')
-    return examineReferrers(subject, attestation.referrer, attestor, {
+  const { thorough, revocation } = sources
+  if (attestor.kind === 'notary') {
+    if ('intoto' in attestation)
+      throw new AdmissionError('POLICY_UNSUPPORTED', NOTARY_NEEDS_REFERRER)
+    const [{ examineReferrers }, { notaryLayout }] = await Promise.all([
+      import('./referrer.ts'),
+      import('../notary/image.ts'),
+    ])
+    const common = { registry, now: sources.now(), revocation }
+    return examineReferrers(subject, attestation.referrer, {
       registry,
-      now: sources.now(),
-      revocation: sources.revocation,
-      thorough: sources.thorough,
+      tool: 'notary',
+      examine: async (artifact, about) => [
+        await examineLayout(
+          notaryLayout(attestor, { ...common, artifact, subject: about }),
+          thorough,
+        ),
+      ],
+      thorough,
     })
   }
-  if (attestor.kind === 'notary') {
-    throw new AdmissionError('POLICY_UNSUPPORTED', NOTARY_NEEDS_REFERRER)
+  const source = sourceSession(registry, attestor)
+  const check = createSignatureCheck(attestor, { ...sources, signal })
+  const search = { finder: sources.finders.of(source), check, thorough }
+  if ('referrer' in attestation) {
+    const { examineCosignReferrers } = await import('./cosign-referrer.ts')
+    return examineCosignReferrers(image, subject, attestation.referrer, {
+      ...search,
+      registry,
+      source,
+    })
   }
   const { examineStatements } = await import('./statement.ts')
-  const check = createSignatureCheck(attestor, { ...sources, signal })
-  const session = sourceSession(registry, attestor)
-  return examineStatements(subject, attestation.intoto, {
-    finder: sources.finders.of(session),
-    check,
-    maxBytes: session.maxAttestationBytes,
-    thorough: sources.thorough,
-  })
+  const maxBytes = source.maxAttestationBytes
+  return examineStatements(subject, attestation.intoto, { ...search, maxBytes })
+}
+
+/** Throws if the blob is the index of the image, which stands for the payloads of its platforms. */
+async function assertOnePayload(
+  reference: ImageReference,
+  blob: AttestedBlob,
+  registry: RegistrySession,
+): Promise<void> {
+  const digest = reference.digest ?? (await registry.resolve(reference)).descriptor.digest
+  if (blob.digest !== digest) return
+  const message = `${reference.text} is an index, and each of its platforms has an attestation of its own: name the digest of one platform's image, or do not read the payload`
+  throw new AdmissionError('POLICY_UNSUPPORTED', message)
 }
 
 /** The contract is "never throws", so even an error of our own becomes a verdict. */

@@ -21,6 +21,8 @@ export interface LayoutResult {
   signer?: string
   /** That of `signer`. */
   keyVersion?: KeyVersion | undefined
+  /** When a trusted log or timestamp authority saw the signature of `signer`, epoch milliseconds. */
+  witnessedAt?: number | undefined
   candidates: Candidate[]
   /** The first error that may have hidden a valid signature. */
   error?: AdmissionError
@@ -177,6 +179,7 @@ function record<Content>(
       (result.signer === undefined || byVersion(outcome, result) < 0)
     ) {
       result.signer = outcome.signer
+      if (outcome.witnessedAt !== undefined) result.witnessedAt = outcome.witnessedAt
       if (outcome.keyVersion) result.keyVersion = outcome.keyVersion
     }
     if (outcome.kind === 'inconclusive') result.error ??= outcome.error

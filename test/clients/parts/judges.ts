@@ -20,6 +20,8 @@ export const ATTESTED = 'verifyAttestationSignatures(i, attestations.a, [attesto
 export interface Rule {
   cosign: object
   type?: string
+  /** The kind of attestation that has this type; `intoto` by default. */
+  kind?: 'referrer'
   /** About the image `i`. */
   expressions?: readonly string[]
 }
@@ -30,7 +32,9 @@ export function writeProject(
   hosts: readonly string[],
   rules: Record<string, Rule>,
 ): string {
-  for (const [name, { cosign, type, expressions = [SIGNED] }] of Object.entries(rules)) {
+  for (const [name, { cosign, type, kind = 'intoto', expressions = [SIGNED] }] of Object.entries(
+    rules,
+  )) {
     workspace.write(`policies/${name}.json`, {
       apiVersion: 'policies.kyverno.io/v1',
       kind: 'ImageValidatingPolicy',
@@ -49,7 +53,7 @@ export function writeProject(
             cosign: { ctlog: { insecureIgnoreTlog: true, insecureIgnoreSCT: true }, ...cosign },
           },
         ],
-        attestations: type === undefined ? [] : [{ name: 'a', intoto: { type } }],
+        attestations: type === undefined ? [] : [{ name: 'a', [kind]: { type } }],
         validations: expressions.map((each) => ({
           expression: `images.containers.all(i, ${each})`,
           message: `not ${each}`,

@@ -265,20 +265,6 @@ describe('an attestation that does not count', () => {
 })
 
 describe('combinations that Kyverno cannot verify', () => {
-  const COUNT =
-    'verifyAttestationSignatures(images.containers[0], attestations.sbom, [attestors.release])'
-  const REFERRER = [{ name: 'sbom', referrer: { type: 'sbom/cyclone-dx' } }]
-
-  test('a cosign attestor counts 0 for a referrer attestation, and the warning says why', async () => {
-    const found = await verdict(
-      policy({ attestations: REFERRER, ...only(`${COUNT} > 0`) }),
-      await image(),
-    )
-    expect(found).toMatch(
-      /^Policy built failed: it is false \| cosign verifier only supports intoto referrers as attestations/,
-    )
-  })
-
   test('a notary attestor is an error for an in-toto attestation', async () => {
     const attestors = [byNotary(root)]
     const expression =

@@ -198,12 +198,6 @@ describe.each([
   test('no call is made if the attestor cannot verify this kind of attestation', async () => {
     const image = await stage.image()
     stage.registry.requests.length = 0
-    const found = await verify(image, attestor, verifierOf(), { name: 'a', referrer: 'sbom' })
-    expect(found).toEqual({
-      status: 'rejected',
-      reason: 'cosign verifier only supports intoto referrers as attestations',
-      candidates: [],
-    })
     const notary: Attestor = { kind: 'notary', name: 'n', certs: '', hash: 'n' }
     expect(await verify(image, notary)).toMatchObject({
       status: 'inconclusive',
@@ -291,7 +285,13 @@ describe.each([
     const [blob] = JSON.parse(manifest!.bytes.toString()).layers
     const { reference } = stage.resolved(image)
     const read = (attestation: Attestation) =>
-      verifierOf().readPayload(reference, attestation, attestor, blob, stage.session())
+      verifierOf().readPayload(
+        { ...reference, digest: `sha256:${'0'.repeat(64)}` },
+        attestation,
+        attestor,
+        blob,
+        stage.session(),
+      )
     await expect(read(WANTED)).rejects.toMatchObject({ code })
     await expect(read({ name: 'a', referrer: 'x' })).resolves.toEqual(bytes)
     await expect(

@@ -1,0 +1,81 @@
+import { AdmissionError } from '../../errors.ts'
+import type { LocatedImage, RegistrySession } from '../../registry/types.ts'
+import type { Subject } from '../content.ts'
+import { type CosignSearch, createCosignLayouts } from '../layouts/cosign-places.ts'
+import type { AttestationVerification } from '../types.ts'
+import { type Platform, readPlatforms } from './platforms.ts'
+import { examineReferrers, type ReferrerSearch } from './referrer.ts'
+
+export interface CosignReferrerSearch extends CosignSearch {
+  /** Reads the image. */
+  registry: RegistrySession
+  /** Reads its referrers and their signatures, which an attestor may have elsewhere. */
+  source: RegistrySession
+}
+
+/**
+ * Verifies that cosign has signed a referrer of this type. Docker attaches none to an index, so one
+ * for each of its platforms does as well. There is no single payload then, and the index stands in
+ * the place of its blob.
+ */
+export async function examineCosignReferrers(
+  image: LocatedImage,
+  subject: Subject,
+  type: string,
+  search: CosignReferrerSearch,
+): Promise<AttestationVerification> {
+  const referrers: ReferrerSearch = {
+    registry: search.source,
+    tool: 'cosign',
+    examine(_, about) {
+      const { tag, bundle } = createCosignLayouts(about, search)
+      return Promise.all([tag(), bundle()])
+    },
+    thorough: search.thorough,
+  }
+  const own = await examineReferrers(subject, type, referrers)
+  if (own.status !== 'rejected') return own
+  const index = await readPlatforms(image, search.registry).catch(keepMalformed)
+  if (index === undefined) return own
+  if (index instanceof AdmissionError) return { ...own, reason: `${own.reason}; ${index.message}` }
+
+  const isAnyEnough = index.platforms.length > 1
+  const examinePlatform = async ({ name, digest }: Platform) => {
+    const about = { ...subject, digest }
+    return nameVerdict(await examineReferrers(about, type, { ...referrers, isAnyEnough }), name)
+  }
+  const all = await Promise.all(index.platforms.map(examinePlatform))
+  const decisive =
+    all.find(({ status }) => status === 'rejected') ??
+    all.find(({ status }) => status === 'inconclusive') ??
+    // A key version counts as in use while any platform needs it.
+    all.toSorted((a, b) => getRank(b) - getRank(a))[0]
+  if (decisive === undefined) return own
+  const shown = all.filter(({ status }) => status === decisive.status)
+  const verdict = { ...decisive, candidates: [own, ...shown].flatMap((each) => each.candidates) }
+  if (verdict.status === 'rejected')
+    return { ...verdict, reason: `${own.reason}; and ${verdict.reason}` }
+  if (verdict.status === 'inconclusive' || !isAnyEnough) return verdict
+  const { unread: _, ...verified } = verdict
+  return { ...verified, payload: { blob: index.blob } }
+}
+
+/** Says in each text of a verdict which platform it is about. */
+function nameVerdict(verdict: AttestationVerification, platform: string): AttestationVerification {
+  const place = (location: string) => `${location} for ${platform}`
+  const candidates = verdict.candidates.map((each) => ({ ...each, location: place(each.location) }))
+  if (verdict.status === 'verified')
+    return { ...verdict, candidates, location: place(verdict.location) }
+  if (verdict.status === 'inconclusive') return { ...verdict, candidates }
+  return { ...verdict, candidates, reason: `for its platform ${platform}: ${verdict.reason}` }
+}
+
+function getRank(verdict: AttestationVerification): number {
+  return (verdict.status === 'verified' && verdict.keyVersion?.rank) || 0
+}
+
+/** A malformed index is rejected, while one that could not be read leaves the verdict open. */
+function keepMalformed(thrown: unknown): AdmissionError {
+  if (thrown instanceof AdmissionError && thrown.code === 'SIGNATURE_MALFORMED') return thrown
+  throw thrown
+}
