@@ -76,8 +76,8 @@ kms:
 #       dockerConfigEnv: REGCRED_JSON
 
 # Sigstore trusted roots, which policies select by TUF mirror (cosign.tuf). The functions never
-# contact a mirror: `countersign trust` refreshes the files. Without an entry, the bundled copy of
-# the public-good root is used.
+# contact a mirror: `countersign trust` refreshes the files, and adds the first entry. Without one,
+# the bundled copy of the public-good root is used.
 # trust:
 #   - trustedRoot: trusted_root.json
 #   - mirror: https://tuf-repo.github.com

@@ -19,6 +19,8 @@ export interface DeploymentFiles {
   /** The config's trusted root files, likewise. */
   trustedRoots: readonly string[]
   warnings: readonly Diagnostic[]
+  /** Those of the warnings that are about trusted roots. */
+  rootWarnings: readonly Diagnostic[]
 }
 
 /**
@@ -67,7 +69,7 @@ export async function loadDeployment(
   configFile: string,
   tell: ReportNote,
 ): Promise<DeploymentFiles> {
-  const { config, folder, trust, policyOptions } = await readConfig(configFile).catch(
+  const { config, folder, trust, rootWarnings, policyOptions } = await readConfig(configFile).catch(
     withErrorsOfPolicies(configFile, tell),
   )
   const policies = resolveFrom(folder, config.policies)
@@ -81,7 +83,7 @@ export async function loadDeployment(
   const deployment = await buildDeployment(config, loaded.policies, configFile)
   const warnings = [...loaded.warnings.map(toDiagnostic), ...trust.notes()]
   const trustedRoots = (config.trust ?? []).map((entry) => resolveFrom(folder, entry.trustedRoot))
-  return { deployment, policies, trustedRoots, warnings }
+  return { deployment, policies, trustedRoots, warnings, rootWarnings: rootWarnings() }
 }
 
 /** A rejection handler that rethrows the config's errors together with those of its policies. */

@@ -22,6 +22,8 @@ export interface ConfigFiles {
   /** The base of relative paths in the config. */
   folder: string
   trust: TrustStore
+  /** Those of the notes of `trust` that are about trusted roots. */
+  rootWarnings: TrustStore['notes']
   /** The options for loading policies under this config. */
   policyOptions: LoadOptions
 }
@@ -51,7 +53,7 @@ export async function readConfig(file: string, now: number = Date.now()): Promis
         locateDiagnostic(yaml, note),
       ),
     ]
-    return { config, folder, trust: { ...trust, notes }, policyOptions }
+    return { config, folder, trust: { ...trust, notes }, rootWarnings: trust.notes, policyOptions }
   } catch (thrown) {
     throw locateErrors(yaml, thrown)
   }

@@ -4,7 +4,6 @@ import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { formatOption, print } from '#cli/common/output.ts'
-import { checkConfig } from '#cli/config/files.ts'
 import {
   diffAuthorities,
   listAuthorities,
@@ -16,51 +15,35 @@ import {
   type RepositoryState,
   readState,
 } from '#cli/config/trust/metadata.ts'
-import { checkMirror, normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
+import { PUBLIC_GOOD } from '#cli/config/trust/mirror.ts'
 import { type Refreshed, refresh } from '#cli/config/trust/refresh.ts'
-import { loadPublicGoodSeed } from '#cli/config/trust/seed.ts'
+import { loadPublicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
 import { getRootWarnings } from '#cli/config/trust/store.ts'
 import { readBytesIfThere } from '#cli/files/read.ts'
-import { resolveFrom } from '#cli/files/resolve.ts'
 import { writeWhole } from '#cli/files/write.ts'
-import { readYaml } from '#cli/files/yaml.ts'
-import type { TrustEntry } from '#functions/deployment/config.ts'
 import { equal } from '#shared/bytes.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { loadTrustedRoots } from '#shared/signature/sigstore/trusted-root.ts'
+import { addToConfig, getTargets, isSameFile, type Target, type TargetOptions } from './targets.ts'
 import { formatTrustReport, type TrustReport } from './text.ts'
 
-interface TrustOptions {
-  config?: string
-  mirror?: string
-  root?: string
-  out?: string
-  check?: true
+interface TrustOptions extends TargetOptions {
   offline?: true
   output: Format
 }
-
-/** A trusted root to refresh, with paths usable from the working directory. */
-interface Target {
-  mirror: string
-  file: string
-  root?: string
-}
-
-const DEFAULT_OUT = 'trusted_root.json'
 
 /**
  * `countersign trust`: refreshes trusted roots on disk. No other code contacts TUF repositories.
  */
 export function trustCommand(cli: Cli): Command {
   return new Command('trust')
-    .description('Refresh Sigstore trusted roots through TUF: those of the config, or one.')
+    .description('Refresh Sigstore trusted roots through TUF: those that the project uses, or one.')
     .addOption(configOption('optional', 'the config with the trust list'))
     .option('--mirror <url>', `one TUF repository (default: ${PUBLIC_GOOD})`)
     .option('--root <file>', 'the initial TUF root.json')
     .option(
       '--out <file>',
-      `where the trusted root goes (default: as in the config, or ${DEFAULT_OUT})`,
+      `where the trusted root goes (default: as in the config, or ${TRUSTED_ROOT} beside it)`,
     )
     .option('--check', 'write nothing; exit 1 for a file that is outdated or about to expire')
     .option(
@@ -77,10 +60,10 @@ async function trust(io: Io, options: TrustOptions): Promise<ExitCode> {
   const reports: TrustReport[] = []
   for (const target of await getTargets(options)) {
     const work = options.offline ? offline(target, options, now) : online(io, target, options, now)
-    reports.push(await work)
+    reports.push(await putToUse(await work, target, options))
   }
   print(io, options.output, { trust: reports }, () =>
-    reports.map((each) => formatTrustReport(io, each)).join(''),
+    reports.map((each) => formatTrustReport(io, each, options.config)).join(''),
   )
   return reports.every((report) => isFine(report, options)) ? 0 : 1
 }
@@ -90,30 +73,31 @@ function isFine({ status, notes }: TrustReport, { check }: TrustOptions): boolea
   return status === 'unchanged' || status === 'updated'
 }
 
-/** The trusted root named by the options, else all in the config, else the public-good one. */
-async function getTargets(options: TrustOptions): Promise<Target[]> {
-  const { mirror, root, out } = options
-  const configured = await configTargets(options.config)
-  if (mirror === undefined && root === undefined && out === undefined) {
-    return configured.length > 0 ? configured : [{ mirror: PUBLIC_GOOD, file: DEFAULT_OUT }]
-  }
-  const requested = checkMirror(mirror)
-  const entry = configured.find((target) => target.mirror === requested)
-  const file = out ?? entry?.file ?? DEFAULT_OUT
-  const start = root ?? entry?.root
-  return [{ mirror: requested, file, ...(start === undefined ? {} : { root: start }) }]
+/** Lists a file that was just verified or written in the config, and says whether the project uses it. */
+async function putToUse(
+  report: TrustReport,
+  target: Target,
+  { config, check, offline }: TrustOptions,
+): Promise<TrustReport> {
+  const { file, listed, isPackaged } = target
+  if (config === undefined) return report
+  if (isPackaged) return { ...report, use: 'packaged' }
+  if (isSameFile(file, listed)) return { ...report, use: 'listed' }
+  // Offline, nothing shows that a file which was there already is as new as the packaged copy.
+  const isCurrent = report.status === 'updated' || (report.status === 'unchanged' && !offline)
+  const isAdded = isCurrent && !check && listed === undefined && (await addToConfig(config, target))
+  return { ...report, use: isAdded ? 'added' : 'unlisted' }
 }
 
-/** The config's `trust` entries. Their files are not loaded, because they may need repair. */
-async function configTargets(config: string | undefined): Promise<Target[]> {
-  if (config === undefined) return []
-  const { trust: entries = [] } = checkConfig(await readYaml(config))
-  const from = (name: string) => resolveFrom(path.dirname(config), name)
-  return entries.map(({ mirror, trustedRoot, root }: TrustEntry) => ({
-    mirror: normalizeMirror(mirror),
-    file: from(trustedRoot),
-    ...(root === undefined ? {} : { root: from(root) }),
-  }))
+/** The trusted root that is being refreshed or checked; undefined if there is no file. */
+async function readCurrent({ file, isPackaged }: Target): Promise<Uint8Array | undefined> {
+  return isPackaged ? loadPublicGoodSeed().trustedRoot : readBytesIfThere(file)
+}
+
+/** The state of the only metadata that comes with the packaged copy. */
+function readPackagedState(): RepositoryState {
+  const root = parseRoleState(loadPublicGoodSeed().root, 'root')
+  return root === undefined ? {} : { root }
 }
 
 async function online(
@@ -130,7 +114,7 @@ async function online(
     return { mirror, file, ...refreshed, changes: [], metadata, notes: [] }
   }
   const { trustedRoot, state, keep } = refreshed
-  const before = await readBytesIfThere(file)
+  const before = await readCurrent(target)
   const isSame = before !== undefined && equal(before, trustedRoot)
   if (!options.check) await keep()
   return {
@@ -182,8 +166,7 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
     // The only metadata from which the trusted root's age can be determined later.
     { file: path.join(metadataFolder(file), 'root.json'), content: root },
   ])
-  const state = parseRoleState(root, 'root')
-  const metadata: RepositoryState = state === undefined ? {} : { root: state }
+  const metadata = readPackagedState()
   const changes = diffAuthorities([], listAuthorities(trustedRoot))
   return {
     mirror,
@@ -196,9 +179,10 @@ async function offline(target: Target, options: TrustOptions, now: number): Prom
 }
 
 /** Reports on the local file without network access. Throws `CommandError` if it is invalid. */
-async function onDisk({ mirror, file }: Target, now: number): Promise<TrustReport> {
-  const bytes = await readBytesIfThere(file)
-  const metadata = await readState(metadataFolder(file))
+async function onDisk(target: Target, now: number): Promise<TrustReport> {
+  const { mirror, file, isPackaged } = target
+  const bytes = await readCurrent(target)
+  const metadata = isPackaged ? readPackagedState() : await readState(metadataFolder(file))
   if (bytes === undefined) {
     return {
       mirror,
@@ -240,7 +224,10 @@ function authoritiesIn(trustedRoot: Uint8Array | undefined): TrustedAuthority[] 
 }
 
 const HELP = `
-The functions never contact a TUF repository: \`countersign build\` embeds the trusted roots.
+The functions never contact a TUF repository: \`countersign build\` embeds the trusted roots, so
+deploy after a refresh. A new file in the project is added to the trust list of the config. Until
+the list has the public-good instance, the functions and --check use the copy in this package.
+
 The TUF metadata of trusted_root.json is stored next to it in trusted_root.tuf; commit both. A later
 refresh refuses a repository that is older. Nothing is written unless everything verifies.
 
@@ -253,8 +240,8 @@ pkg/cmd/attestation/verification/embed.
 
 Examples:
   $ countersign trust
-  $ countersign trust --out infra/trusted_root.json
-  $ countersign trust --mirror https://tuf-repo.github.com --root github-root.json --out infra/github.json
+  $ countersign trust --out trust/sigstore.json
+  $ countersign trust --mirror https://tuf-repo.github.com --root github-root.json --out trust/github.json
   $ countersign trust --check --output json
   $ countersign trust --offline --out trusted_root.json
 `

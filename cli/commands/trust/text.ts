@@ -18,11 +18,16 @@ export interface TrustReport {
   metadata: RepositoryState
   /** Warnings that need action soon. */
   notes: readonly string[]
+  /**
+   * Whether the config lists the file: it did, does now, or does not. `packaged`: it does not, and
+   * the copy in this package was checked instead. Absent without a config.
+   */
+  use?: 'listed' | 'added' | 'unlisted' | 'packaged'
 }
 
-export function formatTrustReport(io: Io, report: TrustReport): string {
+export function formatTrustReport(io: Io, report: TrustReport, config: string | undefined): string {
   const { bold, dim, green, red, yellow } = io.colors
-  const { mirror, file, status, reason, changes, metadata, notes } = report
+  const { mirror, file, status, reason, changes, metadata, notes, use } = report
   const paint = {
     unchanged: green,
     updated: green,
@@ -36,13 +41,29 @@ export function formatTrustReport(io: Io, report: TrustReport): string {
     return state ? [`${role} ${state.version} until ${dayOf(Date.parse(state.expires))}`] : []
   })
   const lines = [
-    `${bold(file)}: ${paint[status](status)}${reason === undefined ? '' : `: ${reason}`}`,
+    `${bold(use === 'packaged' ? 'the trusted root in this package' : file)}: ${paint[status](status)}${reason === undefined ? '' : `: ${reason}`}`,
     dim(`  ${mirror}`),
     ...changes.map((change) => `  ${changeText(change)}`),
     ...(versions.length > 0 ? [dim(`  ${versions.join(', ')}`)] : []),
     ...notes.map((note) => yellow(`  note: ${note}`)),
+    ...listNextSteps(report, config).map((step) => `  ${step}`),
   ]
   return `${lines.join('\n')}\n`
+}
+
+/** What remains to be done before the functions have this trusted root. */
+function listNextSteps({ status, use, notes }: TrustReport, config: string | undefined): string[] {
+  const isThere = status === 'updated' || status === 'unchanged'
+  if (use === undefined || use === 'unlisted') {
+    const why = config === undefined ? 'no config was found' : `${config} does not list it`
+    const fix = "make it the mirror's trustedRoot in the config's trust list"
+    return isThere ? [`no policy uses this file, since ${why}: to use it, ${fix}`] : []
+  }
+  if (use === 'added')
+    return [`added to the trust list of ${config}: commit the changes, and deploy`]
+  if (status === 'updated') return ['commit the changes, and deploy']
+  const isDue = status === 'outdated' || (use === 'packaged' && notes.length > 0)
+  return isDue ? ['run countersign trust, commit the changes, and deploy'] : []
 }
 
 function changeText(change: Change): string {

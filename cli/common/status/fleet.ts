@@ -7,11 +7,13 @@ import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { Deployment } from '#functions/deployment/deployment.ts'
 import { readStatus } from '#functions/fleet/status.ts'
+import type { Diagnostic } from '#shared/errors.ts'
 import { withOwnListeners } from '#shared/timeout.ts'
 import {
   type ClusterStatus,
   getStatus,
   getStatusExitCode,
+  note,
   type StatusReport,
 } from '#shared/tools/fleet/status/report.ts'
 import { createCertificateReader } from './certificates.ts'
@@ -28,6 +30,8 @@ export interface FleetOptions {
   config: string
   kubeconfig?: string
   timeoutMs?: number
+  /** About the trusted roots of the deployment. */
+  rootWarnings?: readonly Diagnostic[]
 }
 
 /** Asks the clusters concurrently whether they are protected as the files say. */
@@ -37,7 +41,8 @@ export async function readFleetStatus(
   clusters: readonly ClusterConfig[],
   options: FleetOptions,
 ): Promise<StatusReport> {
-  const { timeoutMs = STATUS_TIMEOUT_MS } = options
+  const { timeoutMs = STATUS_TIMEOUT_MS, rootWarnings = [] } = options
+  const rootNotes = rootWarnings.map(({ message }) => note('trusted-root', message))
   const now = Date.now()
   const readCertificates = createCertificateReader(io, deployment.config, timeoutMs)
 
@@ -68,7 +73,7 @@ export async function readFleetStatus(
       ),
     ])
     const logins = status.logins.concat(controller?.result ?? [])
-    const problems = status.problems.concat(controller?.problem ?? [], notes)
+    const problems = status.problems.concat(controller?.problem ?? [], notes, rootNotes)
     return { ...status, status: getStatus(problems), certificates, logins, problems }
   }
 

@@ -5,8 +5,9 @@ import { decodeJson } from '#shared/json.ts'
 import { dayOf } from './authorities.ts'
 
 /**
- * A trusted root is stale once its TUF metadata has been expired this long, days: authorities
- * announce changes months ahead.
+ * A trusted root is stale once its TUF metadata has been expired this long, days. The metadata
+ * expires every week even if nothing changes, so this only catches a project that never refreshes.
+ * A new log may come with a week's notice, which takes a scheduled `trust --check`.
  */
 const TRUST_STALE_DAYS = 90
 

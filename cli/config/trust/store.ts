@@ -81,7 +81,7 @@ function seedEntry(now: number): Entry {
   const seed = loadPublicGoodSeed()
   const root = parseRoleState(seed.root, 'root')
   const about = 'the trusted root of the public-good instance that came with this package'
-  const fix = '`countersign trust` fetches the current one for the trust list of the config'
+  const fix = '`countersign trust` fetches the current one, and adds it to the config'
   return {
     text: fromUtf8(seed.trustedRoot),
     rootHash: sha256Hex(seed.root),
@@ -115,7 +115,11 @@ async function loadEntry(entry: TrustEntry, loading: Loading): Promise<Entry | u
     return bytes
   })
   const rootHash = await attempt(at('root'), errors, async () => {
-    if (entry.root === undefined) return undefined
+    // Without a root of its own, the public-good instance is refreshed from the packaged one.
+    if (entry.root === undefined)
+      return normalizeMirror(entry.mirror) === PUBLIC_GOOD
+        ? sha256Hex(loadPublicGoodSeed().root)
+        : undefined
     return getRootHash(
       await readBounded(
         resolveFrom(folder, entry.root),

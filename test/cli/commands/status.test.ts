@@ -1,6 +1,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { ROOT } from '#test/docs/pages.ts'
+import { keyAttestor, policyDocument } from '#test/shared/policy/documents.ts'
 import { countersign } from '../harness.ts'
 import { scratch } from './simulate/scratch.ts'
 import { CONFIG, config, useWebhooksProject } from './webhooks-setup.ts'
@@ -50,4 +51,20 @@ test.each([
   const { out } = await status('--config', `${folder}/countersign.yaml`)
   expect(out).toMatch(/1 unknown/)
   expect(out.includes('use-cache: a rewritten image is not verified')).toBe(isNamed)
+})
+
+test.each([
+  ['notes a trusted root that has never been refreshed', {}, true],
+  ['says nothing of a root that no policy needs', { ctlog: { insecureIgnoreTlog: true } }, false],
+])('status %s', async (_, more, isNoted) => {
+  const { cosign } = keyAttestor('a')
+  const policy = policyDocument({
+    attestors: [{ name: 'a', cosign: { key: cosign.key, ...more } }],
+  })
+  const file = scratch({ 'a.json': JSON.stringify(policy) }).at('a.json')
+  const own = CONFIG.replace(/^ +policies: .*\n/m, '')
+  await writeFile(config, own.replace(/^policies: .*/m, `policies: ${file}`))
+  const { out } = await status()
+  expect(out).toMatch(/0 not protected/)
+  expect(/^note .*TUF\s+metadata\s+expired.*countersign\s+trust/ms.test(out)).toBe(isNoted)
 })

@@ -38,6 +38,7 @@ describe('trust', () => {
         '  + certificate log https://ct.example.com (id): 2983-12-25 to open',
         '  + timestamp authority CN=Example TSA (id): 2983-12-25 to 2984-01-19',
         '  root 1 until 2999-12-31, timestamp 1 until 2999-12-31, snapshot 1 until 2999-12-31, targets 1 until 2999-12-31',
+        "  no policy uses this file, since infra/countersign.yaml does not list it: to use it, make it the mirror's trustedRoot in the config's trust list",
         '',
       ].join('\n'),
     })

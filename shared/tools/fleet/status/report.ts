@@ -67,6 +67,7 @@ export type ProblemType =
   | 'exception-ends'
   | 'access-ends'
   | 'certificate'
+  | 'trusted-root'
   | 'login-fails'
   | 'login-ends'
   | 'login-not-tried'

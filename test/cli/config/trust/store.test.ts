@@ -82,6 +82,11 @@ describe('loadTrust', () => {
     },
   )
 
+  test('keeps the packaged TUF root for a public-good entry that names none', async () => {
+    const { options } = await load([{ trustedRoot: 'open.json' }])
+    expect(options.tufRootHash(undefined)).toBe(hashOf(loadPublicGoodSeed().root))
+  })
+
   test('finds the root of another mirror, with or without a slash, and no hash without a TUF root', async () => {
     const { options } = await load([{ mirror: GITHUB, trustedRoot: 'root.json' }])
     expect(options.trustedRoot(`${GITHUB}/`)).toBe(options.trustedRoot(GITHUB))
