@@ -54,6 +54,8 @@ kms:
 #   allow: [registry.internal]
 #   # Development registries without TLS.
 #   plainHttp: [localhost:5000]
+#   # Registries that answer the path of the referrers API with a page.
+#   noReferrersApi: [registry.k8s.io]
 #   credentials:
 #     - host: ghcr.io
 #       usernameEnv: GHCR_USERNAME

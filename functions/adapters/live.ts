@@ -35,6 +35,7 @@ export function createLive(config: Config, platform: Platform, kms: KmsPort): Li
       tagTtlMs: (config.registries.tagCacheSeconds ?? TAG_TTL_MS / 1000) * 1000,
       sharesQuestions: platform.sharesQuestions,
       privateCas: config.registries.tls,
+      noReferrersApi: config.registries.noReferrersApi,
       plainHttpHosts: config.registries.plainHttp,
       allowedHosts: config.registries.allow ?? [],
     }),

@@ -44,6 +44,8 @@ export interface Config {
     credentials: readonly CredentialSource[]
     secrets?: readonly SecretSource[]
     mirrors?: readonly MirrorRule[]
+    /** `DEFAULT_NO_REFERRERS_API` when absent. */
+    noReferrersApi?: readonly string[]
     /** `TAG_TTL_MS` when absent. */
     tagCacheSeconds?: number
   }

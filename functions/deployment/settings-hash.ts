@@ -10,10 +10,11 @@ import type { ClusterConfig, Config } from './config.ts'
 export function hashSettings(config: Config, cluster: ClusterConfig, hash: HashPort): string {
   const { tokens, bearer, cidrs, mtls, notAfter, pin, limits, imageReview, api } = cluster
   const { staleWebhooks, outcomes, registries, revocation, http, policyBundle } = config
+  const { noReferrersApi } = registries
   const settings = [
     { tokens, bearer, cidrs, mtls, notAfter, pin, limits },
     { reviewed: imageReview && (imageReview.policies ?? true), api: api?.server },
-    { staleWebhooks, onMissing: outcomes.onMissing, revocation, http },
+    { staleWebhooks, onMissing: outcomes.onMissing, revocation, http, noReferrersApi },
     [registries.allow, registries.plainHttp, registries.mirrors, registries.credentials],
     [policyBundle?.onUnavailable, policyBundle?.minSequence],
   ]

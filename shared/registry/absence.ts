@@ -59,17 +59,22 @@ export function checkNotFound(response: GuardedResponse, what: string): Admissio
  * Whether a response without a list of referrers means that the registry has no such API. A front
  * end that has lost its registry answers 200, 400 or 404 as well, so a page is an error. A bare
  * status can be either's, and is `unconfirmed` until it comes again after the registry has answered.
+ * The advice ends the message of an error.
  */
 export function checkNoApi(
   response: GuardedResponse,
   what: string,
+  advice: string,
 ): { error?: AdmissionError; isUnconfirmed?: boolean } {
   const { status, body, headers } = response
-  if (status === 200) return { error: brokenResponse(response, what, 'list') }
+  const fail = ({ message }: AdmissionError) => ({
+    error: new UnprovenAbsence('REGISTRY_UNREACHABLE', message + advice, { status }),
+  })
+  if (status === 200) return fail(brokenResponse(response, what, 'list'))
   if (status > 404 || readError(response) !== undefined) return {}
   const type = getMediaType(headers.get('content-type'))
   const isBare = type === 'text/plain' || (body.length === 0 && type !== 'text/html')
-  return isBare ? { isUnconfirmed: !hasApiHeader(response) } : { error: foreign(response, what) }
+  return isBare ? { isUnconfirmed: !hasApiHeader(response) } : fail(foreign(response, what))
 }
 
 /** Decides for one login in one request whether a repository really lacks what it did not show. */

@@ -28,6 +28,8 @@ export interface RegistryClientOptions extends AddressOptions {
   tokenHosts?: Readonly<Record<string, readonly string[]>>
   /** They reach `fetch` as `extraCa`. */
   privateCas?: readonly RegistryCa[] | undefined
+  /** The registries whose referrers API is not asked. Default `DEFAULT_NO_REFERRERS_API`. */
+  noReferrersApi?: readonly string[] | undefined
   /** Default `REGISTRY_CALL_TIMEOUT_MS`. */
   callTimeoutMs?: number
   /** How long a cluster's reviews remember a descriptor, milliseconds; not at all when absent. */
@@ -62,6 +64,7 @@ export function createRegistryClient(options: RegistryClientOptions): RegistryCl
       const session = createSession({
         fetch,
         addresses,
+        noReferrersApi: options.noReferrersApi,
         authFor: (context, names) =>
           authWith(context, names === undefined ? credentials : credentialsFor(names)),
         authWith,

@@ -15,6 +15,8 @@ import { formatRepository, type Repository } from './types.ts'
 export interface ConnectionOptions {
   fetch: GuardedFetch
   addresses: AddressPolicy
+  /** The value of `registries.noReferrersApi`. */
+  noReferrersApi?: readonly string[] | undefined
 }
 
 /** A response, and whether it came without an `Authorization` header, which a redirect drops. */
@@ -42,6 +44,10 @@ export class Connection {
     this.context = context
   }
 
+  get noReferrersApi(): readonly string[] | undefined {
+    return this.#options.noReferrersApi
+  }
+
   /** The same login, counted and timed by another context. */
   within(context: CallContext): Connection {
     return new Connection(this.#options, this.auth, context)
@@ -62,15 +68,23 @@ export class Connection {
     return this.#options.fetch({ ...request, target, registry: repository.host }, this.context)
   }
 
-  /** Throws `REGISTRY_UNAUTHORIZED` for a final 401 or 403. */
-  async get(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {
+  /** Throws `REGISTRY_UNAUTHORIZED` for a final 401 or 403, with the advice if that is a page. */
+  async get(
+    repository: Repository,
+    request: GuardedRequest,
+    pageAdvice = '',
+  ): Promise<RegistryResponse> {
     const response = await this.send(repository, request)
     if (!isRefused(response)) return response
     const message = `${formatRepository(repository)}: answered ${response.status}${describeErrorCode(response)}`
-    throw new AdmissionError('REGISTRY_UNAUTHORIZED', message, {
-      host: request.url.host,
-      status: response.status,
-    })
+    throw new AdmissionError(
+      'REGISTRY_UNAUTHORIZED',
+      message + (isWebPage(response) ? pageAdvice : ''),
+      {
+        host: request.url.host,
+        status: response.status,
+      },
+    )
   }
 
   /** Sends a request, and logs in if it is refused. */

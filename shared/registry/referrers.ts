@@ -6,9 +6,18 @@ import { MAX_REFERRER_PAGES, MAX_REFERRERS } from '../limits/signature.ts'
 import { checkNoApi } from './absence.ts'
 import type { Connection } from './connection.ts'
 import { describeErrorCode } from './errors.ts'
-import { assertIntact, brokenResponse, tryParseObject, UnconfirmedManifest } from './intact.ts'
+import {
+  assertIntact,
+  brokenResponse,
+  isWebPage,
+  tryParseObject,
+  UnconfirmedManifest,
+} from './intact.ts'
 import { getMediaType, OCI_INDEX, readDescriptors } from './manifest.ts'
-import type { Descriptor, Referrers, Repository } from './types.ts'
+import { type Descriptor, type Referrers, type Repository, toApiHost } from './types.ts'
+
+/** Its front end answers the path of the referrers API with an HTML page. */
+export const DEFAULT_NO_REFERRERS_API: readonly string[] = ['registry.k8s.io']
 
 /**
  * Statuses that mean the referrers API is not supported. The OCI distribution specification says
@@ -58,30 +67,42 @@ export async function askReferrersApi(
   repository: Repository,
   digest: string,
 ): Promise<Listing & { isAnonymous: boolean }> {
+  const { noReferrersApi: named = DEFAULT_NO_REFERRERS_API } = connection
+  const { host } = repository
+  if (named.some((each) => toApiHost(each) === toApiHost(host)))
+    return { ...NO_API, isAnonymous: false }
+  // A value replaces the default, so the advice has the whole list.
+  const advice = `; if ${host} has no referrers API, set registries.noReferrersApi: ${JSON.stringify([...named, host])}`
   const url = connection.urlOf(repository, `referrers/${digest}`)
-  const get = (request: GuardedRequest) => connection.get(repository, request)
+  const get = (request: GuardedRequest) => connection.get(repository, request, advice)
+  const read = (page: GuardedResponse | undefined) => readPages(page, url, get, advice)
   const first = await unlessTooLarge(get({ ...toRequest(url), staysOnOrigin: true }))
   const fetch: Get = (request) => connection.fetch(repository, request)
   const listing = await (first?.leavesTo === undefined
-    ? readPages(first, url, get)
-    : followRedirect(first.leavesTo, fetch, (page) => readPages(page, url, get)))
+    ? read(first)
+    : followRedirect(first.leavesTo, fetch, read))
   const isElsewhere = first?.leavesTo !== undefined && !listing.needsTag
   return { ...listing, isAnonymous: isElsewhere || first?.isAnonymous === true }
 }
 
 /** Pagination stays on the registry's origin, because the credential is sent along. */
-async function readPages(first: GuardedResponse | undefined, url: URL, get: Get): Promise<Listing> {
+async function readPages(
+  first: GuardedResponse | undefined,
+  url: URL,
+  get: Get,
+  advice: string,
+): Promise<Listing> {
   const what = `GET ${url.host}${url.pathname}`
   // Signers take a list with another content type for the lack of an API.
   const needsTag =
     first !== undefined && getMediaType(first.headers.get('content-type')) !== OCI_INDEX
   const isOther = needsTag && first.status === 200 && parseList(first) === undefined
   if (first !== undefined && (isOther || UNSUPPORTED_STATUSES.includes(first.status)))
-    return { ...NO_API, ...checkNoApi(first, what) }
+    return { ...NO_API, ...checkNoApi(first, what, advice) }
   const found = new Map<string, Descriptor>()
   let [response, page] = [first, url]
   for (let pages = 1; response !== undefined; pages++) {
-    for (const each of readPage(response, what)) found.set(each.digest, each)
+    for (const each of readPage(response, what, advice)) found.set(each.digest, each)
     const next = nextPage(response.headers.get('link'), page)
     if (next === undefined) return { referrers: atMost(found, false), needsTag }
     if (next.origin !== url.origin) throw unreadable(`${what}: the next page is on another origin`)
@@ -168,9 +189,10 @@ async function unlessTooLarge<T>(answer: Promise<T>): Promise<T | undefined> {
   }
 }
 
-function readPage(response: GuardedResponse, what: string): readonly Descriptor[] {
+function readPage(response: GuardedResponse, what: string, advice: string): readonly Descriptor[] {
   if (response.status !== 200) {
-    throw unreadable(`${what}: answered ${response.status}${describeErrorCode(response)}`)
+    const end = isWebPage(response) ? advice : describeErrorCode(response)
+    throw unreadable(`${what}: answered ${response.status}${end}`)
   }
   const listed = parseList(response)
   if (listed !== undefined) return listed

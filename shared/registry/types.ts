@@ -40,6 +40,11 @@ export function formatRepository({ host, repository }: Repository): string {
   return `${host}/${repository}`
 }
 
+/** A registry's host as the URLs of its API have it. */
+export function toApiHost(host: string): string {
+  return host.replace(/:443$/, '').replace(/^(index\.)?docker\.io$/, 'registry-1.docker.io')
+}
+
 /** A manifest whose bytes were hashed: `descriptor.digest` is computed here, never taken from a header. */
 export interface Manifest {
   descriptor: Descriptor

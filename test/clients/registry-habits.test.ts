@@ -16,7 +16,7 @@ import { signatureTag } from '#shared/signature/layouts/cosign.ts'
 import { createVerifier } from '#shared/signature/verify.ts'
 import { isMissing } from '#test/cluster/parts/programs.ts'
 import { Workspace } from '#test/cluster/parts/workspace.ts'
-import { anyHabits, drawCases, FrontEnd, READER } from '#test/fakes/front-end.ts'
+import { anyHabits, drawCases, FrontEnd, type Habits, READER } from '#test/fakes/front-end.ts'
 import { attestorOf, NO_KMS, never } from '#test/shared/signature/setup.ts'
 import { REGISTRIES, serveRegistry } from './parts/registries.ts'
 
@@ -96,13 +96,14 @@ describe.skipIf([...REGISTRIES, 'crane'].some(isMissing))('behind a front end', 
     return (await crane('blob', `${repository}@${JSON.parse(stdout).layers[0].digest}`)).code === 0
   }
 
-  async function verify(image: string): Promise<string> {
+  async function verify(image: string, { referrers }: Habits): Promise<string> {
     const [now, signal] = [Date.now, never()]
     const registry = createRegistryClient({
       fetch: nodeFetch,
       now,
       credentials: credentialsFrom(parseDockerConfig(dockerConfig, 'config.json')),
       plainHttpHosts: [host, storage],
+      noReferrersApi: referrers === 'a page' ? [host] : [],
       callTimeoutMs: 60_000,
     }).session(signal)
     const verifier = createVerifier({ now, kms: createKmsKeys({ port: NO_KMS, now }) })
@@ -121,7 +122,7 @@ describe.skipIf([...REGISTRIES, 'crane'].some(isMissing))('behind a front end', 
     const isRead = await readWithCrane(repository, signatures.get(`${program} ${layout}`) ?? '')
     frontEnd = new FrontEnd(places, habits)
     const signed = isPinned ? `${repository}@${digests.get(repository)}` : `${repository}:1`
-    const verdicts = [await verify(signed), await verify(`${host}/shop/unsigned:1`)]
+    const verdicts = [await verify(signed, habits), await verify(`${host}/shop/unsigned:1`, habits)]
     counts.cases++
     counts.readByCrane += Number(isRead)
     counts.verified += Number(verdicts[0] === 'verified')

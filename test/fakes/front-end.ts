@@ -46,6 +46,7 @@ const HABITS = {
     '406',
     'GHCR',
     "a cache's own empty list",
+    'a page',
   ],
   /** When a repository outside `security/` gets its content. */
   filled: ['from the start', 'on the first pull of an image'],
@@ -203,6 +204,8 @@ export class FrontEnd {
       }
       case "a cache's own empty list":
         return toIndex([])
+      case 'a page':
+        return new Response('<html>', { status: 404, headers: { 'content-type': 'text/html' } })
       case "Go's 404":
         return new Response('404 page not found\n', { status: 404, headers: API_HEADER })
       case 'GHCR':

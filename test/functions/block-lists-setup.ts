@@ -80,6 +80,8 @@ export interface Scene {
   list?: string | undefined
   login?: keyof typeof LOGINS
   faults?: readonly Fault[]
+  /** Whether the config names a registry that answers the referrers API with a page. */
+  isNamed?: boolean
 }
 
 /** It is only ever answered in this process. */
@@ -154,6 +156,7 @@ export async function serveBlockList(scene: Scene) {
     policy: createPolicy(scene),
     registries: {
       plainHttp: [host, STORAGE],
+      ...(scene.isNamed && scene.habits?.referrers === 'a page' && { noReferrersApi: [host] }),
       credentials: config ? [{ host, usernameEnv: 'NAME', passwordEnv: 'WORD' }] : [],
     },
     env: { NAME: config ?? '', WORD: password },

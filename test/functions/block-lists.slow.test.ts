@@ -175,6 +175,7 @@ const anyScene = fc
     mark: fc.constantFrom(...MARKS),
     list: fc.constantFrom(undefined, LIST),
     login: fc.constantFrom(...keysOf(LOGINS)),
+    isNamed: fc.boolean(),
     faults: fc.array(anyFault, { minLength: 1, maxLength: 3 }),
     name: fc.constantFrom('tagged' as const, 'pinned' as const),
   })
@@ -194,6 +195,7 @@ function looksEmptyToAnyClient({ habits, login, faults }: Required<Scene>): bool
 
 const anyWorkingScene = fc.record({
   habits: anyHabits.filter(({ digest }) => digest !== 'wrong for signature tags'),
+  isNamed: fc.constant(true),
   mark: fc.constantFrom(...MARKS),
   name: fc.constantFrom('tagged' as const, 'pinned' as const),
 })

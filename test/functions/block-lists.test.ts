@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Habits } from '#test/fakes/front-end.ts'
+import { world } from '#test/shared/engine/attestations/setup.ts'
 import {
   admitBoth,
   ERROR,
@@ -24,6 +25,24 @@ test.each<[string, Scene]>([
   ],
 ])('a signature is found although %s', async (_, scene) => {
   expect(await admitBoth(scene, 'pinned')).toEqual(['blocked', 'admitted'])
+})
+
+describe('a registry that answers the referrers API with a page', () => {
+  const scene = { habits: { referrers: 'a page' }, mark: 'dsse' } as const
+
+  test('shows a signature, but cannot show that there is none', async () => {
+    const advice = `set registries.noReferrersApi: ["registry.k8s.io","${world.registry.host}"]`
+    expect(await admitBoth(scene)).toEqual(['blocked', expect.stringContaining(advice)])
+  })
+
+  test('shows both once the config names it', async () => {
+    expect(await admitBoth({ ...scene, isNamed: true })).toEqual(['blocked', 'admitted'])
+  })
+
+  test('does not show by a page for the fallback tag that there is none', async () => {
+    const faults = [{ on: /sha256-\w+$/, answer: 'a page with 404' }] as const
+    expect(await admitBoth({ ...scene, isNamed: true, faults })).toEqual([ERROR, ERROR])
+  })
 })
 
 describe('a list in a private repository', () => {

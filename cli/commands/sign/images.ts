@@ -8,7 +8,7 @@ import { parseReference } from '#shared/image/reference.ts'
 import type { ImageReference } from '#shared/image/types.ts'
 import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
-import { createRegistryClient } from '#shared/registry/client.ts'
+import { createRegistryClient, type RegistryClientOptions } from '#shared/registry/client.ts'
 import { readDescriptors } from '#shared/registry/manifest.ts'
 import { toRepository } from '#shared/registry/resolve.ts'
 import type { Descriptor, RegistrySession, Repository } from '#shared/registry/types.ts'
@@ -50,7 +50,7 @@ export class Images {
   constructor(
     io: Io,
     named: readonly string[],
-    options: SigningOptions,
+    options: SigningOptions & Pick<RegistryClientOptions, 'noReferrersApi'>,
     credentials: CredentialsPort,
   ) {
     this.#references = named.map(imageNamed)
@@ -70,6 +70,7 @@ export class Images {
       credentials: credentials,
       ...reach,
       tokenHosts: Object.fromEntries(repositories.map(({ host }) => [host, tokenHost])),
+      noReferrersApi: options.noReferrersApi,
       callTimeoutMs: SIGNING_CALL_MS,
     })
     this.session = () => client.session(io.signal)

@@ -67,7 +67,7 @@ export function withSigningOptions(command: Command): Command {
       "write there, not to the image's repository (default: $COSIGN_REPOSITORY)",
     ),
     plainHttpOption(),
-    configOption('optional', 'the config to read registries.plainHttp from'),
+    configOption('optional', 'the config for registries.plainHttp and noReferrersApi'),
     repeatable('--token-host <host>', "another host that may receive the registry's credentials"),
     formatOption(),
     // These are rejected with a message that names the alternative.

@@ -8,6 +8,7 @@ import { OCI_EMPTY } from '#cli/signing/attach.ts'
 import { pushBlob } from '#cli/signing/push.ts'
 import { createKms } from '#functions/adapters/ports.ts'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
+import type { Config } from '#functions/deployment/config.ts'
 import { Cache } from '#shared/cache.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
@@ -60,11 +61,12 @@ async function signAll(
 ): Promise<ExitCode> {
   const report = new SigningReport(io, claim)
   const note = (text: string) => report.note(text)
-  const plainHttp = [...(options.plainHttp ?? []), ...(await readPlainHttpHosts(options, note))]
+  const registries = await readRegistries(options, note)
+  const plainHttp = [...(options.plainHttp ?? []), ...(registries?.plainHttp ?? [])]
   const images = new Images(
     io,
     named,
-    { ...options, plainHttp },
+    { ...options, plainHttp, noReferrersApi: registries?.noReferrersApi },
     await loadSignerCredentials(io, note),
   )
   const plan = await createPlan(io, claim, options)
@@ -155,21 +157,21 @@ async function loadSignerCredentials(
 }
 
 /**
- * The registries that the config lists as having no TLS. Signing needs nothing else from a config,
+ * What the config says about registries, such as which have no TLS. Signing needs nothing else from a config,
  * so an invalid one that the user did not name is skipped with a note, and TLS stays on.
  * Throws `CommandError` for one that was named.
  */
-async function readPlainHttpHosts(
+async function readRegistries(
   { config, isNearestConfig }: SigningOptions,
   note: (text: string) => void,
-): Promise<readonly string[]> {
-  if (config === undefined) return []
+): Promise<Config['registries'] | undefined> {
+  if (config === undefined) return undefined
   try {
-    return checkConfig(await readYaml(config)).registries.plainHttp
+    return checkConfig(await readYaml(config)).registries
   } catch (thrown) {
     if (!isNearestConfig || !(thrown instanceof AdmissionError)) throw thrown
     note(`${config} is not valid, so its registries.plainHttp is ignored: run countersign lint`)
-    return []
+    return undefined
   }
 }
 

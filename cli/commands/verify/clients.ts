@@ -71,6 +71,7 @@ export async function openClients(
     // The user named this host, so allow it even if private, and the signature repositories too.
     allowedHosts: [host, ...sources, ...(config?.registries.allow ?? [])],
     privateCas: config?.registries.tls,
+    noReferrersApi: config?.registries.noReferrersApi,
     plainHttpHosts: [...plain, ...(config?.registries.plainHttp ?? [])],
   })
   // The config's login is for the config's Vault only.

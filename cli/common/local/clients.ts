@@ -98,6 +98,7 @@ export async function createTestClients(options: TestClientOptions): Promise<Tes
       // The user's Docker logins replace the credentials that a policy names.
       credentialsFor: () => credentials,
       privateCas: config?.registries.tls,
+      noReferrersApi: config?.registries.noReferrersApi,
       plainHttpHosts,
       allowedHosts,
     }),

@@ -1,6 +1,7 @@
 import * as z from 'zod'
 import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
+import { DEFAULT_NO_REFERRERS_API } from '#shared/registry/referrers.ts'
 import { checkAzureProof, describeAzureOptions } from './azure.ts'
 import { checkGoogleLogin, describeGoogleLogin } from './google.ts'
 import { checkMirrors, MIRRORS } from './mirrors.ts'
@@ -158,6 +159,11 @@ export const REGISTRIES = z
       .exactOptional()
       .describe(
         'Private CAs, each trusted for one registry with its token service and redirects. Not available on Workers, which trust only public CAs.',
+      ),
+    noReferrersApi: set(HOST)
+      .exactOptional()
+      .describe(
+        `Registries and mirrors without the referrers API, whose referrers are read from the fallback tag alone. Needed only where that API's path gives a page or a refusal. Defaults to [${DEFAULT_NO_REFERRERS_API.join(', ')}].`,
       ),
     tagCacheSeconds: integer(0, MAX_TAG_TTL_MS / 1000)
       .exactOptional()
