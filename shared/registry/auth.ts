@@ -29,6 +29,11 @@ export interface SessionAuth {
    */
   logInEarly(where: Repository): Promise<{ header: string; keep(): void } | undefined>
   /**
+   * Forgets a login that this review has used although the repository has not asked for it, and
+   * makes no other early one. False if there is none.
+   */
+  dropGuess(where: Repository): Promise<boolean>
+  /**
    * A new header after a request sent with `refused` got a 401. Calls refused with the same header
    * share one renewal. Throws `REGISTRY_UNAUTHORIZED` when none can be obtained.
    */
@@ -50,8 +55,14 @@ interface RenewOptions {
   ignoresScope?: boolean
 }
 
-/** `Authorization` headers by `Login.key`. */
-type HeaderCache = Cache<string>
+interface KeptHeader {
+  header: string
+  /** True if the repository has not asked for it. */
+  isGuess: boolean
+}
+
+/** By `Login.key`. */
+type HeaderCache = Cache<KeptHeader>
 
 /**
  * Registry authentication for one instance. Reviews share only tokens already issued, and only when
@@ -90,9 +101,11 @@ class ReviewAuth implements SessionAuth {
   readonly #renewals = new Map<string, Promise<string>>()
   readonly #rotations = new Map<string, Promise<boolean>>()
   /** This review's tokens, including those too short-lived for the shared cache. */
-  readonly #latest = new Map<string, string>()
+  readonly #latest = new Map<string, KeptHeader>()
   /** By `Login.key`. Undefined once the registry has said what it wants. */
   readonly #early = new Map<string, EarlyLogin | undefined>()
+  /** By `Login.key`, until the registry has said what it wants. */
+  readonly #guesses = new Map<string, 'used' | 'dropped'>()
 
   constructor(
     options: AuthOptions,
@@ -113,7 +126,8 @@ class ReviewAuth implements SessionAuth {
 
   async authorization(where: Repository): Promise<string | undefined> {
     const { key } = await this.#login(where)
-    return this.#latest.get(key) ?? this.#cache.get(key, this.#options.now())
+    const kept = this.#latest.get(key) ?? this.#cache.get(key, this.#options.now())
+    return kept?.isGuess && !this.#useGuess(key) ? undefined : kept?.header
   }
 
   mayHaveHeader({ host }: Repository): boolean {
@@ -131,8 +145,26 @@ class ReviewAuth implements SessionAuth {
       // A token service that hangs may be one that the registry no longer names.
       if (!isRefusal(thrown)) this.known.forgetDemand(where.host, credential)
     })
-    if (!early || !issued) return undefined
-    return { header: issued.header, keep: () => this.#keep(where, login, early.demand, issued) }
+    if (!early || !issued || !this.#useGuess(key)) return undefined
+    const keep = () => {
+      if (this.#guesses.get(key) === 'used') this.#keep(where, login, early.demand, issued, true)
+    }
+    return { header: issued.header, keep }
+  }
+
+  async dropGuess(where: Repository): Promise<boolean> {
+    const { credential, key } = await this.#login(where)
+    if (!this.#guesses.has(key)) return false
+    this.#guesses.set(key, 'dropped')
+    this.#cache.delete(key)
+    this.known.forgetDemand(where.host, credential)
+    return true
+  }
+
+  /** False if this review has dropped the guess. */
+  #useGuess(key: string): boolean {
+    if (!this.#guesses.has(key)) this.#guesses.set(key, 'used')
+    return this.#guesses.get(key) === 'used'
   }
 
   renew(
@@ -174,12 +206,13 @@ class ReviewAuth implements SessionAuth {
     const login = await this.#login(where)
     const early = this.#early.get(login.key)
     this.#early.set(login.key, undefined)
+    this.#guesses.delete(login.key)
     this.#latest.delete(login.key)
     this.#cache.delete(login.key)
     const isAnswered = early && refused === undefined && isSameDemand(early.demand, demand)
     const issued = await (isAnswered ? early.answer : this.#answer(where, login, demand))
     if (issued.header === refused) throw unauthorized(where, 'the credential for it was refused')
-    this.#keep(where, login, demand, issued)
+    this.#keep(where, login, demand, issued, false)
     return issued.header
   }
 
@@ -192,10 +225,11 @@ class ReviewAuth implements SessionAuth {
     { credential, key }: Login,
     demand: Demand,
     { header, expiresAt }: IssuedHeader,
+    isGuess: boolean,
   ): void {
     this.known.noteDemand(host, credential, demand)
-    this.#latest.set(key, header)
-    this.#cache.set(key, header, expiresAt)
+    this.#latest.set(key, { header, isGuess })
+    this.#cache.set(key, { header, isGuess }, expiresAt)
   }
 
   #login(where: Repository): Promise<Login> {

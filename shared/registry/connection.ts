@@ -89,7 +89,8 @@ export class Connection {
 
   /** Sends a request, and logs in if it is refused. */
   send(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {
-    return this.#followRotation(repository, () => this.#send(repository, request), isRefused)
+    const send = () => this.#sendOrDropGuess(repository, request)
+    return this.#followRotation(repository, send, isRefused)
   }
 
   /** Logs in as `/v2/` says, for a registry that has not asked for a login elsewhere. */
@@ -124,6 +125,17 @@ export class Connection {
       if (!isRefusal(thrown) || !(await this.auth.followRotation(repository))) throw thrown
     }
     return call()
+  }
+
+  /** An account may be over its quota, or its back end down, while the repository needs no login. */
+  async #sendOrDropGuess(repository: Repository, request: GuardedRequest) {
+    try {
+      return await this.#send(repository, request)
+    } catch (thrown) {
+      const status = (thrown instanceof AdmissionError && thrown.status) || 0
+      if ((status !== 429 && status < 500) || !(await this.auth.dropGuess(repository))) throw thrown
+      return this.#send(repository, request)
+    }
   }
 
   async #send(repository: Repository, request: GuardedRequest): Promise<RegistryResponse> {

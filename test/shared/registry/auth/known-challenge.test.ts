@@ -16,6 +16,10 @@ interface Other {
   isPublic?: true
   isDenied?: true
   password?: string
+  /** The answer to any token, once it is set. */
+  failure?: number
+  /** Strangers and tokens are shown the same. */
+  isOpen?: true
 }
 
 /** A client that has read `first`, at a registry that may treat all other repositories differently. */
@@ -39,7 +43,8 @@ async function afterFirst(other: Other) {
         { schemaVersion: 2, mediaType: INDEX, manifests },
         { headers: { 'content-type': INDEX } },
       )
-    if (given === (rules.isPublic ? null : `Bearer ${realm}?${scope}`))
+    if (given && rules.failure) return new Response(null, { status: rules.failure })
+    if (rules.isOpen || given === (rules.isPublic ? null : `Bearer ${realm}?${scope}`))
       return reference === 'gone'
         ? manifestUnknown()
         : list([{ mediaType: INDEX, digest: DIGEST, size: 1 }])
@@ -50,6 +55,7 @@ async function afterFirst(other: Other) {
   const client = createRegistryClient({
     fetch,
     now: () => 0,
+    random: () => 0,
     credentials: async (_, name) =>
       name !== 'first' && other.password
         ? { kind: 'basic', username: 'a', password: other.password }
@@ -66,7 +72,7 @@ async function afterFirst(other: Other) {
     return [...calls.splice(0), result].join(' ')
   }
   await read('first')
-  return { read, session: client.session(never()) }
+  return { read, calls, session: client.session(never()) }
 }
 
 describe('another repository of a known registry', () => {
@@ -109,6 +115,47 @@ describe('another repository of a known registry', () => {
       `/token authorized ${calls}`,
       calls,
     ])
+  })
+
+  describe.each([
+    [429, 'REGISTRY_THROTTLED'],
+    [503, 'REGISTRY_UNREACHABLE'],
+  ])('that answers the login with %d', (failure, code) => {
+    test('is read without it, and so is the next one', async () => {
+      const { read } = await afterFirst({ isOpen: true, failure })
+      expect([await read('second'), await read('third')]).toEqual([
+        '/token authorized authorized anonymous found',
+        'anonymous found',
+      ])
+    })
+
+    test('is read without a login that it has accepted before', async () => {
+      const other: Other = { isOpen: true }
+      const { read } = await afterFirst(other)
+      expect(await read('second')).toBe('/token authorized found')
+      other.failure = failure
+      expect([await read('second'), await read('second')]).toEqual([
+        'authorized authorized anonymous found',
+        'anonymous found',
+      ])
+    })
+
+    test('gets it for no later call of the review', async () => {
+      const { session, calls } = await afterFirst({ isOpen: true, failure })
+      const where = { host: HOST, repository: 'second' }
+      await Promise.all([session.manifest(where, 'v1'), session.referrers(where, DIGEST)])
+      calls.length = 0
+      await session.manifest(where, 'v2')
+      expect(calls).toEqual(['anonymous'])
+    })
+
+    test('fails if it needs the login, which is then no guess', async () => {
+      const { read } = await afterFirst({ failure })
+      expect([await read('second'), await read('second')]).toEqual([
+        `/token authorized authorized anonymous authorized authorized ${code}`,
+        `authorized authorized ${code}`,
+      ])
+    })
   })
 
   test('lacks a manifest only once it has named the same token service', async () => {
