@@ -48,7 +48,7 @@ export function log(options: LogOptions, phase: ReviewPhase): MiddlewareHandler<
   const { now, hash, events, metrics } = options
   const deployment = options.deployment.hash.slice(0, 12)
   return async (c, next) => {
-    const started = now() - (c.env.waitedMs ?? 0)
+    const started = now()
     await next()
     const refused = c.get('refusal')
     if (refused !== undefined) {
@@ -63,7 +63,7 @@ export function log(options: LogOptions, phase: ReviewPhase): MiddlewareHandler<
     const timeoutMs = c.get('deadline').timeMs
     const trace = traceId(c.req.header('traceparent'))
     const time = now()
-    const ms = time - started
+    const ms = time - started + (c.env.waitedMs ?? 0)
     options.log({
       level: outcome.error === undefined ? 'info' : 'error',
       event: 'decision',
@@ -78,7 +78,8 @@ export function log(options: LogOptions, phase: ReviewPhase): MiddlewareHandler<
     const { request, decision } = outcome
     if (events === undefined || request === undefined || decision === undefined) return
     const about = { cluster: cluster.name, phase, mode: cluster.mode, trace, time, ms }
-    events({ ...about, deployment, request, decision }, timeoutMs - ms, c.env.waitUntil)
+    const leftMs = started + timeoutMs - time
+    events({ ...about, deployment, request, decision }, leftMs, c.env.waitUntil)
   }
 }
 

@@ -102,9 +102,10 @@ class PolicyRefresher implements RefreshableApp {
       if (refresh !== undefined) await atMost(refresh, ms)
       else if (this.#schedule.isInitial) await this.#schedule.awaitInitialRefresh(ms)
     }
-    const leftMs = () => timeLeftMs({ timeout, waitedMs: this.#now() - started })
+    const arrivedAt = started - (bindings.waitedMs ?? 0)
+    const leftMs = () => timeLeftMs({ timeout, waitedMs: this.#now() - arrivedAt })
     const isBehind = this.#catchUp !== undefined && !(await atMost(this.#catchUp.run(), leftMs()))
-    const waitedMs = this.#now() - started
+    const waitedMs = this.#now() - arrivedAt
     const isStrict = this.#settings.onUnavailable === 'deny'
     const isUnavailable = isBehind || (isStrict && this.#lacksPolicies(this.#now()))
     const refused = isUnavailable ? policiesUnavailable() : undefined

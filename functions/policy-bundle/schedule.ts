@@ -72,8 +72,11 @@ export function readTimeout({ url }: RequestLike): string | undefined {
 }
 
 /** How long a request may wait for policies: a fraction of its timeout, leaving time to respond. */
-export function getWaitMs(timeout: string | undefined, { remainingMs }: Bindings): number {
-  const timeoutMs = parseDuration(timeout ?? '') ?? DEFAULT_TIMEOUT_SECONDS * 1000
+export function getWaitMs(
+  timeout: string | undefined,
+  { remainingMs, waitedMs = 0 }: Bindings,
+): number {
+  const timeoutMs = (parseDuration(timeout ?? '') ?? DEFAULT_TIMEOUT_SECONDS * 1000) - waitedMs
   const remaining = remainingMs?.() ?? timeoutMs
   return Math.max(0, Math.min(POLICY_BUNDLE_WAIT_MS, Math.min(timeoutMs, remaining) / 3))
 }

@@ -7,6 +7,13 @@ import { fromBase64 } from '#shared/bytes.ts'
 /** How long Lambda delays a response to deliver events, milliseconds. Nothing runs after it. */
 const EVENT_HOLD_MS = 200
 
+/**
+ * The most that counts of the time since an event arrived, milliseconds. An instance's first event
+ * has waited for its start, and the others only for delivery. An event that is replayed, or a wrong
+ * clock, must not leave every review without time.
+ */
+const MAX_WAIT_MS = { first: 5000, later: 1000 }
+
 /** The fields we use of an HTTP API event (payload 2.0); Function URLs send the same. */
 export interface HttpEvent {
   version?: string
@@ -15,6 +22,8 @@ export interface HttpEvent {
   headers?: Record<string, string | undefined>
   requestContext?: {
     stage?: string
+    /** When the request reached AWS, epoch milliseconds. */
+    timeEpoch?: number
     http?: { method?: string; sourceIp?: string }
     /** Set on mutual TLS domains, after API Gateway has checked it against the trust store. */
     authentication?: { clientCert?: { clientCertPem?: string } } | null
@@ -40,8 +49,11 @@ export type LambdaHandler = (event: HttpEvent, context: InvocationContext) => Pr
  * A Lambda handler around an app. The body goes to the app as the text the event carries. Never
  * throws: a malformed event gets 400 and an internal error 500.
  */
-export function toLambdaHandler(app: App): LambdaHandler {
+export function toLambdaHandler(app: App, now: () => number = Date.now): LambdaHandler {
+  let maxWaitMs = MAX_WAIT_MS.first
   return async (event, context) => {
+    const waitedMs = Math.min(getWaitedMs(event, now()), maxWaitMs)
+    maxWaitMs = MAX_WAIT_MS.later
     const method = event?.requestContext?.http?.method
     if (event?.version !== '2.0' || method === undefined) {
       return toResult(textReply(400, 'not an HTTP API or Function URL event\n'))
@@ -58,6 +70,7 @@ export function toLambdaHandler(app: App): LambdaHandler {
           return typeof pem === 'string' ? readCertificate(pem) : undefined
         },
         remainingMs: () => context.getRemainingTimeInMillis?.() ?? Number.POSITIVE_INFINITY,
+        waitedMs,
         waitUntil: (done, leftMs) => work.push({ done, leftMs }),
       })
       await Promise.all(work.map(({ done, leftMs }) => waitBriefly(done, leftMs)))
@@ -67,6 +80,12 @@ export function toLambdaHandler(app: App): LambdaHandler {
       return toResult(INTERNAL_ERROR)
     }
   }
+}
+
+/** The API server's timeout has been running since before the event arrived. */
+function getWaitedMs(event: HttpEvent, now: number): number {
+  const arrivedAt = event?.requestContext?.timeEpoch
+  return typeof arrivedAt === 'number' && arrivedAt < now ? now - arrivedAt : 0
 }
 
 /** Delays the response briefly for background work, as Lambda freezes the process afterwards. */

@@ -211,6 +211,16 @@ describe('events for sinks', () => {
     expect(sink.received).toHaveLength(1)
   })
 
+  test("have the time that is left after an instance's start, which counts once", async () => {
+    holdTimers((ms) => ms >= HOLD_MS)
+    const sink = await sinkServer()
+    const { app, lines } = setUp({ log: false, sinks: [{ kind: 'http', url: sink.url }] })
+    const requestContext = { ...lambdaEvent.requestContext, timeEpoch: NOW - 5000 }
+    await toLambdaHandler(app, () => NOW)({ ...lambdaEvent, requestContext }, {})
+    expect(sink.received).toHaveLength(1)
+    expect(lines).toMatchObject([{ event: 'decision', timeoutMs: 4700, ms: 5000 }])
+  })
+
   test.each([
     ['for long', {}],
     ['at all when no time is left', { getRemainingTimeInMillis: () => 100 }],

@@ -1,11 +1,25 @@
 import { describe, expect, test } from 'vitest'
 import { NewestBundle, PrimaryBundles } from '#cli/commands/serve/bundles.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
+import type { FetchPort } from '#shared/ports.ts'
 import { allowTimeout, SHORTEST_DEADLINE_MS } from '#test/fakes/timers.ts'
 import { denied, instance, KEY, OTHER_KEY, useStore, withResolve } from './refresher-setup.ts'
 import { bundleOf, NOW } from './setup.ts'
 
 useStore()
+
+test("the wait for a bundle adds to that for the instance's start", async () => {
+  const fetchSlowly: FetchPort = (url, init) => {
+    one.clock.now += 400
+    return fetch(url, init)
+  }
+  const one = await instance({}, { fetch: fetchSlowly })
+  await one.put('first')
+  one.transport.waitedMs = 1500
+  await one.ask('any', 'validate?timeout=9s')
+  const decision = one.lines.find(({ event }) => event === 'decision')
+  expect(decision).toMatchObject({ ms: 1900, timeoutMs: 8000 - 1900 - 300 })
+})
 
 describe('two instances', () => {
   test('each have what they have seen', async () => {

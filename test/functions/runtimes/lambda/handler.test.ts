@@ -27,6 +27,7 @@ const event: HttpEvent = {
   body: '{"a":1}',
   isBase64Encoded: false,
 }
+const NOW = Date.parse('2026-11-30T12:00:00Z')
 const context = { getRemainingTimeInMillis: () => 4321 }
 
 async function reached(change: HttpEvent) {
@@ -104,6 +105,26 @@ describe('toLambdaHandler', () => {
     const broken = { fetch: () => Promise.reject(new Error('secret')) }
     const result = await toLambdaHandler(broken)(event, context)
     expect([result.statusCode, result.body]).toEqual([500, 'internal error\n'])
+  })
+
+  test.each<[string, unknown, number[]]>([
+    ['counts from its arrival', NOW - 700, [700, 700]],
+    ['counts less after the first event', NOW - 3000, [3000, 1000]],
+    ['is bounded for a replayed event', 1, [5000, 1000]],
+    ['is none if the clock is behind', NOW + 700, [0, 0]],
+    ['is none without a time', undefined, [0, 0]],
+    ['is none for a time that is no number', '1', [0, 0]],
+  ])('the wait of an event %s', async (_, timeEpoch, expected) => {
+    const waits: unknown[] = []
+    const fetch: App['fetch'] = async (_request, { waitedMs }) => {
+      waits.push(waitedMs)
+      return textReply(200, '')
+    }
+    const handler = toLambdaHandler({ fetch }, () => NOW)
+    const requestContext = JSON.parse(JSON.stringify({ ...event.requestContext, timeEpoch }))
+    await handler({ ...event, requestContext }, context)
+    await handler({ ...event, requestContext }, context)
+    expect(waits).toEqual(expected)
   })
 
   test('answers HEAD without a body', async () => {
