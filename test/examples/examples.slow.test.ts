@@ -6,9 +6,6 @@ import { parse } from 'yaml'
 import { countersign } from '#test/cli/harness.ts'
 import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
 
-/** Only extensions bind a reusable workflow to its caller, and the example's README tells of this. */
-const NOT_IN_KYVERNO = { severity: 'warning', path: expect.stringMatching(/additionalExtensions$/) }
-
 const startFolder = process.cwd()
 
 afterEach(() => {
@@ -33,7 +30,7 @@ describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) =>
       }
       expect(codes).toEqual([1, 0])
       const { findings } = JSON.parse((await countersign(['lint', '-o', 'json'])).out)
-      expect(findings).toMatchObject(name === 'github' ? [NOT_IN_KYVERNO, NOT_IN_KYVERNO] : [])
+      expect(findings).toEqual([])
     },
   )
 })

@@ -54,7 +54,7 @@ async function lint(
   isNearest: boolean,
 ): Promise<ExitCode> {
   const result = await lintPaths(paths, config, isNearest)
-  for (const { path, message } of result.placeholders) io.err(`note: ${path}: ${message}\n`)
+  for (const { path, message } of result.notes) io.err(`note: ${path}: ${message}\n`)
   const diagnostics = strict ? result.diagnostics.map(asError) : result.diagnostics
   const errors = diagnostics.filter(({ severity }) => severity === 'error').length
   const counts = { errors, warnings: diagnostics.length - errors }
@@ -160,8 +160,9 @@ Policies and exceptions are read as \`countersign build\` reads them, with the c
 credentials and trusted roots. References between the config and its policies are checked too,
 unless --config is used with paths other than its policy folder.
 
-Warnings are about valid but suspicious things: gaps in what a policy covers, and fields that
-Kyverno accepts but does not enforce, with what they do here.
+Warnings are about valid but suspicious things: globs and resources that match nothing, fields that
+do not exist or have no effect, gaps in what a policy covers, and mutations that break a pinned
+image. A field that Countersign enforces and Kyverno ignores gets a note, which fails nothing.
 
 A folder with a config in it is checked as a project: the config, its policies, and its test files.
 Deployment templates and other files outside the policy folder are skipped.

@@ -1,6 +1,7 @@
+import { joinField } from '#cli/common/output.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
-import { readPolicyFolder } from '#cli/config/policy-files.ts'
+import { toDiagnostic as locatePolicyError, readPolicyFolder } from '#cli/config/policy-files.ts'
 import type { PolicySettings } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { TextFile } from '#cli/files/read.ts'
@@ -28,8 +29,11 @@ export interface LintResult {
   /** The keys of the valid policies, which autogen variants share. */
   policies: ReadonlySet<string>
   diagnostics: readonly LintDiagnostic[]
-  /** These are notes, not findings: a project must pass `--strict` before it has an endpoint. */
-  placeholders: readonly Diagnostic[]
+  /**
+   * These are no findings. A project must pass `--strict` before it has an endpoint, and with fields
+   * that only Kyverno ignores.
+   */
+  notes: readonly Diagnostic[]
 }
 
 /**
@@ -55,11 +59,12 @@ export async function lintFiles(
     files.map(({ file, text }) => ({ name: file, text })),
     options,
   )
+  const kyverno = findKyvernoNotes(files)
   const diagnostics = [
     ...(config?.diagnostics ?? []),
     ...unread,
     ...loaded.errors.map((error): LintDiagnostic => ({ severity: 'error', ...error })),
-    ...[...loaded.warnings, ...findKyvernoNotes(files)].map(
+    ...[...loaded.warnings, ...kyverno.warnings].map(
       (note): LintDiagnostic => ({ severity: 'warning', ...note }),
     ),
     ...(await lintMutations(loaded)),
@@ -74,7 +79,8 @@ export async function lintFiles(
   const policies = new Set(loaded.policies.map(policyId))
   const placeholders =
     config?.read && paths.length === 0 ? findPlaceholders(config.read.config) : []
-  return { files, policies, diagnostics: inOrder(diagnostics), placeholders }
+  const notes = [...placeholders, ...kyverno.notes.map(locatePolicyError).map(joinField)]
+  return { files, policies, diagnostics: inOrder(diagnostics), notes }
 }
 
 /** The engine and the schemas are loaded only for a project with a MutatingPolicy. */

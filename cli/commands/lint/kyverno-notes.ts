@@ -15,6 +15,8 @@ interface UnenforcedField {
   /** `*` stands for every item of a list. */
   path: readonly string[]
   note: (value: unknown) => string | undefined
+  /** Countersign does what the field says, so there is nothing to correct. */
+  isEnforced?: true
 }
 
 const always = (message: string) => () => message
@@ -29,12 +31,14 @@ const POLICY_FIELDS: readonly UnenforcedField[] = [
   },
   {
     path: ['spec', 'attestors', '*', 'cosign', 'keyless', 'identities', '*', 'subjectExpression'],
+    isEnforced: true,
     note: always(
       'Kyverno does not enforce this field; Countersign requires the subject of the certificate to match its result',
     ),
   },
   {
     path: ['spec', 'attestors', '*', 'cosign', 'keyless', 'additionalExtensions'],
+    isEnforced: true,
     note: always(
       'Kyverno does not enforce this field; Countersign requires the certificate to have all of these extensions',
     ),
@@ -49,18 +53,21 @@ const POLICY_FIELDS: readonly UnenforcedField[] = [
 const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
   {
     path: ['spec', 'images'],
+    isEnforced: true,
     note: always(
       'Kyverno ignores this field for image policies and skips the whole policy; Countersign exempts only these images',
     ),
   },
   {
     path: ['spec', 'allowedValues'],
+    isEnforced: true,
     note: always(
       'Kyverno ignores this field for image policies and skips the whole policy; Countersign evaluates the policy, with these values in exceptions.allowedValues',
     ),
   },
   {
     path: ['spec', 'reportResult'],
+    isEnforced: true,
     note: (value) =>
       value === 'pass'
         ? 'Kyverno always reports a skip for image policies; Countersign reports a pass'
@@ -68,21 +75,39 @@ const EXCEPTION_FIELDS: readonly UnenforcedField[] = [
   },
 ]
 
-export function findKyvernoNotes(files: readonly TextFile[]): PolicyError[] {
+/** `warnings` are about fields without effect, and `notes` about those that have one only here. */
+export function findKyvernoNotes(files: readonly TextFile[]) {
+  const all = listNotes(files)
+  const pick = (isNote: boolean) =>
+    all.filter(({ isEnforced = false }) => isEnforced === isNote).map(({ error }) => error)
+  return { warnings: pick(false), notes: pick(true) }
+}
+
+function listNotes(files: readonly TextFile[]) {
   return files.flatMap(({ file, text }) =>
     readDocuments(text).documents.flatMap((document) =>
       // Errors are discarded here because the loader reports them.
       listObjects(document, new Diagnostics()).flatMap((object) =>
-        getNotes(object).map(({ at, message }): PolicyError => {
+        getNotes(object).map(({ at, message, isEnforced }) => {
           const place = placeOf(document, { code: 'POLICY_NOTE', path: at, message, at: 'key' })
-          return { code: 'POLICY_NOTE', file, ...place, path: formatPath(at), message }
+          const error: PolicyError = {
+            code: 'POLICY_NOTE',
+            file,
+            ...place,
+            path: formatPath(at),
+            message,
+          }
+          return { error, isEnforced }
         }),
       ),
     ),
   )
 }
 
-function getNotes({ value, path }: SourceObject): { at: Path; message: string }[] {
+function getNotes({
+  value,
+  path,
+}: SourceObject): { at: Path; message: string; isEnforced?: true | undefined }[] {
   const [group, version] = String(own(value, 'apiVersion')).split('/')
   if (group !== POLICY_GROUP) return []
   const kind = own(value, 'kind')
@@ -90,7 +115,7 @@ function getNotes({ value, path }: SourceObject): { at: Path; message: string }[
   const found = fields.flatMap((field) =>
     valuesAt(value, field.path, path).flatMap(({ at, found: each }) => {
       const message = field.note(each)
-      return message === undefined ? [] : [{ at, message }]
+      return message === undefined ? [] : [{ at, message, isEnforced: field.isEnforced }]
     }),
   )
   const deprecated = (fields.length > 0 || kind === 'PolicyException') && version === 'v1alpha1'

@@ -72,7 +72,7 @@ export async function lintPaths(
     files: [...files.values()],
     policies: new Set(results.flatMap((each) => [...each.policies])),
     diagnostics: inOrder(diagnostics),
-    placeholders: results.flatMap((each) => each.placeholders),
+    notes: results.flatMap((each) => each.notes),
   }
 }
 

@@ -93,7 +93,7 @@ describe('countersign lint', () => {
     expect(out).toContain(`${says}\n`)
   })
 
-  test('warns of what Kyverno does not enforce and is enforced here', async () => {
+  test('notes what only Kyverno does not enforce, which is no finding', async () => {
     const keyless = `  attestors:
     - name: workflow
       cosign:
@@ -114,20 +114,15 @@ spec:
       'a.yaml': policy().replace('  attestors: []\n', keyless),
       'b.yaml': exception,
     }
-    const { out } = await lint(files, '-o', 'json')
-    const { findings } = JSON.parse(out)
-    const told = findings.filter(({ message }: { message: string }) => message.includes('Kyverno '))
-    expect(
-      told.map(({ file, line, path: where }: LintDiagnostic) => `${file}:${line} ${where}`),
-    ).toEqual(
-      expect.arrayContaining([
-        '@/a.yaml:14 spec.attestors[0].cosign.keyless.identities[0].subjectExpression',
-        '@/a.yaml:15 spec.attestors[0].cosign.keyless.additionalExtensions',
-        '@/b.yaml:6 spec.images',
-        '@/b.yaml:7 spec.allowedValues',
-        '@/b.yaml:8 spec.reportResult',
-      ]),
-    )
+    const { out, err } = await lint(files, '-o', 'json')
+    expect(out).not.toContain('Kyverno ')
+    expect(err.match(/^note: \S+ [^:]+/gm)).toEqual([
+      'note: @/a.yaml:14:58: spec.attestors[0].cosign.keyless.identities[0].subjectExpression',
+      'note: @/a.yaml:15:11: spec.attestors[0].cosign.keyless.additionalExtensions',
+      'note: @/b.yaml:6:3: spec.images',
+      'note: @/b.yaml:7:3: spec.allowedValues',
+      'note: @/b.yaml:8:3: spec.reportResult',
+    ])
   })
 
   test('warns of a deprecated version', async () => {
