@@ -1,6 +1,8 @@
 import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
+import { CONTAINER_LISTS } from '../../image/extract.ts'
+import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
 
 /**
@@ -24,6 +26,24 @@ export interface VolumeCoverage {
 
 /** Tells from the fields that expressions name whether a policy looks at image volumes. */
 export function findVolumeCoverage(policy: CompiledPolicy): VolumeCoverage {
+  const { fields, readsList } = findImageReads(policy)
+  return {
+    readsVolumes: namesImageVolumes(fields),
+    readsContainers: readsList('containers'),
+    extractors: policy.images
+      .filter(({ expression }) => namesImageVolumes(findFields([expression.ast])))
+      .map(({ name }) => name),
+  }
+}
+
+/** The lists of containers whose signatures a policy's validations may verify. */
+export function listVerifiedContainers(policy: CompiledPolicy): string[] {
+  const { readsList, verifies } = findImageReads(policy)
+  return verifies ? CONTAINER_LISTS.filter(readsList) : []
+}
+
+/** What the validations name, directly or through variables and extractors. */
+function findImageReads(policy: CompiledPolicy) {
   const reached = new Set(policy.validations.map(({ expression }) => expression.ast))
   const lists = new Set<string | undefined>()
   for (const ast of reached) {
@@ -36,13 +56,14 @@ export function findVolumeCoverage(policy: CompiledPolicy): VolumeCoverage {
     }
   }
   const fields = findFields([...reached])
-  return {
-    readsVolumes: namesImageVolumes(fields),
-    readsContainers: lists.has(undefined) || lists.has('containers') || fields.has('containers'),
-    extractors: policy.images
-      .filter(({ expression }) => namesImageVolumes(findFields([expression.ast])))
-      .map(({ name }) => name),
+  const readsList = (name: string) => lists.has(undefined) || lists.has(name) || fields.has(name)
+  let verifies = false
+  for (const ast of reached) {
+    walk(ast, (node) => {
+      verifies ||= node.k === 'call' && COUNTS.has(node.fn)
+    })
   }
+  return { fields, readsList, verifies }
 }
 
 /** True for an extractor that reads nothing of the object but its volumes. */

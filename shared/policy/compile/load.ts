@@ -31,6 +31,7 @@ import {
   policyId,
   policyKey,
 } from '../types.ts'
+import { addContainerNotes } from './container-notes.ts'
 import { isDefinition, needsDefinition, withSchemas } from './definitions.ts'
 import {
   addTargetNotes,
@@ -95,7 +96,7 @@ class Loader {
           withExceptions(await withSchemas(policy, definitions), loaded, exceptions),
         ),
     )
-    for (const policy of policies) this.#addWriteNotes(policy, policies)
+    for (const policy of policies) this.#addCoverageNotes(policy, policies)
     return { policies: policies.map(toSharedShape), errors: this.#errors, warnings: this.#warnings }
   }
 
@@ -234,11 +235,12 @@ class Loader {
   }
 
   /** Runs after all files are read, because one policy may match what another leaves out. */
-  #addWriteNotes(policy: CompiledPolicy, all: readonly CompiledPolicy[]): void {
+  #addCoverageNotes(policy: CompiledPolicy, all: readonly CompiledPolicy[]): void {
     const source = this.#sources.get(policyId(policy))
     if (source === undefined) return
     const notes = new Diagnostics()
     addWriteNotes(policy, all, source.object, notes)
+    addContainerNotes(policy, all, [...source.object.path, 'spec'], notes)
     this.#report(source.file, source.object.document, notes.found, this.#warnings)
   }
 

@@ -176,7 +176,7 @@ export function addVolumeNotes(
   path: Path,
   notes: Diagnostics,
 ): void {
-  if (!policy.validationActions.includes('Deny') || !matchesVolumes(policy)) return
+  if (!policy.validationActions.includes('Deny') || !matchesPodSpecs(policy)) return
   const { readsVolumes, readsContainers, extractors } = findVolumeCoverage(policy)
   if (readsVolumes || !readsContainers) return
   const [name] = extractors
@@ -201,7 +201,7 @@ export function addVolumeNotes(
   }
 }
 
-function matchesVolumes({ matchConstraints }: CompiledPolicy): boolean {
+export function matchesPodSpecs({ matchConstraints }: CompiledPolicy): boolean {
   const targets = WITH_VOLUMES.flatMap((each) =>
     ['CREATE', 'UPDATE'].map((operation) => ({ ...each, operation })),
   )

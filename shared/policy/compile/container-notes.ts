@@ -1,0 +1,61 @@
+import { ruleMismatch } from '../../admission/rule.ts'
+import { listVerifiedContainers } from '../analysis/image-volumes.ts'
+import { addNote, type Diagnostics, type Path } from '../document/shape.ts'
+import { compileGlob } from '../glob.ts'
+import { POD_CREATION } from '../match.ts'
+import { type CompiledPolicy, isImagePolicy } from '../types.ts'
+import { matchesPodSpecs } from './notes.ts'
+
+const DEBUG = { ...POD_CREATION, subresource: 'ephemeralcontainers', operation: 'UPDATE' }
+
+/**
+ * Warns of a denying policy that verifies containers, but not the init or debug containers that it
+ * matches as well. Another of `all` may verify those.
+ */
+export function addContainerNotes(
+  policy: CompiledPolicy,
+  all: readonly CompiledPolicy[],
+  path: Path,
+  notes: Diagnostics,
+): void {
+  if (!isImagePolicy(policy) || policy.autogen || !policy.validationActions.includes('Deny')) return
+  if (!listVerifiedContainers(policy).includes('containers')) return
+  const verified = all.filter((each) => mayVerifyFor(each, policy)).flatMap(listVerifiedContainers)
+  const missing = [
+    matchesPodSpecs(policy) && { list: 'initContainers', noun: 'init' },
+    policy.matchConstraints.resourceRules.some((rule) => !ruleMismatch(rule, DEBUG)) && {
+      list: 'ephemeralContainers',
+      noun: 'debug',
+    },
+  ].flatMap((each) => (each && !verified.includes(each.list) ? each : []))
+  if (missing.length === 0) return
+  const lists = missing.map(({ list }) => `images.${list}`)
+  const nouns = missing.map(({ noun }) => noun).join(' or ')
+  const effect = policy.required
+    ? `even a signed ${nouns} container is denied`
+    : `an unsigned ${nouns} container is admitted`
+  addNote(
+    notes,
+    [...path, 'validations'],
+    `no validation verifies ${lists.join(' or ')}, so ${effect}: write (${['images.containers', ...lists].join(' + ')}) wherever images.containers is checked`,
+  )
+}
+
+/** True for the policy itself, and for another of its scope that may match all of its images. */
+function mayVerifyFor(other: CompiledPolicy, policy: CompiledPolicy): boolean {
+  if (other.kind !== policy.kind || other.namespace !== policy.namespace) return false
+  if (other.name === policy.name) return true
+  // Without `required`, only a denial keeps an unsigned image out.
+  if (!policy.required && !other.validationActions.includes('Deny')) return false
+  const [own, others] = [listGlobs(policy), listGlobs(other)]
+  return own.every((glob) =>
+    others.some((each) => each === glob || compileGlob(each).matches(glob)),
+  )
+}
+
+/** An expression may match any image. */
+function listGlobs({ matchImageReferences: references }: CompiledPolicy): string[] {
+  return references.length === 0
+    ? ['*']
+    : references.map((each) => ('glob' in each ? each.glob : '*'))
+}
