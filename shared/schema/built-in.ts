@@ -1,4 +1,4 @@
-import type { GroupVersionKind } from '../admission/types.ts'
+import type { GroupVersionKind, GroupVersionResource } from '../admission/types.ts'
 import { schemaOfType } from './go/schema.ts'
 import { parseTypes } from './go/types.ts'
 import { RESOURCES, TYPES } from './table.ts'
@@ -6,12 +6,47 @@ import type { TypeSchema } from './types.ts'
 
 export const builtInType = parseTypes(TYPES)
 
-/** The Go type of each kind, by `apiVersion Kind`. They are the fifth and sixth words of a resource's line. */
+/** One version of a resource or subresource that the API server has built in. */
+export interface BuiltInResource extends GroupVersionResource {
+  /** Empty for the resource itself. */
+  subresource: string
+  isNamespaced: boolean
+  verbs: readonly string[]
+  /** The kind of its objects. That of a subresource may be in another group. */
+  kind: string
+  kindApiVersion: string
+  /** The kind's Go type, such as `autoscaling/v1.Scale`. */
+  typeName: string
+  /** The first minor version of Kubernetes that has the kind in this version. */
+  since: number
+}
+
+export const BUILT_IN_RESOURCES: readonly BuiltInResource[] = RESOURCES.trim()
+  .split('\n')
+  .map(parseResource)
+
+function parseResource(line: string): BuiltInResource {
+  const [apiVersion = '', name = '', scope, verbs = '', kindApiVersion = '', typeName = '', since] =
+    line.split(' ')
+  const [version = '', group = ''] = apiVersion.split('/').reverse()
+  const [resource = '', subresource = ''] = name.split('/')
+  return {
+    group,
+    version,
+    resource,
+    subresource,
+    isNamespaced: scope === 'Namespaced',
+    verbs: verbs.split(','),
+    kind: typeName.slice(typeName.indexOf('.') + 1),
+    kindApiVersion,
+    typeName,
+    since: Number(since),
+  }
+}
+
+/** The Go type of each kind, by `apiVersion Kind`. */
 const TYPE_NAMES = new Map(
-  RESOURCES.split('\n').map((line) => {
-    const [apiVersion, type = ''] = line.split(' ').slice(4)
-    return [`${apiVersion} ${type.slice(type.indexOf('.') + 1)}`, type]
-  }),
+  BUILT_IN_RESOURCES.map((each) => [`${each.kindApiVersion} ${each.kind}`, each.typeName]),
 )
 
 /** Undefined for a custom kind, and for a kind that is newer than the table. */
@@ -25,14 +60,9 @@ export function findBuiltInSchema({
 }
 
 export function isBuiltInGroup(group: string): boolean {
-  return group === '' || [...TYPE_NAMES.keys()].some((key) => key.startsWith(`${group}/`))
+  return BUILT_IN_RESOURCES.some((each) => each.group === group)
 }
 
-/** The schemas of all versions of a resource, which is named as in a rule. None for a custom one. */
-export function listResourceSchemas(group: string, resource: string): TypeSchema[] {
-  return RESOURCES.split('\n').flatMap((line) => {
-    const [apiVersion = '', name, , , , type = ''] = line.split(' ')
-    const isNamed = name === resource && (apiVersion.split('/').at(-2) ?? '') === group
-    return isNamed ? schemaOfType(builtInType(type)) : []
-  })
+export function getResourceSchema({ typeName }: BuiltInResource): TypeSchema {
+  return schemaOfType(builtInType(typeName))
 }

@@ -1,6 +1,7 @@
 import { findEcrApi, isHostOf } from '#functions/adapters/registry-credentials/hosts.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isPublicHostName } from '#shared/http/address.ts'
+import { explainGlobMistake } from '#shared/policy/analysis/image-globs.ts'
 import { compileGlob } from '#shared/policy/glob.ts'
 
 /** The characters with which a glob can match more than one text. */
@@ -15,15 +16,7 @@ export function checkGlob(glob: string): string | undefined {
     if (thrown instanceof AdmissionError) return thrown.message
     throw thrown
   }
-  if (glob.includes('://')) return 'an image has no scheme: leave out everything up to ://'
-  if (/[^\w*?[\]{},!./:@-]|\/\/|^[./:]|^[^{]*,/.test(glob))
-    return "expected one glob of image names, such as 'registry.example.com/shop/*'"
-  // Only a tag may have capitals.
-  if (/[A-Z]/.test(glob.replace(/:[^/]*$/, ''))) return 'an image name has no capital letters'
-  const hasVersion = /\/.*[:@]|^[^./]+:(?!\d+$)[^/]+$/.test(glob)
-  if (glob.endsWith('*') || hasVersion) return undefined
-  const name = glob.replace(/\/$/, '')
-  return `matches no image with a version: write '${name}/*' for every repository below it${glob.includes('/') ? `, or '${name}:*' for every tag of this one` : ''}`
+  return explainGlobMistake(glob)
 }
 
 /** The registry that a glob names. It is undefined if the glob can match several. */

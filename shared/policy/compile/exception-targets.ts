@@ -9,6 +9,7 @@ import {
   type PolicyKind,
 } from '../types.ts'
 import type { LoadedException, PolicyRef } from './exceptions.ts'
+import { addFieldNotes } from './field-notes.ts'
 
 /** The identity of a policy document, valid or not. */
 export interface NamedPolicy {
@@ -74,6 +75,23 @@ export function addTargetNotes(
     const message = whyNothing(ref, namespace, policies)
     addNote(notes, [...path, 'spec', 'policyRefs', index], `it exempts nothing: ${message}`)
   }
+}
+
+/** Warns of each field in the conditions that no kind of the named policies has. `path` is the exception's. */
+export function addExceptionFieldNotes(
+  { exception, refs }: LoadedException,
+  policies: readonly CompiledPolicy[],
+  path: Path,
+  notes: Diagnostics,
+): void {
+  const rules = policies
+    .filter((policy) => refs.some(({ kind, name }) => kind === policy.kind && name === policy.name))
+    .flatMap(({ matchConstraints }) => matchConstraints.resourceRules)
+  const conditions = exception.matchConditions.map(
+    ({ expression }, index) =>
+      [[...path, 'spec', 'matchConditions', index, 'expression'], expression] as const,
+  )
+  addFieldNotes(conditions, rules, {}, notes)
 }
 
 function whyNothing(

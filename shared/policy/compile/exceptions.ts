@@ -9,6 +9,7 @@ import { addNote, type Diagnostics, formatPath, own, type Path } from '../docume
 import { isExpired } from '../exemption.ts'
 import { type CompiledException, isImagePolicy } from '../types.ts'
 import { compileExpressions } from './expressions.ts'
+import { addExceptionImageNotes } from './match-notes.ts'
 
 /** A compiled exception and its policy references, before it is attached to policies. */
 export interface LoadedException {
@@ -61,6 +62,7 @@ export async function loadException(
   if (hasExpired)
     addNote(notes, [...specPath, 'expiresAt'], 'the exception has expired, so it is left out')
   else addScopeNote(spec, specPath, notes)
+  if (!hasExpired) addExceptionImageNotes(spec, !refs.every(isValidatingRef), specPath, notes)
   const conditions = (checked: ReadonlyMap<string, CheckedExpression>) =>
     spec.matchConditions.map((condition, index) => {
       const at = formatPath([...specPath, 'matchConditions', index, 'expression'])

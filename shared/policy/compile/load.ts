@@ -34,6 +34,7 @@ import {
 import { addContainerNotes } from './container-notes.ts'
 import { isDefinition, needsDefinition, withSchemas } from './definitions.ts'
 import {
+  addExceptionFieldNotes,
   addTargetNotes,
   isAllowedNamespace,
   type NamedPolicy,
@@ -231,6 +232,7 @@ class Loader {
       addNote(notes, [...path, 'metadata'], message)
     }
     addTargetNotes(exception, this.#named, options, path, notes)
+    addExceptionFieldNotes(exception, this.#policies, path, notes)
     this.#report(file, document, notes.found, this.#warnings)
   }
 

@@ -26,6 +26,8 @@ import { type AttestorContext, compileAttestors, policyHash } from './attestors.
 import { type AutogenVariant, autogenVariants } from './autogen.ts'
 import { requestEnvironment } from './environment.ts'
 import { compileExpressions } from './expressions.ts'
+import { addFieldNotes, listWritten } from './field-notes.ts'
+import { addMatchNotes } from './match-notes.ts'
 import { addMutatingNotes, listMutatingVariants } from './mutating.ts'
 import {
   addAttestationNotes,
@@ -104,13 +106,12 @@ export async function compilePolicy(
       'the tags of custom workloads are not pinned, so verifyDigest denies them: write digests into their templates, or set validationConfigurations.verifyDigest to false'
     addNote(notes, [...specPath, 'autogen', 'podControllers', 'controllers'], message)
   }
-  if (!isMutatingKind(kind) && variants.some(({ config }) => config !== 'extract')) {
-    const written = listExpressions(own(value, 'spec'), specPath).flatMap(({ path: at }) => {
-      const expression = compiled.get(formatPath(at))
-      return expression === undefined ? [] : [[at, expression] as const]
-    })
+  const written = listWritten(own(value, 'spec'), specPath, compiled)
+  if (!isMutatingKind(kind) && variants.some(({ config }) => config !== 'extract'))
     addWholeObjectNotes(written, notes)
-  }
+  addMatchNotes(policy, specPath, notes)
+  if (!isJsonMode(value))
+    addFieldNotes(written, policy.matchConstraints.resourceRules, policy, notes)
   addAttestorNotes(spec, specPath, compiled, notes)
   if (options.now !== undefined) addExpiryNotes(policy, options.now, specPath, notes)
   addAttestationNotes(spec, specPath, notes)

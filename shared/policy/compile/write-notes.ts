@@ -99,7 +99,7 @@ function listCaveats(
   ].filter((each) => typeof each === 'string')
 }
 
-function formatField(path: readonly string[]): string {
+export function formatField(path: readonly string[]): string {
   return formatPath(path).replaceAll(`["${ANY}"]`, '[*]') || 'the whole object'
 }
 

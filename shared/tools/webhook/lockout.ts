@@ -1,3 +1,4 @@
+import { NEVER_SENT } from '../../policy/analysis/resource-rules.ts'
 import type { Prepared } from './entries.ts'
 import { IP_ADDRESSES, namesIpAddresses } from './own-requests.ts'
 import { matchesResource, type Resource, toWebhookRules } from './rules.ts'
@@ -57,16 +58,6 @@ const NAMED_ADDRESSES: Vital = {
   name: 'IPAddresses',
   effect: 'no Service gets a cluster IP, in any namespace',
 }
-
-/** The API server calls no webhook for these, so that a broken one can always be removed. */
-const NEVER_SENT = [
-  'mutatingadmissionpolicies',
-  'mutatingadmissionpolicybindings',
-  'mutatingwebhookconfigurations',
-  'validatingadmissionpolicies',
-  'validatingadmissionpolicybindings',
-  'validatingwebhookconfigurations',
-]
 
 /**
  * Warns of a ValidatingPolicy that can stop the cluster itself. Excluded namespaces do not protect

@@ -1,6 +1,5 @@
-import { builtInType } from '../../../schema/built-in.ts'
+import { BUILT_IN_RESOURCES, type BuiltInResource, builtInType } from '../../../schema/built-in.ts'
 import { schemaOfType } from '../../../schema/go/schema.ts'
-import { RESOURCES } from '../../../schema/table.ts'
 import { parseGroupVersion } from '../api-version.ts'
 import type { ServedKind, ServedResource } from '../catalog.ts'
 import { roundTrips } from './convert/internal.ts'
@@ -53,28 +52,20 @@ function newKind(apiVersion: string, typeName: string): ServedKind {
   }
 }
 
-/** A line of the table has the apiVersion, name, scope and verbs; then the kind's apiVersion, Go type and first minor version. */
-function resourceOfLine(line: string): { served: ServedResource; since: number } {
-  const [apiVersion = '', name = '', scope, verbs = '', kindVersion = '', type = '', since] =
-    line.split(' ')
-  const [resource = '', subresource = ''] = name.split('/')
-  const served = {
-    gvr: { ...parseGroupVersion(apiVersion), resource },
-    subresource,
-    kind: builtInKind(kindVersion, type),
-    isNamespaced: scope === 'Namespaced',
-    verbs: verbs.split(','),
-  }
-  return { served, since: LATE_SUBRESOURCES[name] ?? Number(since) }
+function toServed(each: BuiltInResource): { served: ServedResource; since: number } {
+  const { group, version, resource, subresource, isNamespaced, verbs } = each
+  const kind = builtInKind(each.kindApiVersion, each.typeName)
+  const served = { gvr: { group, version, resource }, subresource, kind, isNamespaced, verbs }
+  return { served, since: LATE_SUBRESOURCES[`${resource}/${subresource}`] ?? each.since }
 }
 
 /** Newer servers have MutatingAdmissionPolicy in v1, with the fields of v1beta1. */
-function withStablePolicies(line: string): string[] {
-  const isPolicy = line.includes('/v1beta1 mutatingadmissionpolic')
-  return isPolicy ? [line.replaceAll('/v1beta1 ', '/v1 '), line] : [line]
+function withStablePolicies(each: BuiltInResource): BuiltInResource[] {
+  const isPolicy = each.version === 'v1beta1' && each.resource.startsWith('mutatingadmissionpolic')
+  return isPolicy ? [{ ...each, version: 'v1', kindApiVersion: `${each.group}/v1` }, each] : [each]
 }
 
-const ALL = RESOURCES.trim().split('\n').flatMap(withStablePolicies).map(resourceOfLine)
+const ALL = BUILT_IN_RESOURCES.flatMap(withStablePolicies).map(toServed)
 
 export function builtInResources(minor: number): ServedResource[] {
   return ALL.filter(({ since }) => since <= minor).map(({ served }) => served)

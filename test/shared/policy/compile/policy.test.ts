@@ -10,14 +10,20 @@ const controllers = (...list: string[]) => ({ autogen: { podControllers: { contr
 
 describe('a policy about Pods stands for their controllers as well', () => {
   test.each([
-    { expression: '(object != null ? object : oldObject).spec.x == 1', told: 'object' },
-    { expression: 'dyn(oldObject).spec.x == 1', told: 'oldObject' },
-    { expression: '[object].all(o, o.spec.x == 1)', told: 'object' },
+    { expression: '(object != null ? object : oldObject).spec.priority == 1', told: 'object' },
+    { expression: 'dyn(oldObject).spec.priority == 1', told: 'oldObject' },
+    { expression: '[object].all(o, o.spec.priority == 1)', told: 'object' },
     { expression: 'request.object == request.oldObject', told: 'request.object' },
     { expression: 'object == oldObject', told: 'object' },
-    { expression: 'object != null && null != oldObject && object.spec.x == 1', told: undefined },
+    {
+      expression: 'object != null && null != oldObject && object.spec.priority == 1',
+      told: undefined,
+    },
     { expression: '[object.spec].all(object, object == 1)', told: undefined },
-    { expression: "object['spec'].x == 1 && request.object.spec.x == 1", told: undefined },
+    {
+      expression: "object['spec'].priority == 1 && request.object.spec.priority == 1",
+      told: undefined,
+    },
     { expression: 'request.object != null && has(request.object.spec)', told: undefined },
     { expression: 'request.operation == "CREATE"', told: undefined },
   ])('$expression: what is not rewritten for them is noted', async ({ expression, told }) => {
@@ -39,7 +45,7 @@ describe('a policy about Pods stands for their controllers as well', () => {
     const { policies, errors } = await load([
       podPolicy({
         matchConditions: [{ name: 'a', expression: 'has(object.metadata.labels)' }],
-        validations: [{ expression: 'object.spec.x == 1', message: 'object.spec is wrong' }],
+        validations: [{ expression: 'object.spec.priority == 1', message: 'object.spec is wrong' }],
       }),
     ])
     expect(said(errors)).toEqual([])
@@ -61,7 +67,7 @@ describe('a policy about Pods stands for their controllers as well', () => {
         autogen: undefined,
         resources: [['', 'pods']],
         condition: 'has(object.metadata.labels)',
-        validation: 'object.spec.x == 1',
+        validation: 'object.spec.priority == 1',
         message: 'object.spec is wrong',
       },
       {
@@ -72,7 +78,7 @@ describe('a policy about Pods stands for their controllers as well', () => {
           ['batch', 'jobs'],
         ],
         condition: 'has(object.spec.template.metadata.labels)',
-        validation: 'object.spec.template.spec.x == 1',
+        validation: 'object.spec.template.spec.priority == 1',
         message: 'object.spec is wrong',
       },
       {
@@ -80,7 +86,7 @@ describe('a policy about Pods stands for their controllers as well', () => {
         autogen: 'cronjobs',
         resources: [['batch', 'cronjobs']],
         condition: 'has(object.spec.jobTemplate.spec.template.metadata.labels)',
-        validation: 'object.spec.jobTemplate.spec.template.spec.x == 1',
+        validation: 'object.spec.jobTemplate.spec.template.spec.priority == 1',
         message: 'object.spec is wrong',
       },
     ])

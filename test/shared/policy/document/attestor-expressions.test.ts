@@ -302,7 +302,7 @@ describe('what depends on the request', () => {
   test.each([
     { expression: 'object.metadata.annotations.key', is: [note('object')] },
     {
-      expression: 'string(oldObject.x) + request.namespace',
+      expression: 'string(oldObject.kind) + request.namespace',
       is: [note('oldObject and request')],
     },
     { expression: 'images.containers[0]', is: [note('images')] },

@@ -64,7 +64,10 @@ describe('notes', () => {
       spec: {
         ...rule({ operations: ['CREATE'], resources: ['pods', 'pods/ephemeralcontainers'] }),
       },
-      notes: [UPDATE],
+      notes: [
+        UPDATE,
+        '"pods/ephemeralcontainers" matches no request: its requests have the operation UPDATE: add that to operations',
+      ],
     },
     { name: 'every subresource', spec: rule({ resources: ['pods/*'] }), notes: [] },
     {

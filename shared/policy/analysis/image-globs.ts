@@ -1,0 +1,94 @@
+import { AdmissionError } from '../../errors.ts'
+import { parseReference } from '../../image/reference.ts'
+
+/** Alternatives of one glob that are checked, since each pair of braces can double their number. */
+const MAX_ALTERNATIVES = 256
+
+/** The escaped brackets of an IPv6 address, which are no set. */
+const ADDRESS = /^\\\[[\da-f:.]+\\?\]/i
+
+/** Why a valid glob, or one of its alternatives, matches no image at all. */
+export function explainDeadGlob(glob: string): string | undefined {
+  return explainAlternatives(glob, explainDead)
+}
+
+/** The same, or why the glob misses the tags of the repositories that it seems to name. */
+export function explainGlobMistake(glob: string): string | undefined {
+  return explainAlternatives(glob, (each) => explainDead(each) ?? explainMissingTag(each))
+}
+
+function explainAlternatives(glob: string, explain: (alternative: string) => string | undefined) {
+  const alternatives = listAlternatives(glob)
+  for (const alternative of alternatives) {
+    const reason = explain(alternative)
+    if (reason !== undefined) return alternatives.length > 1 ? `${alternative}: ${reason}` : reason
+  }
+  return undefined
+}
+
+/** The globs without braces that a glob stands for. */
+function listAlternatives(glob: string): string[] {
+  let globs = [glob]
+  for (;;) {
+    const next = globs.flatMap(expandInnermost).slice(0, MAX_ALTERNATIVES)
+    if (next.every((each, at) => each === globs[at])) return next
+    globs = next
+  }
+}
+
+function expandInnermost(glob: string): string[] {
+  const found = /\{([^{}]*)\}/.exec(glob)
+  if (found === null) return [glob]
+  const [before, after] = [glob.slice(0, found.index), glob.slice(found.index + found[0].length)]
+  return (found[1] ?? '').split(',').map((each) => `${before}${each}${after}`)
+}
+
+/** The glob without escapes, and with `?` for each set. */
+function simplify(glob: string): string {
+  return glob
+    .replace(ADDRESS, 'localhost')
+    .replaceAll(/\\(.)|\[[^\]]*\]/g, (_, escaped = '?') => escaped)
+}
+
+function explainDead(glob: string): string | undefined {
+  const text = simplify(glob)
+  if (text.includes('://')) return 'an image has no scheme: leave out everything up to ://'
+  if (/^\^|\$$|(^|[/:])\.[*+]/.test(text))
+    return "a glob is not a regular expression: write * for any text, as in 'registry.example.com/shop/*'"
+  if (/[^\w*?./:@-]|\/\/|^[/:@]|(^|\/)\./.test(text))
+    return "expected one glob of image names, such as 'registry.example.com/shop/*'"
+  if (/[/:@]$/.test(text) || isHostAlone(text)) return adviseEnd(glob)
+  // A capital may stand in a tag, which begins at the earliest after the last slash.
+  if (/[A-Z].*\/|(^|\/)[^/*?:]*[A-Z][^/]*$/.test(text))
+    return 'an image name has no capital letters: write it in lower case'
+  if (text.startsWith('sha256:')) return `a digest follows a name: write '*@${glob}'`
+  if (/@(?!sha256:[\da-f?]{64}$)[^*]*$/.test(text))
+    return 'a digest is sha256: and 64 hexadecimal digits: write all of it, or put a colon before a tag'
+  return /[*?]/.test(text) ? undefined : explainInvalidReference(text)
+}
+
+function explainInvalidReference(text: string): string | undefined {
+  try {
+    parseReference(text)
+    return undefined
+  } catch (thrown) {
+    if (thrown instanceof AdmissionError) return thrown.message
+    throw thrown
+  }
+}
+
+function isHostAlone(text: string): boolean {
+  return /^(localhost|[^/:@]+\.[^/:@]*[^/:@*])(:\d+)?$/.test(text)
+}
+
+/** Without a tag or a final star, a glob matches only `latest`. */
+function explainMissingTag(glob: string): string | undefined {
+  return /\*$|[:@][^/]*$/.test(simplify(glob)) ? undefined : adviseEnd(glob)
+}
+
+function adviseEnd(glob: string): string {
+  const name = glob.replace(/[/:@]$/, '')
+  const below = `'${name}/*' for every repository below it`
+  const tags = isHostAlone(simplify(name)) ? '' : `, or '${name}:*' for every tag of this one`
+  return `a glob has to match the whole image, with its tag: write ${below}${tags}`
+}

@@ -1,0 +1,171 @@
+import { type RuleTarget, ruleMismatch } from '../../admission/rule.ts'
+import { didYouMean } from '../../edit-distance.ts'
+import { BUILT_IN_RESOURCES, type BuiltInResource, isBuiltInGroup } from '../../schema/built-in.ts'
+import type { ResourceRule } from '../types.ts'
+
+/** The API server calls no webhook for these, so that a broken one can always be removed. */
+export const NEVER_SENT = [
+  'mutatingadmissionpolicies',
+  'mutatingadmissionpolicybindings',
+  'mutatingwebhookconfigurations',
+  'validatingadmissionpolicies',
+  'validatingadmissionpolicybindings',
+  'validatingwebhookconfigurations',
+]
+
+/** The operation that admission sees for each verb. Reading is not admitted. */
+const OPERATIONS = Object.entries({
+  create: 'CREATE',
+  update: 'UPDATE',
+  delete: 'DELETE',
+  connect: 'CONNECT',
+})
+
+/** Clusters in use may still serve the beta versions of a resource that is stable since this minor version. */
+const RECENT_MINOR = 29
+
+const VERSION = /^v\d+((alpha|beta)\d+)?$/
+
+/** The built-in resources that an entry of a rule names, in the rule's groups and in any version. */
+export function listNamedResources(apiGroups: readonly string[], entry: string): BuiltInResource[] {
+  const rule = { apiGroups, apiVersions: ['*'], operations: ['*'], resources: [entry] }
+  return BUILT_IN_RESOURCES.filter((each) => ruleMismatch(rule, toTarget(each)) === undefined)
+}
+
+function toTarget(resource: BuiltInResource): RuleTarget {
+  return { ...resource, operation: '*' }
+}
+
+/**
+ * True if an entry that names a built-in resource may name a custom one too. With a wildcard for
+ * its group, the name of a built-in resource is taken to mean that one.
+ */
+export function mayNameCustom(apiGroups: readonly string[], entry: string): boolean {
+  return apiGroups.some((group) =>
+    group === '*' ? entry.startsWith('*') : mayBeCustomGroup(group),
+  )
+}
+
+/** True for a wildcard, and for a name that a CRD may have as its group. */
+function mayBeCustomGroup(group: string): boolean {
+  return group === '*' || (/^[a-z\d-]+(\.[a-z\d-]+)+$/.test(group) && !isBuiltInGroup(group))
+}
+
+/** Why no request matches an entry of a rule's `resources`. Undefined if a custom resource may. */
+export function explainDeadEntry(rule: ResourceRule, entry: string): string | undefined {
+  if (!/^(\*|[a-z][a-z\d-]*)(\/(\*|[a-z\d-]*))?$/.test(entry)) {
+    const advice = suggestResource(['*'], entry)
+    return `a resource is a plural in lower case, without its group, and * stands only for a whole name${advice}`
+  }
+  const named = listNamedResources(rule.apiGroups, entry)
+  if (named.length === 0) return explainUnknown(rule, entry) ?? explainVersionForm(rule)
+  return mayNameCustom(rule.apiGroups, entry)
+    ? explainVersionForm(rule)
+    : (explainVersions(rule, named) ?? explainRequests(rule, named))
+}
+
+function explainVersionForm({ apiVersions }: ResourceRule): string | undefined {
+  return apiVersions.some((version) => /^(\*|[a-z][a-z\d-]*)$/.test(version))
+    ? undefined
+    : `there is no version ${quoteAll(apiVersions)}: write the part of an apiVersion after the slash`
+}
+
+function explainUnknown(rule: ResourceRule, entry: string) {
+  const { apiGroups } = rule
+  const elsewhere = distinct(listNamedResources(['*'], entry).map(({ group }) => group))
+  const custom = apiGroups.filter(mayBeCustomGroup)
+  const [name = ''] = entry.split('/')
+  if (name === '*') return custom.length > 0 ? undefined : explainGroups(apiGroups, entry)
+  if (elsewhere.length > 0) {
+    const isMisspelt = (group: string) => didYouMean(group, elsewhere) !== ''
+    return custom.every(isMisspelt)
+      ? `it is in the API group ${quoteAll(elsewhere)}: add that to apiGroups`
+      : undefined
+  }
+  const parents = listNamedResources(apiGroups, `${name}/*`)
+  if (parents.length > 0) {
+    const names = distinct(parents.filter(isAdmitted).map(nameOf))
+    return `there is no such subresource: write ${quoteAll(names)}`
+  }
+  const singular = listNamedResources(apiGroups, '*').find(
+    ({ kind }) => kind.toLowerCase() === name,
+  )
+  if (singular) return `a resource is a plural${suggestResource(apiGroups, entry)}`
+  if (custom.length > 0) return undefined
+  const advice = suggestResource(['*'], entry)
+  return advice === '' ? explainUnlisted(rule, entry) : explainGroups(apiGroups, entry, advice)
+}
+
+/** For a name that is like no built-in one, and may belong to another version of Kubernetes. */
+function explainUnlisted({ apiGroups, apiVersions, resources }: ResourceRule, entry: string) {
+  const isUnstable = apiVersions.some((version) => /alpha|beta/.test(version))
+  // A rule for clusters of several ages lists removed resources beside those that still exist.
+  if (isUnstable && resources.some((each) => listNamedResources(apiGroups, each).length > 0))
+    return undefined
+  const reason = explainGroups(apiGroups, entry)
+  // New resources go into the groups with a domain.
+  if (!apiGroups.some((group) => group.includes('.') && isBuiltInGroup(group))) return reason
+  return isUnstable || apiVersions.includes('*')
+    ? undefined
+    : `${reason}, or write apiVersions: ["*"] for a resource of a newer Kubernetes`
+}
+
+function explainGroups(apiGroups: readonly string[], entry: string, advice = ''): string {
+  if (apiGroups.some(isBuiltInGroup) || advice !== '') {
+    const what = entry.startsWith('*/') ? 'subresource' : 'resource'
+    return `there is no such ${what} in the API group ${quoteAll(apiGroups)}${advice || ': take its name and group from kubectl api-resources'}`
+  }
+  return `there is no API group ${quoteAll(apiGroups)}: write the part of an apiVersion before the slash, or "" for v1`
+}
+
+/** The end of a message, with the built-in resource that a kind or a misspelt name stands for. */
+function suggestResource(apiGroups: readonly string[], entry: string): string {
+  const [written = '', ...below] = entry.toLowerCase().split('/')
+  const name = written.replace(/\..*/, '')
+  const all = listNamedResources(apiGroups, '*')
+  const meant = all.find(({ kind, resource }) => [kind.toLowerCase(), resource].includes(name))
+  if (meant) return `; did you mean "${[meant.resource, ...below].join('/')}"?`
+  return didYouMean(entry, listNamedResources(apiGroups, '*/*').map(nameOf))
+}
+
+function explainVersions({ apiVersions }: ResourceRule, named: readonly BuiltInResource[]) {
+  const served = distinct(named.map(({ version }) => version))
+  const isRecent = named.some(({ since }) => since >= RECENT_MINOR)
+  const mayBeServed = (version: string) =>
+    version === '*' || served.includes(version) || (isRecent && VERSION.test(version))
+  return apiVersions.some(mayBeServed)
+    ? undefined
+    : `it is not served in the version ${quoteAll(apiVersions)}: add ${quoteAll(served)} to apiVersions`
+}
+
+function explainRequests({ operations, scope }: ResourceRule, named: readonly BuiltInResource[]) {
+  const sent = distinct(named.filter(isAdmitted).flatMap(listOperations))
+  if (sent.length === 0)
+    return 'the API server sends no request for it to a webhook: remove it, and limit it with RBAC'
+  if (!operations.some((each) => each === '*' || sent.includes(each)))
+    return `its requests have the operation ${sent.join(' or ')}: add that to operations`
+  const actual = distinct(named.map((each) => (each.isNamespaced ? 'Namespaced' : 'Cluster')))
+  return scope === undefined || scope === '*' || actual.includes(scope)
+    ? undefined
+    : `its scope is ${actual[0]}: remove scope from the rule`
+}
+
+function isAdmitted(resource: BuiltInResource): boolean {
+  return listOperations(resource).length > 0 && !NEVER_SENT.includes(resource.resource)
+}
+
+function listOperations({ verbs }: BuiltInResource): string[] {
+  return OPERATIONS.flatMap(([verb, operation]) => (verbs.includes(verb) ? operation : []))
+}
+
+function nameOf({ resource, subresource }: BuiltInResource): string {
+  return subresource === '' ? resource : `${resource}/${subresource}`
+}
+
+function distinct<T>(items: readonly T[]): T[] {
+  return [...new Set(items)]
+}
+
+function quoteAll(items: readonly string[]): string {
+  return items.map((each) => JSON.stringify(each)).join(' or ')
+}
