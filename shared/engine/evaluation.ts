@@ -69,6 +69,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   mutated?: true
   /** It would change its own result too. */
   mutatesAgain?: true
+  /** What it would do to a pinned image, as the middle of a sentence. */
+  breaksPin?: string
   /** With the CRD of the object's kind, a MutatingPolicy would have got further. */
   needsDefinition?: boolean
   /** Why the failure is reported, but not denied. */

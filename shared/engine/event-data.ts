@@ -25,6 +25,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       validationIndex: finding.validationIndex,
       mutated: finding.mutated,
       mutatesAgain: finding.mutatesAgain,
+      breaksPin: finding.breaksPin,
       isExempt: finding.exempt,
       images: finding.images,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),

@@ -42,7 +42,7 @@ export interface EngineCall {
   standsInForMutate?: boolean
   /** ValidatingPolicies and MutatingPolicies spare no update and no owned workload, as Kyverno's tests expect. */
   judgesEveryUpdate?: boolean
-  /** Each MutatingPolicy is also tried on its own result, which sets `mutatesAgain` and nothing else. */
+  /** Each MutatingPolicy is also tried on its own result, pinned and not, which only sets `breaksPin` and `mutatesAgain`. */
   triesAgain?: boolean
   /**
    * Set while a Pod template of this custom workload is judged as a Pod. Only then are the autogen
@@ -136,6 +136,8 @@ export interface AppliedPolicy {
   mutated?: true | undefined
   /** It would change its own result too. Only a call with `triesAgain` finds that out. */
   mutatesAgain?: true | undefined
+  /** What it would do to a pinned image. Only a call with `triesAgain` finds that out. */
+  breaksPin?: string | undefined
   /** An exception covers the whole policy, so it was not evaluated. */
   isExempt?: true | undefined
   /** The matched images; empty if they could not be extracted. */

@@ -9,7 +9,7 @@ import { pluralize } from './requests.ts'
 /** The result of each policy that applies to an object. */
 export type Verdicts = readonly Pick<
   AppliedPolicy,
-  'policy' | 'status' | 'message' | 'mutatesAgain'
+  'policy' | 'status' | 'message' | 'mutatesAgain' | 'breaksPin'
 >[]
 
 export interface Row {

@@ -15,7 +15,7 @@ export interface RecordedError extends Omit<FailedCall, 'mirror' | 'others'> {
 
 /** One policy's result, as the log and an explained response have it. */
 export interface PolicyRecord
-  extends Pick<Finding, 'exceptions' | 'unjudged' | 'mutated' | 'mutatesAgain'> {
+  extends Pick<Finding, 'exceptions' | 'unjudged' | 'mutated' | 'mutatesAgain' | 'breaksPin'> {
   /** `name`, or `namespace/name` of a namespaced policy. */
   policy: string
   /** Absent for an image policy. */
@@ -42,6 +42,7 @@ export function toPolicyRecord(finding: Finding): PolicyRecord {
     ...(causes.length > 0 && { errors: causes.slice(0, MAX_RECORDED_ERRORS).map(toRecordedError) }),
     ...(finding.mutated && { mutated: true }),
     ...(finding.mutatesAgain && { mutatesAgain: true }),
+    ...(finding.breaksPin && { breaksPin: finding.breaksPin }),
     ...(cause && { cause }),
     ...(exceptions && { exceptions: exceptions.slice(0, MAX_RECORDED) }),
     ...(unjudged && { unjudged: unjudged.slice(0, MAX_RECORDED).map(truncateRecorded) }),

@@ -16,6 +16,7 @@ import { type Finding, finding } from '../evaluation.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
 import type { EngineCall, EngineDecision, WebhookShare } from '../types.ts'
 import { decideUnfinished, type Mutation, toMutationDecision } from './decision.ts'
+import { markBrokenPins } from './pinned.ts'
 import { runPolicy, runPolicyTwice } from './policy.ts'
 import { describeUnverified } from './unverified.ts'
 
@@ -54,6 +55,7 @@ export async function mutateObject(
     mutated = result.object
     if (result.finding) findings.push(result.finding)
   }
+  if (run.call.triesAgain) await markBrokenPins(findings, mutated, { policies, view, run })
   mutated = keepOwnAnnotations(request, mutated)
   const object = run.call.judgesEveryUpdate ? mutated : keepStored(request, mutated)
   return {

@@ -1,0 +1,122 @@
+import { ruleMismatch } from '#shared/admission/rule.ts'
+import type { AdmissionRequest } from '#shared/admission/types.ts'
+import { walk } from '#shared/cel/tree.ts'
+import { createEngine } from '#shared/engine/engine.ts'
+import { describeRepeats } from '#shared/engine/messages/repeats.ts'
+import type { AppliedPolicy } from '#shared/engine/types.ts'
+import { AdmissionError } from '#shared/errors.ts'
+import { podSpecPath } from '#shared/image/extract.ts'
+import { isReference } from '#shared/image/reference.ts'
+import { SEAL_TTL_MS } from '#shared/limits/seal.ts'
+import { findFieldReads } from '#shared/policy/analysis/field-reads.ts'
+import { withValue } from '#shared/policy/mutation/stored.ts'
+import { everyExpression } from '#shared/policy/prepare.ts'
+import { type CompiledPolicy, POLICY_SCOPES } from '#shared/policy/types.ts'
+import { BUILT_IN_RESOURCES } from '#shared/schema/built-in.ts'
+import { readObject } from '#shared/tools/fleet/audit/objects/stored.ts'
+import { listTestImages } from '#shared/tools/fleet/test-image.ts'
+
+/** A text that may be the start of an image: it has a registry's host, or ends in a slash. */
+const IMAGE_START = /^([\w-]+([.:][\w-]+)+(\/[\w./-]*)?|[\w/-]+\/)$/
+
+/**
+ * Finds the MutatingPolicies that break a pinned image, by trying each on a plain Pod or workload.
+ * Nothing is looked up.
+ */
+export async function findBrokenPins(
+  all: readonly CompiledPolicy[],
+): Promise<{ policy: CompiledPolicy; message: string }[]> {
+  const found = all
+    .filter(({ mutations, autogen }) => mutations && !autogen)
+    .map(async (policy) => {
+      const results = await tryImages(policy, listImages(policy, all))
+      return describeRepeats(results).map((message) => ({ policy, message }))
+    })
+  return (await Promise.all(found)).flat()
+}
+
+/** The result for the first image that the policy breaks, if there is one. */
+async function tryImages(written: CompiledPolicy, images: readonly string[]) {
+  const plain = toRequest(written, 'app:1.0')
+  if (plain === undefined) return []
+  const apply = createApplier(await withoutSelection(written, plain))
+  for (const image of images) {
+    const broken = (await apply(toRequest(written, image) ?? plain)).filter(
+      (each) => each.breaksPin,
+    )
+    if (broken.length > 0) return broken
+  }
+  return []
+}
+
+/** An image below each start of a name that the policy has, one for each glob, and one of Docker Hub. */
+function listImages(policy: CompiledPolicy, all: readonly CompiledPolicy[]): string[] {
+  const named: string[] = []
+  for (const { ast } of everyExpression(policy)) {
+    walk(ast, (node) => {
+      if (node.k === 'const' && 'string' in node.value && IMAGE_START.test(node.value.string))
+        named.push(`${node.value.string.replace(/\/$/, '')}/app`)
+    })
+  }
+  const names = [...named, ...listTestImages(all), 'docker.io/library/app', 'app']
+  const tagged = names.map((name) => (/[:@][^/]*$/.test(name) ? name : `${name}:1.0`))
+  return [...new Set(tagged)].filter(isReference)
+}
+
+/** The creation of the first kind with containers that the policy matches. */
+function toRequest(policy: CompiledPolicy, image: string): AdmissionRequest | undefined {
+  const metadata = { name: 'app', namespace: policy.namespace ?? 'default' }
+  const spec = { containers: [{ name: 'app', image }], initContainers: [{ name: 'init', image }] }
+  for (const resource of BUILT_IN_RESOURCES) {
+    const target = { ...resource, operation: 'CREATE' }
+    const isMatched = policy.matchConstraints.resourceRules.some(
+      (rule) => !ruleMismatch(rule, target),
+    )
+    if (!isMatched || resource.subresource !== '') continue
+    const { request } = readObject(
+      { metadata },
+      { ...resource, apiVersion: resource.kindApiVersion },
+    )
+    const path = podSpecPath(request)
+    if (path) return { ...request, object: withValue(request.object ?? {}, path, spec) }
+  }
+  return undefined
+}
+
+/** The policy without what keeps it from the plain object, except for conditions on its spec. */
+async function withoutSelection(
+  written: CompiledPolicy,
+  plain: AdmissionRequest,
+): Promise<CompiledPolicy> {
+  const resourceRules = written.matchConstraints.resourceRules.map(
+    ({ resourceNames: _, ...rule }) => rule,
+  )
+  const matchConstraints = { resourceRules, excludeResourceRules: [] }
+  const policy = { ...written, matchConstraints, exceptions: [] }
+  const kept = written.matchConditions.map(async (condition) => {
+    const reads = findFieldReads(condition.expression.ast, written.variables)
+    if (reads.some(({ path }) => path[1] === 'spec')) return [condition]
+    // One that holds stays, since it may test for a mark that the policy leaves.
+    const [result] = await createApplier({ ...policy, matchConditions: [condition] })(plain)
+    return result?.status === 'pass' ? [condition] : []
+  })
+  return { ...policy, matchConditions: (await Promise.all(kept)).flat() }
+}
+
+function createApplier(policy: CompiledPolicy) {
+  const engine = createEngine({
+    policies: [policy],
+    live: () => Promise.reject(new AdmissionError('REGISTRY_UNREACHABLE', 'no registry is called')),
+    outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
+    now: Date.now,
+  })
+  const call = {
+    cluster: 'lint',
+    scope: POLICY_SCOPES[policy.kind],
+    policies: [],
+    triesAgain: true,
+    signal: new AbortController().signal,
+  }
+  return async (request: AdmissionRequest): Promise<readonly AppliedPolicy[]> =>
+    (await engine.mutate(request, call)).applied?.() ?? []
+}
