@@ -1,13 +1,11 @@
-import type { AdmissionRequest, UserInfo } from '../../admission/types.ts'
-import { getPodTemplate } from '../../image/extract.ts'
-import { getName } from '../../json/fields.ts'
-import { getOwn, isJsonObject } from '../../json.ts'
+import type { AdmissionRequest } from '../../admission/types.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { matchConditions } from '../../policy/evaluate.ts'
 import { getImages } from '../../policy/images.ts'
 import type { PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
 import { policyKey } from '../../policy/types.ts'
+import { creatorsOf, podOf } from '../../policy/workload-pod.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
@@ -121,79 +119,4 @@ async function matchPod(
     ),
   )
   return { view, matching: new Map(matching.map((each) => [policyKey(each.policy), each])) }
-}
-
-const SERVICE_ACCOUNTS = 'system:serviceaccounts'
-
-/** Workload kind → service account of the controller that creates its Pods. */
-const CREATORS: Readonly<Record<string, string>> = {
-  CronJob: 'job-controller',
-  DaemonSet: 'daemon-set-controller',
-  Deployment: 'replicaset-controller',
-  Job: 'job-controller',
-  ReplicaSet: 'replicaset-controller',
-  ReplicationController: 'replication-controller',
-  StatefulSet: 'statefulset-controller',
-}
-
-/**
- * The users that may create a workload's Pods: its controller's service account, or the controller
- * manager itself. Match conditions may treat them differently.
- */
-export function creatorsOf(kind: string): [UserInfo, UserInfo] {
-  const account = Object.hasOwn(CREATORS, kind) ? CREATORS[kind] : 'controller'
-  return [
-    {
-      username: `system:serviceaccount:kube-system:${account}`,
-      groups: [SERVICE_ACCOUNTS, `${SERVICE_ACCOUNTS}:kube-system`, 'system:authenticated'],
-    },
-    { username: 'system:kube-controller-manager', groups: ['system:authenticated'] },
-  ]
-}
-
-/** For kinds that create no Pods directly, the kind that owns their Pods. */
-const OWNERS = new Map([
-  ['Deployment', 'ReplicaSet'],
-  ['CronJob', 'Job'],
-])
-
-const POD = { group: '', version: 'v1', kind: 'Pod' }
-const PODS = { group: '', version: 'v1', resource: 'pods' }
-
-/** The CREATE request for a Pod from the object's template; undefined without a template. */
-function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionRequest | undefined {
-  const { uid, object, namespace, kind } = request
-  const template = getPodTemplate(request)
-  if (object === null || template === undefined) return undefined
-  const metadata = getOwn(template, 'metadata')
-  const name = getName(object)
-  const owner = {
-    apiVersion: getOwn(object, 'apiVersion') ?? '',
-    kind: OWNERS.get(kind.kind) ?? kind.kind,
-    name,
-    uid: '',
-  }
-  return {
-    uid,
-    kind: POD,
-    resource: PODS,
-    requestKind: POD,
-    requestResource: PODS,
-    ...(namespace !== undefined && { namespace }),
-    operation: 'CREATE',
-    userInfo,
-    object: {
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: {
-        ...(isJsonObject(metadata) ? metadata : {}),
-        ...(namespace !== undefined && { namespace }),
-        generateName: `${name}-`,
-        ownerReferences: [{ ...owner, controller: true, blockOwnerDeletion: true }],
-      },
-      spec: getOwn(template, 'spec') ?? null,
-    },
-    oldObject: null,
-    options: null,
-  }
 }

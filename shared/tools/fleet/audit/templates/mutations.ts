@@ -1,6 +1,5 @@
 import pLimit from 'p-limit'
 import { applyPatch } from '../../../../admission/patch.ts'
-import { creatorsOf } from '../../../../engine/existing/controlled.ts'
 import { createInstanceState } from '../../../../engine/instance.ts'
 import { applyMutatingPolicies } from '../../../../engine/mutating/request.ts'
 import { describeUnverified } from '../../../../engine/mutating/unverified.ts'
@@ -16,6 +15,7 @@ import {
   POLICY_SCOPES,
   policyKey,
 } from '../../../../policy/types.ts'
+import { creatorsOf } from '../../../../policy/workload-pod.ts'
 import { withTimeout } from '../../../../timeout.ts'
 import { listSkips } from '../exceptions.ts'
 import type { JudgePorts, PodVerdict } from '../judge.ts'
