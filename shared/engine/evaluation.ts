@@ -58,6 +58,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   exempted?: ReadonlyMap<string, string>
   /** Why exceptions that might have applied could not be judged; never empty. */
   unjudged?: readonly string[]
+  /** Says of each exception that would have applied when it ended; never empty. */
+  ended?: readonly string[]
   /** The errors of outside calls that the message of an error reports. */
   causes?: readonly AdmissionError[]
   /** The verifications made for the images. */
@@ -71,6 +73,8 @@ export interface Finding extends Pick<EvaluationError, 'stage' | 'fault'> {
   mutatesAgain?: true
   /** What it would do to a pinned image, as the middle of a sentence. */
   breaksPin?: string
+  /** The warning that it has taken an image out of policies that do not deny. */
+  unverified?: string
   /** With the CRD of the object's kind, a MutatingPolicy would have got further. */
   needsDefinition?: boolean
   /** Why the failure is reported, but not denied. */

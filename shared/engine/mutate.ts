@@ -37,7 +37,7 @@ import {
   selectKeepingTags,
   writePins,
 } from './pinning.ts'
-import { requireEvidence } from './required.ts'
+import { requireEvidence, verifyExemptImages } from './required.ts'
 import { type Sealed, type SealingOptions, sealFindings } from './sealing.ts'
 import type { Engine, EngineDecision } from './types.ts'
 
@@ -151,6 +151,7 @@ async function pinTags(
 
 interface Evaluation {
   findings: readonly Finding[]
+  ofExempt: SealingOptions['ofExempt']
   callCache: CallCache
 }
 
@@ -161,16 +162,19 @@ async function evaluatePolicies(
   { instance, resolver, callCache }: EngineRun & { callCache: CallCache },
 ): Promise<Evaluation> {
   const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
-  const found = requireEvidence([...settled, ...evaluated], view, callCache)
+  const all = [...settled, ...evaluated]
+  const ofExempt = await verifyExemptImages(all, view, { callCache, resolver })
+  const found = requireEvidence(all, view, callCache)
   const explained = withPinningFailures(
     withDecidingReasons(found, { view, callCache, exemptions }),
     failures,
   )
-  return { findings: withFirstOutageMessage(incoming, explained, instance.options), callCache }
+  const findings = withFirstOutageMessage(incoming, explained, instance.options)
+  return { findings, ofExempt, callCache }
 }
 
 function sealFacts(
-  { findings, callCache }: Evaluation,
+  { findings, ofExempt, callCache }: Evaluation,
   { view, pins, digests }: Pinned,
   { incoming, key }: Pick<SealingOptions, 'incoming' | 'key'>,
   { call, instance, resolver: { silent } }: EngineRun,
@@ -178,6 +182,7 @@ function sealFacts(
   const tags = toTagFacts(pins, digests)
   return sealFindings(findings, view.request, call, {
     callCache,
+    ofExempt,
     incoming,
     key,
     silent,

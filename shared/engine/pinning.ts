@@ -1,4 +1,4 @@
-import { isEmptyReplicaSet } from '../admission/owner.ts'
+import { isControllerOwned, isEmptyReplicaSet } from '../admission/owner.ts'
 import { applyPatch } from '../admission/patch.ts'
 import type { AdmissionRequest, JsonPatchOperation } from '../admission/types.ts'
 import { type AdmissionError, toAdmissionError } from '../errors.ts'
@@ -52,15 +52,16 @@ export async function policiesToPin(
 }
 
 /**
- * Selects the policies that leave the object's tags as they are written: all in audit mode, and
- * under `pin: pods` those that will pin and judge the same images in the workload's Pods.
+ * Selects the policies that leave the object's tags as they are written: all in audit mode and in
+ * what a controller owns, and under `pin: pods` those that will pin and judge the same images in the
+ * workload's Pods.
  */
 export async function selectKeepingTags(
   policies: readonly PreparedPolicy[],
   view: RequestView,
   run: EngineRun,
 ): Promise<readonly PreparedPolicy[]> {
-  if (run.call.pin === 'nothing') return policies
+  if (run.call.pin === 'nothing' || isControllerOwned(view.request)) return policies
   const isTemplate = run.call.pin === 'pods' && getPodTemplate(view.request) !== undefined
   return isTemplate ? selectJudgingPodImages(policies, view, run) : []
 }

@@ -1,6 +1,8 @@
+import type { PreparedPolicy } from '../policy/prepare.ts'
 import { type RequestView, runsImages } from '../policy/request-view.ts'
-import type { Finding } from './evaluation.ts'
+import { evaluateAll, type Finding } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
+import type { Resolver } from './host-calls/resolver.ts'
 
 /**
  * Enforces `validationConfigurations.required`: every matched image of a passing policy must have
@@ -29,6 +31,28 @@ export function lacksEvidence({ prepared, images }: Finding, callCache: CallCach
     prepared.policy.required &&
     images.some((image) => callCache.evidence(prepared.policy, image) !== 'verified')
   )
+}
+
+/**
+ * Runs the policies from which an exception has exempted images as if it had not, where another
+ * policy relies on their evidence. An exception would otherwise deny a signed image. Their
+ * findings decide nothing.
+ */
+export async function verifyExemptImages(
+  findings: readonly Finding[],
+  view: RequestView,
+  options: { callCache: CallCache; resolver: Resolver },
+): Promise<Finding[]> {
+  const exempting = findings.filter(({ exempt, exempted }) => exempt || exempted?.size)
+  const relies = (each: Finding) => each.status === 'pass' && lacksEvidence(each, options.callCache)
+  if (exempting.length === 0 || !runsImages(view) || !findings.some(relies)) return []
+  const policies = exempting.map(({ prepared }) => forEvidenceOnly(prepared))
+  return evaluateAll(policies, view, { ...options, exemptions: new Map() })
+}
+
+/** An exempt tag may be unpinned, which must not end the policy before it verifies. */
+export function forEvidenceOnly(prepared: PreparedPolicy): PreparedPolicy {
+  return { ...prepared, policy: { ...prepared.policy, verifyDigest: false } }
 }
 
 function missingEvidence(image: string, isAttempted: boolean): string {

@@ -24,6 +24,8 @@ const MAX_UNRESPONSIVE_TARGETS = 20
 
 export interface SealingOptions {
   callCache: CallCache
+  /** What policies have verified of their exempt images, for others that require evidence. */
+  ofExempt: readonly Finding[]
   /** Repositories and registries that did not answer this request. */
   silent: readonly UnresponsiveTarget[]
   /** The digests of tags that were resolved and left as written. */
@@ -161,13 +163,13 @@ interface Proven {
  */
 function provenBy(
   findings: readonly Finding[],
-  { callCache, tags }: SealingOptions,
+  { callCache, tags, ofExempt }: SealingOptions,
   others: Outcomes,
 ): Proven {
   const facts = FactSet.of(others)
   for (const fact of tags) facts.add(fact)
   let isBorrowed = !isEmpty(others)
-  for (const { prepared, status, images, exempted = NONE } of findings) {
+  for (const { prepared, status, images, exempted = NONE } of [...findings, ...ofExempt]) {
     const { policy } = prepared
     if (status !== 'error') facts.addPolicy(policyKey(policy), policy.hash)
     for (const image of exempted.keys()) {

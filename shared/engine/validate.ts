@@ -1,5 +1,5 @@
 import { isControllerOwned } from '../admission/owner.ts'
-import { isMirrorPod, isPatchable } from '../admission/patchable.ts'
+import { isMirrorPod, isPatchableIfUnowned } from '../admission/patchable.ts'
 import { denied } from '../admission/response.ts'
 import { toAdmissionError } from '../errors.ts'
 import { lazy } from '../lazy.ts'
@@ -20,7 +20,7 @@ import {
   failUnevaluated,
 } from './on-missing.ts'
 import { policiesToJudge } from './policies-to-judge.ts'
-import { lacksEvidence, requireEvidence } from './required.ts'
+import { lacksEvidence, requireEvidence, verifyExemptImages } from './required.ts'
 import type { Engine, EngineDecision } from './types.ts'
 import { toDecision, unvalidated } from './verdict.ts'
 
@@ -108,7 +108,9 @@ async function validateStale(
 async function judgeTemplate(pod: RequestView, run: EngineRun): Promise<readonly Finding[]> {
   if (!isImageScope(run.call.scope)) return (await loadValidating()).judgeValidating(pod, run)
   const matched = { ...(await matchPolicies(pod, run)), needsSeal: false }
-  const evaluation = await evaluatePolicies(matched, pod, emptySeal({ status: 'unused' }), run)
+  const seal = emptySeal({ status: 'unused' })
+  const evaluated = await evaluatePolicies(matched, pod, seal, run)
+  const evaluation = await explainFailures(evaluated, pod, seal, run)
   return matched.isNew ? evaluation.findings : excuseOldFailures(evaluation, run)
 }
 
@@ -164,7 +166,8 @@ async function evaluatePolicies(
   const callCache = new CallCache(seal.facts, {
     isSealed: (image) => needsSeal && canBeSealed(image, sent),
   })
-  const mayKeepTags = call.pin !== undefined && isNew && isPatchable(sent.request)
+  const leavesTags = call.pin !== undefined || isControllerOwned(sent.request)
+  const mayKeepTags = leavesTags && isNew && isPatchableIfUnowned(sent.request)
   const evaluate = async (some: Pick<Applied, 'policies' | 'exemptions'>) => {
     if (mayKeepTags)
       return (await loadKeptTags()).evaluateAsPinned(some, sent, run, { seal, callCache })
@@ -178,7 +181,9 @@ async function evaluatePolicies(
     // Policies that do not judge this request may still supply evidence that others require.
     await evaluate(await applyPolicies(skipped, sent, run))
   }
-  const all = requireEvidence([...settled, ...missing, ...findings], view, callCache)
+  const found = [...settled, ...missing, ...findings]
+  await verifyExemptImages(found, view, { callCache, resolver })
+  const all = requireEvidence(found, view, callCache)
   return { findings: all, view, callCache, exemptions }
 }
 

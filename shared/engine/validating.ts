@@ -7,6 +7,7 @@ import { evaluateAll, type Finding } from './evaluation.ts'
 import { withoutMatchedPods } from './existing/controlled.ts'
 import { CallCache } from './host-calls/call-cache.ts'
 import type { EngineRun } from './instance.ts'
+import { withEndedExceptions } from './messages/ended-exceptions.ts'
 
 /**
  * Evaluates the ValidatingPolicies of a call with the scope `vpol` or `nvpol`. No seal is opened,
@@ -18,7 +19,8 @@ export async function judgeValidating(view: RequestView, run: EngineRun): Promis
   const concerned = await withoutExcused(selected, view, run)
   const { policies, exemptions, findings } = await applyPolicies(concerned, view, run)
   const callCache = new CallCache(new FactSet(), { isSealed: () => false })
-  return [...findings, ...(await evaluateAll(policies, view, { callCache, resolver, exemptions }))]
+  const evaluated = await evaluateAll(policies, view, { callCache, resolver, exemptions })
+  return withEndedExceptions([...findings, ...evaluated], view, run)
 }
 
 /** Drops the ValidatingPolicies that an update does not have to pass. */

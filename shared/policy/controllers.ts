@@ -13,26 +13,24 @@ type Expressions = readonly { expression: CheckedExpression }[]
  * template would not reveal. Such a policy must judge the workload itself, even if it has an owner.
  */
 export function mayTrustControllers(policy: CompiledPolicy): boolean {
-  const { matchConditions, exceptions, images, variables, validations, attestors } = policy
+  const { matchConditions, images, variables, validations, attestors } = policy
   const judging = [
     ...images,
     ...variables,
     ...validations,
     ...attestors.flatMap((each) => (each.kind === 'unresolved' ? each.expressions : [])),
   ]
-  const all = [
-    ...judging,
-    ...matchConditions,
-    ...exceptions.flatMap((each) => each.matchConditions),
-  ]
   const texts = [
     JSON.stringify(policy.matchConstraints.objectSelector ?? {}),
-    ...all.map(({ expression }) => expression.source),
+    ...[...judging, ...matchConditions].map(({ expression }) => expression.source),
   ]
   return readsCreator(judging) || texts.some((text) => ADDED_LABELS.test(text))
 }
 
-/** The exceptions whose conditions read an object's creator or owner. */
+/**
+ * The exceptions whose conditions read an object's creator or owner. One that reads only labels is
+ * not among them: whoever writes a template can set any label, and so claim that exception anyway.
+ */
 export function exceptionsByCreator({ exceptions }: CompiledPolicy): CompiledException[] {
   return exceptions.filter(({ matchConditions }) => readsCreator(matchConditions))
 }

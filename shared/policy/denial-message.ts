@@ -40,6 +40,8 @@ export interface PolicyResult {
   failedOpen?: true
   /** Why the failure does not deny the request. */
   excuse?: Excuse
+  /** Says of each exception that would have applied when it ended. */
+  ended?: readonly string[]
   /** Describes what exceptions exempted. */
   exempted?: string
   /** Where the policy failed: the images, as far as they are known. */
@@ -50,8 +52,12 @@ export interface PolicyResult {
 export function sentence(result: PolicyResult): string {
   if (result.failedOpen) return `Policy ${result.policy} not applied: ${result.message}`
   const verb = result.status === 'error' ? 'error' : 'failed'
-  const excuse = result.excuse ? ` (${EXCUSES[result.excuse]})` : ''
-  return `Policy ${result.policy} ${verb}: ${result.message}${excuse}`
+  const remarks = [...(result.ended ?? []), ...(result.excuse ? [EXCUSES[result.excuse]] : [])]
+  return `Policy ${result.policy} ${verb}: ${withRemarks(result.message, remarks)}`
+}
+
+export function withRemarks(message: string, remarks: readonly string[] = []): string {
+  return remarks.length === 0 ? message : `${message} (${remarks.join('; ')})`
 }
 
 /** The status that `kubectl` shows: one sentence per denying policy, and a cause per image. */

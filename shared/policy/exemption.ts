@@ -1,5 +1,5 @@
 import { nestFaults } from '../cel/fault.ts'
-import type { Host } from '../cel/types.ts'
+import type { Host, HostAnswer } from '../cel/types.ts'
 import { AdmissionError } from '../errors.ts'
 import { parseReference } from '../image/reference.ts'
 import type { ImageReference } from '../image/types.ts'
@@ -46,6 +46,8 @@ export interface PartialExemption {
   judge(images: MatchedImages, host: Host): JudgedImages
   /** True if an image without a digest is exempt as it is written. That needs no registry. */
   exemptsTag(image: string): boolean
+  /** The same for any image, if the tag of a pinned one is taken to point to its digest. */
+  namesImage(image: string): boolean
 }
 
 export type MatchedImages = Extract<ImagesResult, { status: 'ok' }>
@@ -177,16 +179,18 @@ function partial({ applying, errors }: Matches): PartialExemption {
   const merged = (field: 'images' | 'allowedValues') => [
     ...new Set(applying.flatMap((exception) => exception[field] ?? [])),
   ]
+  const isExempt = (image: string, tagAnswer: HostAnswer) => {
+    const answer = exceptionOf(image, applying, () => tagAnswer)
+    return answer.status === 'known' && answer.by !== undefined
+  }
   return {
     status: 'partial',
     exceptions: applying.map(({ name }) => name).sort(),
     withValues: applying.flatMap(({ name, allowedValues }) => (allowedValues ? [name] : [])),
     variable: { allowedImages: merged('images'), allowedValues: merged('allowedValues') },
     judge: (images, host) => judge(images, applying, host, unjudged),
-    exemptsTag(image) {
-      const answer = exceptionOf(image, applying, () => ({ kind: 'pending' }))
-      return answer.status === 'known' && answer.by !== undefined
-    },
+    exemptsTag: (image) => isExempt(image, { kind: 'pending' }),
+    namesImage: (image) => isExempt(image, { kind: 'value', value: true }),
     unjudged,
   }
 }

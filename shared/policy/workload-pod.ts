@@ -1,6 +1,6 @@
 import type { AdmissionRequest, UserInfo } from '../admission/types.ts'
 import { getPodTemplate } from '../image/extract.ts'
-import { getName } from '../json/fields.ts'
+import { getName, objectAt } from '../json/fields.ts'
 import { getOwn, isJsonObject } from '../json.ts'
 
 // The request with which a workload's controller will create a Pod.
@@ -23,14 +23,18 @@ const CREATORS: Readonly<Record<string, string>> = {
  * manager itself. Match conditions may treat them differently.
  */
 export function creatorsOf(kind: string): [UserInfo, UserInfo] {
-  const account = Object.hasOwn(CREATORS, kind) ? CREATORS[kind] : 'controller'
+  const account = (Object.hasOwn(CREATORS, kind) && CREATORS[kind]) || 'controller'
   return [
-    {
-      username: `system:serviceaccount:kube-system:${account}`,
-      groups: [SERVICE_ACCOUNTS, `${SERVICE_ACCOUNTS}:kube-system`, 'system:authenticated'],
-    },
+    toControllerUser(account),
     { username: 'system:kube-controller-manager', groups: ['system:authenticated'] },
   ]
+}
+
+export function toControllerUser(account: string): UserInfo {
+  return {
+    username: `system:serviceaccount:kube-system:${account}`,
+    groups: [SERVICE_ACCOUNTS, `${SERVICE_ACCOUNTS}:kube-system`, 'system:authenticated'],
+  }
 }
 
 /** For kinds that create no Pods directly, the kind that owns their Pods. */
@@ -38,6 +42,23 @@ const OWNERS = new Map([
   ['Deployment', 'ReplicaSet'],
   ['CronJob', 'Job'],
 ])
+
+/** What controllers add to the labels of a template. Hashes and times are made up. */
+function getAddedLabels(kind: string, name: string): Record<string, string> {
+  const hash = '5d8f7c6b9'
+  const job = `${name}-29000000`
+  const byKind: Record<string, Record<string, string>> = {
+    CronJob: { 'job-name': job, 'batch.kubernetes.io/job-name': job },
+    DaemonSet: { 'controller-revision-hash': hash, 'pod-template-generation': '1' },
+    Deployment: { 'pod-template-hash': hash },
+    StatefulSet: {
+      'apps.kubernetes.io/pod-index': '0',
+      'controller-revision-hash': `${name}-${hash}`,
+      'statefulset.kubernetes.io/pod-name': `${name}-0`,
+    },
+  }
+  return (Object.hasOwn(byKind, kind) && byKind[kind]) || {}
+}
 
 const POD = { group: '', version: 'v1', kind: 'Pod' }
 const PODS = { group: '', version: 'v1', resource: 'pods' }
@@ -49,6 +70,7 @@ export function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionR
   if (object === null || template === undefined) return undefined
   const metadata = getOwn(template, 'metadata')
   const name = getName(object)
+  const labels = { ...objectAt(metadata, 'labels'), ...getAddedLabels(kind.kind, name) }
   const owner = {
     apiVersion: getOwn(object, 'apiVersion') ?? '',
     kind: OWNERS.get(kind.kind) ?? kind.kind,
@@ -70,6 +92,7 @@ export function podOf(request: AdmissionRequest, userInfo: UserInfo): AdmissionR
       metadata: {
         ...(isJsonObject(metadata) ? metadata : {}),
         ...(namespace !== undefined && { namespace }),
+        ...(Object.keys(labels).length > 0 && { labels }),
         generateName: `${name}-`,
         ownerReferences: [{ ...owner, controller: true, blockOwnerDeletion: true }],
       },

@@ -77,13 +77,17 @@ type PodFilter = (prepared: PreparedPolicy, pod: RequestView) => boolean
 
 /** Keeps the policies that cannot pass a Pod merely because a controller created it. */
 function treatsAllCreatorsAlike({ call, instance }: EngineRun): PodFilter {
-  return ({ policy, exceptions }, pod) => {
+  return (prepared, pod) => {
+    const { policy, exceptions } = prepared
     if (mayTrustControllers(policy)) return false
     const names = exceptionsByCreator(policy)
       .map(({ name }) => name)
       .filter((name) => call.exceptions?.has(name) ?? true)
     const exemption = exceptions?.about(pod, instance.options.now(), new Set(names))
-    return (exemption?.status ?? 'none') === 'none'
+    if (exemption?.status !== 'partial') return (exemption?.status ?? 'none') === 'none'
+    const images = getImages(prepared, pod)
+    const mayExempt = images.status === 'error' || images.all.some(exemption.namesImage)
+    return !mayExempt && exemption.withValues.length + exemption.unjudged.size === 0
   }
 }
 

@@ -95,6 +95,7 @@ function onlyImage(image: string, exemption: PartialExemption | undefined): Part
     withValues: [],
     unjudged: new Set(),
     exemptsTag: () => false,
+    namesImage: () => false,
     variable: exemption?.variable ?? { allowedImages: [], allowedValues: [] },
     judge: ({ map, all }) => ({
       status: 'ok',

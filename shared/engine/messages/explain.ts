@@ -1,4 +1,3 @@
-import { isControllerOwned } from '../../admission/owner.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import {
   type AdmissionError,
@@ -13,6 +12,7 @@ import type { Finding } from '../evaluation.ts'
 import type { EngineOptions, EngineRun } from '../instance.ts'
 import type { PinningFailure } from '../pinning.ts'
 import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
+import { withEndedExceptions } from './ended-exceptions.ts'
 import { describeUnpinned, NO_SEALING_KEY } from './outage.ts'
 import { recordKey } from './reporting.ts'
 
@@ -71,23 +71,22 @@ export async function explain(
   const unsealed = findings.some(({ isMissing }) => isMissing)
     ? await whyUnsealed(known)
     : undefined
+  const decided = withEndedExceptions(withDecidingReasons(findings, known), known.view, known)
   return Promise.all(
-    withFirstOutageMessage(seal, withDecidingReasons(findings, known), options).map(
-      (finding): Finding | Promise<Finding> => {
-        if (!needsMutateResult(finding)) return finding
-        const { status, message } =
-          seal.records.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
-        if ((status === 'fail' || status === 'error') && message)
-          return { ...finding, status, message, reasons: [] }
-        if (finding.isUnpinned) return whyUnpinned(finding, known)
-        if (unsealed === undefined) return finding
-        return {
-          ...finding,
-          status: 'error',
-          message: unsealed,
-        }
-      },
-    ),
+    withFirstOutageMessage(seal, decided, options).map((finding): Finding | Promise<Finding> => {
+      if (!needsMutateResult(finding)) return finding
+      const { status, message } =
+        seal.records.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
+      if ((status === 'fail' || status === 'error') && message)
+        return { ...finding, status, message, reasons: [] }
+      if (finding.isUnpinned) return whyUnpinned(finding, known)
+      if (unsealed === undefined) return finding
+      return {
+        ...finding,
+        status: 'error',
+        message: unsealed,
+      }
+    }),
   )
 }
 
@@ -126,16 +125,9 @@ async function whyUnpinned(
 ): Promise<Finding> {
   const {
     image,
-    message,
     prepared: { policy },
   } = finding
   if (image === undefined || !policy.mutateDigest) return finding
-  if (isControllerOwned(request)) {
-    return {
-      ...finding,
-      message: `${message}: objects owned by a controller are not pinned; set the digest in the owner`,
-    }
-  }
   const isUnsealed =
     (seal.use.status === 'absent' || seal.use.status === 'unavailable') &&
     getAnnotation(request.object, OUTCOMES_ANNOTATION) !== undefined

@@ -25,6 +25,7 @@ export function toResults(findings: readonly Finding[]): PolicyResult[] {
       auditAnnotations,
       ...(failedOpen && { failedOpen }),
       ...(finding.excuse && { excuse: finding.excuse }),
+      ...(finding.ended && { ended: finding.ended }),
       ...(finding.exceptions && { exempted: exemptedText(finding, finding.exceptions) }),
       ...(status === 'fail' || status === 'error' ? { images: failedImages(finding) } : {}),
     }

@@ -4,7 +4,7 @@ import type { Finding } from '../../../engine/evaluation.ts'
 import { markPreexisting } from '../../../engine/existing/preexisting.ts'
 import { withLookups } from '../../../engine/host-calls/lookups.ts'
 import { policiesToJudge } from '../../../engine/policies-to-judge.ts'
-import { requireEvidence } from '../../../engine/required.ts'
+import { forEvidenceOnly, lacksEvidence, requireEvidence } from '../../../engine/required.ts'
 import { matchConditions } from '../../../policy/evaluate.ts'
 import { matchesImage } from '../../../policy/images.ts'
 import type { PreparedPolicy } from '../../../policy/prepare.ts'
@@ -51,9 +51,16 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   )
   const open: OpenEvidence = new Map()
   const all: Evaluated[] = []
+  const exempting: PreparedPolicy[] = []
   // Policies that do not apply to this request may still supply evidence that others require.
   for (const prepared of concerned.some(({ policy }) => policy.required) ? selected : concerned) {
     const match = await matchPolicy(prepared, exam)
+    if (
+      'prepared' in match
+        ? match.exemption
+        : 'leftOutBy' in match && match.leftOutBy === 'exception'
+    )
+      exempting.push(prepared)
     if ('prepared' in match) {
       const result = await evaluateChecks(match, exam)
       open.set(prepared, result.unknownReasons)
@@ -62,6 +69,12 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
     }
     if ('checks' in match) open.set(prepared, match.checks.filter(isUnknown))
     if (concerned.includes(prepared)) outcomes.set(prepared.policy, match)
+  }
+  const relies = ({ result: { value } }: Evaluated) =>
+    value.status === 'pass' && lacksEvidence(value, exam.callCache)
+  for (const prepared of all.some(relies) ? exempting.map(forEvidenceOnly) : []) {
+    const { unknownReasons } = await evaluateChecks({ prepared, exemption: undefined }, exam)
+    open.set(prepared, unknownReasons)
   }
   // This runs before the single checks, which verify images that a cluster would never reach.
   const required = all.map(({ result }) => requiredChecks(result.value, open, exam))

@@ -1,7 +1,9 @@
-import { isPatchable } from '../../../admission/patchable.ts'
+import { isControllerOwned } from '../../../admission/owner.ts'
+import { isPatchableIfUnowned } from '../../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../../admission/types.ts'
 import { applyPolicies } from '../../../engine/apply-policies.ts'
 import type { Applied } from '../../../engine/evaluation.ts'
+import { withoutJudgedPods } from '../../../engine/existing/controlled.ts'
 import { keepDigests, ofAllWebhooks, restoreDigests } from '../../../engine/existing/unchanged.ts'
 import { describeUnpinned } from '../../../engine/messages/outage.ts'
 import { checkMirroredTags } from '../../../engine/mirrored-tags.ts'
@@ -46,9 +48,10 @@ export interface PinnedRequest {
 
 /** The request as the mutating webhooks leave it, apart from their annotations. */
 export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<PinnedRequest> {
-  if (!isPatchable(sent)) return notPinned(sent)
   const asSent = createView(sent)
-  const view = patchView(asSent, restoreDigests(await keepDigests(asSent, run)))
+  if (!isPatchableIfUnowned(sent) || (await isLeftToPods(asSent, run))) return notPinned(sent)
+  const kept = isControllerOwned(sent) ? [] : await keepDigests(asSent, run)
+  const view = patchView(asSent, restoreDigests(kept))
   const { request } = view
   const applied = await applyPinningPolicies(view, run)
   const pins = planPins(applied, view, await selectKeepingTags(applied.policies, view, run))
@@ -81,6 +84,11 @@ export async function pinRequest(sent: AdmissionRequest, run: ScanRun): Promise<
   const judged = withPatches(request, pinPatches(pins, all))
   if (pins.every(({ isWritten }) => isWritten)) return { known, judged, unresolved, missing }
   return { known, judged, stored: withPatches(request, writePins(pins, all)), unresolved, missing }
+}
+
+async function isLeftToPods(view: RequestView, run: ScanRun): Promise<boolean> {
+  if (!isControllerOwned(view.request)) return false
+  return (await withoutJudgedPods(await ofAllWebhooks(view.request, run), view, run)).length === 0
 }
 
 export function notPinned(request: AdmissionRequest): PinnedRequest {

@@ -75,6 +75,15 @@ describe('what a controller owns', () => {
   test.each([
     { name: 'an exception for controllers', texts: () => [aboutPods(), exception(BY_CONTROLLERS)] },
     {
+      name: 'an exception for controllers and a label that they add',
+      texts: () => [
+        aboutPods(),
+        exception(
+          `${BY_CONTROLLERS} && 'pod-template-hash' in object.metadata.?labels.orValue({})`,
+        ),
+      ],
+    },
+    {
       name: 'a validation that trusts them',
       texts: () => [
         aboutPods().replace('(images.containers', `${BY_CONTROLLERS} || (images.containers`),
@@ -93,6 +102,29 @@ describe('what a controller owns', () => {
   ])('a made-up owner does not get past $name', async ({ texts }) => {
     const object = objectOf('Deployment', { c: unsigned.pinned }, { metadata: OWNED })
     expect((await write(await world.engine(texts()), object)).said).toContain('must be signed')
+  })
+
+  test.each([
+    ['mentions job-name', "object.metadata.?labels[?'job-name'].orValue('') == 'import'"],
+    ['mentions pod-template-hash', "object.metadata.?labels[?'pod-template-hash'].hasValue()"],
+    [
+      'is for the controllers of another namespace',
+      `request.namespace == 'a' && ${BY_CONTROLLERS}`,
+    ],
+    ['is for another image of the controllers', BY_CONTROLLERS, ['example.com/other']],
+  ])('is still left to its Pods if an exception %s', async (_, expression, images = undefined) => {
+    const engine = await world.engine([aboutPods(), exception(expression, images)])
+    const object = objectOf('Job', { c: unsigned.tagged }, { metadata: OWNED })
+    expect([(await write(engine, object)).said, world.registry.requests]).toEqual(['admitted', []])
+  })
+
+  test('is admitted with a signed tag if an exception matches its Pods', async () => {
+    const engine = await world.engine([aboutPods(), exception(BY_CONTROLLERS)])
+    const { patch, said } = await write(
+      engine,
+      objectOf('Job', { c: signed.tagged }, { metadata: OWNED }),
+    )
+    expect([patch, said]).toEqual([[], 'admitted'])
   })
 
   test('is still admitted if an exception names a single user', async () => {

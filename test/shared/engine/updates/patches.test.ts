@@ -139,12 +139,22 @@ describe('what must not be patched', () => {
     expect([said, stored.spec]).toEqual(['admitted', pod(signed.pinned).spec])
   })
 
-  test('the denial of an owned object with a tag says to set the digest in the owner', async () => {
-    const engine = await world.engine([about('apps', 'statefulsets')])
-    const { said } = await write(
+  test.each([
+    { name: 'is admitted if it is signed', image: () => signed.tagged, says: /^admitted$/ },
+    { name: 'is denied if it is unsigned', image: () => unsigned.tagged, says: /must be signed/ },
+    { name: 'is denied if it is gone', image: () => `${signed.reference}:2`, says: /not found/ },
+    {
+      name: 'is denied by a policy that demands digests and writes none',
+      image: () => signed.tagged,
+      spec: '  validationConfigurations: {mutateDigest: false}',
+      says: /does not have a digest$/,
+    },
+  ])('the tag of an owned object that has to be judged $name', async ({ image, spec, says }) => {
+    const engine = await world.engine([about('apps', 'statefulsets', spec)])
+    const { patch, said } = await write(
       engine,
-      objectOf('StatefulSet', { c: signed.tagged }, { metadata: OWNED }),
+      objectOf('StatefulSet', { c: image() }, { metadata: OWNED }),
     )
-    expect(said).toMatch(/does not have a digest: .* set the digest in the owner$/)
+    expect([patch, said]).toEqual([[], expect.stringMatching(says)])
   })
 })

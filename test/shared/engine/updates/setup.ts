@@ -55,7 +55,7 @@ export function about(group: string, resource: string, spec = ''): string {
   )
 }
 
-export function exception(expression: string): string {
+export function exception(expression: string, images?: string[]): string {
   return JSON.stringify({
     apiVersion: 'policies.kyverno.io/v1',
     kind: 'PolicyException',
@@ -63,6 +63,7 @@ export function exception(expression: string): string {
     spec: {
       policyRefs: [{ name: 'signed', kind: 'ImageValidatingPolicy' }],
       matchConditions: [{ name: 'when', expression }],
+      images,
     },
   })
 }

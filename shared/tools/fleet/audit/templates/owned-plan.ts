@@ -6,8 +6,8 @@ import { type AuditPlan, planPolicy, whySkipped } from '../policies.ts'
 
 /**
  * Adds the autogen variants to a plan of image policies. Admission leaves an owned ReplicaSet or Job
- * to its Pods, except where a policy may treat those differently. It then judges the workload as it
- * is written, and pins none of its tags.
+ * to its Pods, except where a policy may treat those differently. It then judges the workload's
+ * tags by their digests, and pins none of them.
  */
 export function planOwned(all: readonly CompiledPolicy[], plan: AuditPlan): VariantPlan {
   const variants = all.flatMap((policy) => {
