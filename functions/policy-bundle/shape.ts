@@ -153,6 +153,7 @@ const OPTIONAL: Readonly<Record<Exclude<keyof CompiledPolicy, Required | 'mode'>
   ),
   isReinvoked: (value) => value === true,
   replacesAtomic: (value) => value === true,
+  allowsUnverified: (value) => value === true,
   schemas: (value) => isRecord(value) && Object.values(value).every(isRecord),
   credentials: isRecord,
   timeoutSeconds: isSeconds,

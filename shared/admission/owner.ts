@@ -27,13 +27,23 @@ export function toOwner(reference: JsonObject): Owner {
 }
 
 /**
- * True for an object, other than a Pod, that a controller owns. Such an object must not be patched:
+ * True for an object, other than a Pod, that a controller owns. Such an object must not be pinned:
  * its controller would revert the change, or not recognise the object and create another, for ever.
  * Controllers do neither with Pods.
  */
 export function isControllerOwned({ object, resource }: AdmissionRequest): boolean {
   const isPod = resource.group === '' && resource.resource === 'pods'
   return !isPod && findController(object) !== undefined
+}
+
+/**
+ * True for a ReplicaSet or ReplicationController that a controller owns. The owner finds it by its
+ * template, and would create another for each one that a mutation has changed.
+ */
+export function isOwnedReplicaSet(request: AdmissionRequest): boolean {
+  const { group, kind } = request.kind
+  const isReplicaSet = ['apps/ReplicaSet', '/ReplicationController'].includes(`${group}/${kind}`)
+  return isReplicaSet && isControllerOwned(request)
 }
 
 /**

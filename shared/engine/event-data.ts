@@ -26,6 +26,7 @@ export function appliedPolicies(findings: readonly Finding[], resolver: Resolver
       mutated: finding.mutated,
       mutatesAgain: finding.mutatesAgain,
       breaksPin: finding.breaksPin,
+      unverified: finding.unverified,
       isExempt: finding.exempt,
       images: finding.images,
       checks: (finding.learned ?? []).map((learned) => toCheck(learned, resolver)),

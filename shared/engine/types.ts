@@ -138,6 +138,8 @@ export interface AppliedPolicy {
   mutatesAgain?: true | undefined
   /** What it would do to a pinned image. Only a call with `triesAgain` finds that out. */
   breaksPin?: string | undefined
+  /** The warning that it has taken an image out of policies that do not deny. */
+  unverified?: string | undefined
   /** An exception covers the whole policy, so it was not evaluated. */
   isExempt?: true | undefined
   /** The matched images; empty if they could not be extracted. */

@@ -134,6 +134,8 @@ export interface CompiledPolicy {
   isReinvoked?: true
   /** `evaluation.useServerSideApply`: an apply configuration may replace atomic values. */
   replacesAtomic?: true
+  /** By its annotation, a MutatingPolicy may take images out of their image policies. */
+  allowsUnverified?: true
   /** The OpenAPI schemas of the project's CRDs that the policy matches, by `group/version/Kind`. */
   schemas?: Readonly<Record<string, JsonObject>>
   /** Logins for all registry calls of this policy, in place of the registries' own. */

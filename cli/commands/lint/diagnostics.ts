@@ -88,7 +88,11 @@ async function lintMutations({ policies }: LoadedPolicies): Promise<LintDiagnost
   if (!policies.some(({ mutations }) => mutations)) return []
   const { findMutationNotes } = await import('./mutations.ts')
   const notes = await findMutationNotes(policies)
-  return notes.map((note) => toDiagnostic(note, 'warning', 'POLICY_NOTE'))
+  return notes.map((note) =>
+    note.isDenied
+      ? toDiagnostic(note, 'error', 'POLICY_INVALID')
+      : toDiagnostic(note, 'warning', 'POLICY_NOTE'),
+  )
 }
 
 /** Reads the policy files. A read error is thrown, or with `hasOtherErrors` made a diagnostic. */

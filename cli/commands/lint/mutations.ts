@@ -3,12 +3,19 @@ import type { CompiledPolicy } from '#shared/policy/types.ts'
 import { findUnverifiedRewrites } from '#shared/tools/fleet/rewrites.ts'
 import { findBrokenPins } from './pinned.ts'
 
+export interface MutationNote extends Diagnostic {
+  /** Admission denies good Pods because of it. */
+  isDenied: boolean
+}
+
 /** Finds the mistakes in MutatingPolicies that compile, and otherwise show only at admission. */
-export async function findMutationNotes(all: readonly CompiledPolicy[]): Promise<Diagnostic[]> {
-  const found = [...(await findBrokenPins(all)), ...(await findUnverifiedRewrites(all, Date.now()))]
-  return found.map(({ policy, message }) => ({
+export async function findMutationNotes(all: readonly CompiledPolicy[]): Promise<MutationNote[]> {
+  const broken = (await findBrokenPins(all)).map((each) => ({ ...each, isDenied: false }))
+  const found = [...broken, ...(await findUnverifiedRewrites(all, Date.now()))]
+  return found.map(({ policy, message, isDenied }) => ({
     path: `${policy.source}:1`,
     field: 'spec.mutations',
     message,
+    isDenied,
   }))
 }

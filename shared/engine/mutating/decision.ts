@@ -6,6 +6,7 @@ import { type AdmissionError, toPublicError } from '../../errors.ts'
 import { type JsonObject, stringifyJson } from '../../json.ts'
 import { MIB } from '../../limits/units.ts'
 import { AUDIT_FAILED_OPEN, AUDIT_MODE, failsOpen } from '../../policy/decide.ts'
+import { withRemarks } from '../../policy/denial-message.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
 import type { Finding } from '../evaluation.ts'
@@ -25,22 +26,20 @@ export interface Mutation {
   findings: readonly Finding[]
   /** JSON pointers of the changes that an update could not take. */
   dropped: readonly string[]
-  /** The warning about an image that is no longer verified under its new name. */
-  unverified: string | undefined
 }
 
 export function toMutationDecision(
-  { object, findings, dropped, unverified }: Mutation,
+  { object, findings, dropped }: Mutation,
   request: AdmissionRequest,
   { call, resolver }: EngineRun,
 ): EngineDecision {
   const plain = toDecision(findings, resolver, { status: 'unused' })
-  const decision = unverified ? withWarning(plain, unverified) : plain
-  if (decision.status)
-    return {
-      ...decision,
-      status: { ...decision.status, message: describeErrors(findings, request) },
-    }
+  const unverified = findings.flatMap((each) => each.unverified ?? [])
+  const decision = { ...plain, warnings: [...plain.warnings, ...unverified] }
+  if (decision.status) {
+    const message = describeErrors(findings, request) ?? decision.status.message
+    return { ...decision, status: { ...decision.status, message } }
+  }
   const patch = createPatch(request.object ?? {}, object)
   if (stringifyJson(patch).length > MAX_PATCH_CHARS)
     throw patchInvalid(`the mutations make a patch of more than ${MAX_PATCH_CHARS} characters`)
@@ -68,14 +67,18 @@ function withWarning<D extends Decision>(decision: D, text: string, annotation?:
   return { ...decision, warnings: [...decision.warnings, text], auditAnnotations }
 }
 
-/** Kyverno's text. */
+/** Kyverno's text; undefined if no error denies the request. */
 function describeErrors(
   findings: readonly Finding[],
   { namespace = '', name = '', kind }: AdmissionRequest,
-): string {
+): string | undefined {
   const errors = findings
     .filter(({ status, excuse }) => status === 'error' && excuse === undefined)
-    .map(({ prepared, message }) => `Policy ${prepared.policy.name}: ${message}`)
+    .map(
+      ({ prepared, message, ended }) =>
+        `Policy ${prepared.policy.name}: ${withRemarks(message, ended)}`,
+    )
+  if (errors.length === 0) return undefined
   return `Resource: ${namespace}/${name}, Kind: ${kind.kind}, Errors: [${errors.join('; ')}]`
 }
 

@@ -1,9 +1,8 @@
 import { createPatch } from '../../admission/diff.ts'
-import { isControllerOwned } from '../../admission/owner.ts'
+import { isOwnedReplicaSet } from '../../admission/owner.ts'
 import { isPatchableIfUnowned } from '../../admission/patchable.ts'
 import type { AdmissionRequest } from '../../admission/types.ts'
 import { toAdmissionError } from '../../errors.ts'
-import { hasPodTemplate } from '../../image/extract.ts'
 import { fieldAt } from '../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
 import { failsOpen } from '../../policy/decide.ts'
@@ -14,11 +13,13 @@ import { changesAtMostFinalizers } from '../../policy/update/validating.ts'
 import { OUTCOMES_ANNOTATION, SEAL_ANNOTATION } from '../../seal/annotation.ts'
 import { type Finding, finding } from '../evaluation.ts'
 import type { EngineRun, InstanceState } from '../instance.ts'
+import { withEndedExceptions } from '../messages/ended-exceptions.ts'
 import type { EngineCall, EngineDecision, WebhookShare } from '../types.ts'
 import { decideUnfinished, type Mutation, toMutationDecision } from './decision.ts'
 import { markBrokenPins } from './pinned.ts'
 import { runPolicy, runPolicyTwice } from './policy.ts'
-import { describeUnverified } from './unverified.ts'
+import { keepTemplatePins } from './template-pins.ts'
+import { failUnverified, type Step } from './unverified.ts'
 
 /** Answers a call with the scope `mpol` or `nmpol`. It never throws: a fault follows `failurePolicy`. */
 export async function applyMutatingPolicies(
@@ -49,20 +50,21 @@ export async function mutateObject(
     await selectPolicies(request, run),
     run.call.stale?.share,
   )
+  const steps: Step[] = []
   let mutated = request.object ?? {}
   for (const prepared of policies) {
-    const result = await apply(prepared, mutated, view, run)
-    mutated = result.object
-    if (result.finding) findings.push(result.finding)
+    const { object: after, finding } = await apply(prepared, mutated, view, run)
+    if (finding) steps.push({ finding, before: mutated, after })
+    mutated = after
   }
-  if (run.call.triesAgain) await markBrokenPins(findings, mutated, { policies, view, run })
-  mutated = keepOwnAnnotations(request, mutated)
+  mutated = await keepTemplatePins(view, keepOwnAnnotations(request, mutated), run)
   const object = run.call.judgesEveryUpdate ? mutated : keepStored(request, mutated)
+  const found = [...findings, ...(await failUnverified(steps, object, view, run))]
+  if (run.call.triesAgain) await markBrokenPins(found, mutated, { policies, view, run })
   return {
     object,
     dropped: listDropped(object, mutated),
-    unverified: await describeUnverified(request, object, run),
-    findings: await excuseErrors(findings, object, view, run),
+    findings: withEndedExceptions(await excuseErrors(found, object, view, run), view, run),
   }
 }
 
@@ -79,9 +81,7 @@ async function selectPolicies(
 ): Promise<PreparedPolicy[]> {
   if (request.object === null || !isPatchableIfUnowned(request)) return []
   if (call.judgesEveryUpdate) return instance.select(request, call)
-  // An owner compares its workload with what it has written. The workload's Pods are mutated.
-  if ((hasPodTemplate(request) && isControllerOwned(request)) || changesAtMostFinalizers(request))
-    return []
+  if (isOwnedReplicaSet(request) || changesAtMostFinalizers(request)) return []
   const selected = await instance.select(request, call)
   return runsAsStored(request, request.object)
     ? selected.filter(({ policy }) => !policy.autogen)

@@ -1,51 +1,151 @@
-import type { AdmissionRequest } from '../../admission/types.ts'
-import { CONTAINER_LISTS, podSpecPath } from '../../image/extract.ts'
-import { objectsAt, stringAt } from '../../json/fields.ts'
 import type { JsonObject } from '../../json.ts'
 import { MAX_IMAGES } from '../../limits/review.ts'
 import { matchesImage } from '../../policy/images.ts'
-import { createView } from '../../policy/request-view.ts'
+import {
+  ALLOW_UNVERIFIED,
+  findAtPlace,
+  listImages,
+  listRewrites,
+  type Rewrite,
+} from '../../policy/mutation/rewrites.ts'
+import { isAsStored } from '../../policy/mutation/stored.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
+import { requiresSignature } from '../../policy/requires-signature.ts'
+import { policyKey } from '../../policy/types.ts'
+import type { Finding } from '../evaluation.ts'
+import { ofAllWebhooks } from '../existing/unchanged.ts'
+import { withLookups } from '../host-calls/lookups.ts'
 import type { EngineRun } from '../instance.ts'
+import { type Coverage, coversImage, exemptsImage, listCoverage } from './coverage.ts'
 
-/**
- * Says so if the mutated object has an image under a name that its image policy does not match,
- * and no other policy takes over. Such a rewrite ends the verification and denies nothing.
- */
-export async function describeUnverified(
-  request: AdmissionRequest,
-  mutated: JsonObject,
-  { call: { stale: _, ...call }, instance }: Pick<EngineRun, 'call' | 'instance'>,
-): Promise<string | undefined> {
-  const sent = listImages(request, request.object)
-  const rewrites = [...listImages(request, mutated)]
-    .map(([container, to]) => ({ from: sent.get(container) ?? to, to }))
-    .filter(({ from, to }) => from !== to)
-  if (rewrites.length === 0) return undefined
-  const view = createView({ ...request, object: mutated })
-  const selected = await Promise.all(
-    (['ivpol', 'nivpol'] as const).map((scope) =>
-      instance.select(view.request, { ...call, scope, policies: [] }),
-    ),
-  )
-  const listMatching = (image: string) =>
-    selected.flat().filter((prepared) => {
-      const match = matchesImage(prepared, view, image)
-      // The image policy reports its own error.
-      return match.status === 'error' || match.matched
-    })
-  for (const { from, to } of rewrites.slice(0, MAX_IMAGES)) {
-    const [before, after] = [listMatching(from), listMatching(to)]
-    const lost = before.flatMap((each) => (after.includes(each) ? [] : each.policy.name))
-    const glob = to.replace(/\/[^/]*$/, '/*')
-    if (lost.length > 0 && after.every((each) => before.includes(each)))
-      return `a rewritten image is not verified by ${lost.join(', ')}; add a glob such as ${glob} to matchImageReferences`
-  }
-  return undefined
+/** What one MutatingPolicy has made of the object. */
+export interface Step {
+  finding: Finding
+  before: JsonObject
+  after: JsonObject
 }
 
-/** By the name of the container, since a mutation may insert others. */
-function listImages(request: AdmissionRequest, object: JsonObject | null): Map<string, string> {
-  const path = podSpecPath(request)
-  const containers = path ? CONTAINER_LISTS.flatMap((list) => objectsAt(object, ...path, list)) : []
-  return new Map(containers.map((each) => [stringAt(each, 'name'), stringAt(each, 'image')]))
+/**
+ * The findings of the steps, where a policy that takes an image out of a denying image policy has
+ * failed. `object` is the result of all steps.
+ */
+export async function failUnverified(
+  steps: readonly Step[],
+  object: JsonObject,
+  sent: RequestView,
+  run: EngineRun,
+): Promise<Finding[]> {
+  const { request } = sent
+  if (!steps.some(mayEndVerification)) return steps.map(({ finding }) => finding)
+  const extracting = (await ofAllWebhooks(request, run)).filter((each) => each.extractors.length)
+  const imagesOf = (each: JsonObject | null) => listImages({ ...request, object: each }, extracting)
+  const [final, stored] = [imagesOf(object), imagesOf(request.oldObject)]
+  const known = new Map<JsonObject, Promise<Coverage[]>>()
+  const cover = (each: JsonObject) => {
+    const view = () => createView({ ...request, object: each }, sent)
+    const coverage = known.get(each) ?? listCoverage(view(), run)
+    known.set(each, coverage)
+    return coverage
+  }
+  const judge = async (step: Step): Promise<Finding> => {
+    const { finding, before, after } = step
+    if (!mayEndVerification(step)) return finding
+    const rewrites = listRewrites(imagesOf(before), imagesOf(after))
+      // An update may have dropped the change.
+      .filter(({ from }) => findAtPlace(final, from) !== from.image)
+      .slice(0, MAX_IMAGES)
+    if (rewrites.length === 0) return finding
+    const old = await cover(before)
+    const findLosses = async (rewrite: Rewrite) => {
+      const own = await findLoss(rewrite, { before: old, after: await cover(after) }, run)
+      const image = findAtPlace(final, rewrite.to) ?? rewrite.to.image
+      if (own.length === 0 || image === rewrite.to.image) return own
+      // A later policy may have given the image a name that is verified.
+      const whole = { from: rewrite.from, to: { ...rewrite.to, image } }
+      const lasting = await findLoss(whole, { before: old, after: await cover(object) }, run)
+      return lasting.length > 0 ? own : []
+    }
+    const losses = await Promise.all(rewrites.map(findLosses))
+    const isStored = ({ to }: Rewrite) =>
+      isAsStored(findAtPlace(final, to) ?? to.image, findAtPlace(stored, to))
+    return withLosses(finding, losses.flat(), isStored)
+  }
+  return Promise.all(steps.map(judge))
+}
+
+function mayEndVerification({ finding: { mutated, prepared } }: Step): boolean {
+  return mutated === true && !prepared.policy.allowsUnverified
+}
+
+/** A rewrite after which some policies no longer verify the image, and none takes their place. */
+interface Loss extends Rewrite {
+  policies: readonly [Coverage, ...Coverage[]]
+}
+
+async function findLoss(
+  rewrite: Rewrite,
+  coverage: Record<'before' | 'after', readonly Coverage[]>,
+  run: EngineRun,
+): Promise<Loss[]> {
+  const { from, to } = rewrite
+  const before = coverage.before.filter((each) => coversImage(each, from.image))
+  const after = coverage.after.filter((each) => coversImage(each, to.image))
+  const lost = without(before, after).filter((each) => !exemptsImage(each, from.image))
+  const gained = without(after, before)
+  const successors = await withLookups(run, (lookups) =>
+    gained
+      .filter(denies)
+      .filter(({ prepared, view }) =>
+        requiresSignature(prepared, view, to.image, lookups(prepared.policy)),
+      ),
+  )
+  // A policy whose namespace selector is undecided applies for certain only where an equal one does.
+  const isReplaced = (old: Coverage) =>
+    (denies(old) ? successors : gained).some(
+      ({ undecided }) => undecided === undefined || undecided === old.undecided,
+    )
+  const left = lost.filter((each) => !isReplaced(each))
+  const [first, ...others] = left.some(denies) ? left.filter(denies) : left
+  return first ? [{ ...rewrite, policies: [first, ...others] }] : []
+}
+
+function without(all: readonly Coverage[], others: readonly Coverage[]): Coverage[] {
+  const keys = new Set(others.map(({ prepared }) => policyKey(prepared.policy)))
+  return all.filter(({ prepared }) => !keys.has(policyKey(prepared.policy)))
+}
+
+function denies({ prepared }: Coverage): boolean {
+  return prepared.policy.validationActions.includes('Deny')
+}
+
+/** An update that leaves the image as it is stored brings nothing new in, and is only warned of. */
+function withLosses(
+  finding: Finding,
+  losses: readonly Loss[],
+  isStored: (rewrite: Rewrite) => boolean,
+): Finding {
+  const denied = losses.filter(({ policies }) => policies.some(denies))
+  const loss = denied.find((each) => !isStored(each)) ?? denied[0] ?? losses[0]
+  if (loss === undefined) return finding
+  const message = describeLoss(loss)
+  if (denied.length === 0) return { ...finding, unverified: message }
+  return {
+    ...finding,
+    status: 'fail',
+    message,
+    image: loss.to.image,
+    ...(isStored(loss) && { excuse: 'preexisting' }),
+    ...(loss.policies.every(({ undecided }) => undecided) && { stage: 'namespaceSelector' }),
+  }
+}
+
+function describeLoss({ to: { image }, policies }: Loss): string {
+  const names = [...new Set(policies.map(({ prepared }) => prepared.policy.name))].join(', ')
+  const [{ prepared, view }] = policies
+  const match = matchesImage(prepared, view, image)
+  const fix =
+    match.status === 'ok' && match.matched
+      ? 'make its matchConditions and selectors match the mutated object'
+      : `add a glob such as ${image.replace(/\/[^/]*$/, '/*')} to its matchImageReferences`
+  return `the rewritten image ${image} is not verified by ${names}: ${fix}, or annotate the MutatingPolicy with ${ALLOW_UNVERIFIED}: "true"`
 }

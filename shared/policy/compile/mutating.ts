@@ -1,3 +1,4 @@
+import { sha256, toHex, utf8 } from '../../bytes.ts'
 import { valueAt } from '../../json/fields.ts'
 import { isRecord } from '../../json.ts'
 import { listExpressions } from '../document/expressions.ts'
@@ -22,6 +23,12 @@ export function listMutatingVariants(spec: unknown): AutogenVariant[] {
   return autogenVariants({ matchConstraints, autogen }, new Map())
     .filter(({ config }) => config !== 'extract')
     .map((each) => ({ ...each, spec: { ...spec, matchConstraints: each.spec.matchConstraints } }))
+}
+
+/** The annotation is no part of the spec, and has to change the hash like any other setting. */
+export async function allowUnverified(policy: CompiledPolicy): Promise<CompiledPolicy> {
+  const hash = toHex(await sha256(utf8(`${policy.hash} allowsUnverified`)))
+  return { ...policy, hash, allowsUnverified: true }
 }
 
 /** Warns of what a valid MutatingPolicy does not do, although its author may expect it to. */

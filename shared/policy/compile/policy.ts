@@ -1,7 +1,7 @@
 import type { CheckedExpression } from '../../cel/types.ts'
 import { valueAt } from '../../json/fields.ts'
 import { quote } from '../../truncate.ts'
-import { notaryRevocation, signaturePredicates } from '../document/annotations.ts'
+import { allowsUnverified, notaryRevocation, signaturePredicates } from '../document/annotations.ts'
 import { checkCredentials } from '../document/credentials.ts'
 import { listExpressions } from '../document/expressions.ts'
 import { addMisspelledIdentityNotes, readNotaryIdentities } from '../document/notary-identities.ts'
@@ -28,7 +28,7 @@ import { requestEnvironment } from './environment.ts'
 import { compileExpressions } from './expressions.ts'
 import { addFieldNotes, listWritten } from './field-notes.ts'
 import { addMatchNotes } from './match-notes.ts'
-import { addMutatingNotes, listMutatingVariants } from './mutating.ts'
+import { addMutatingNotes, allowUnverified, listMutatingVariants } from './mutating.ts'
 import {
   addAttestationNotes,
   addAutogenNotes,
@@ -76,6 +76,7 @@ export async function compilePolicy(
     revocation: notaryRevocation(value, path, errors),
     identities: readNotaryIdentities(value, spec, path, errors),
   }
+  const isAllowed = isMutatingKind(kind) && allowsUnverified(value, path, errors)
   const builder = { source, specPath, shared, options, compileOptions, errors }
   addUnmatchableErrors(document, compiled, specPath, errors)
   const policy = await build(document, compiled, builder)
@@ -123,7 +124,8 @@ export async function compilePolicy(
     const compiledVariant = await compileVariant(value, variant, document, builder)
     if (compiledVariant !== undefined) policies.push(compiledVariant)
   }
-  return errors.count > 0 ? [] : policies
+  if (errors.count > 0) return []
+  return isAllowed ? Promise.all(policies.map(allowUnverified)) : policies
 }
 
 /** Takes the spec as written, because Kyverno's autogen works on it without our defaults. */

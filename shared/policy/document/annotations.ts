@@ -1,5 +1,6 @@
 import type { RevocationMode } from '../../signature/revocation/types.ts'
 import { quote } from '../../truncate.ts'
+import { ALLOW_UNVERIFIED } from '../mutation/rewrites.ts'
 import { WITHOUT_SCHEME } from './attestations.ts'
 import { annotationOf } from './metadata.ts'
 import { type Diagnostics, type Path, unsupportedValue } from './shape.ts'
@@ -57,4 +58,17 @@ export function notaryRevocation(
   if (mode !== undefined) return mode
   const where = [...path, 'metadata', 'annotations', NOTARY_REVOCATION]
   return errors.add(where, unsupportedValue(value.slice(0, 100), MODES))
+}
+
+/** True if a MutatingPolicy may end the verification of images. An invalid value is added to `errors`. */
+export function allowsUnverified(
+  document: Record<string, unknown>,
+  path: Path,
+  errors: Diagnostics,
+): boolean {
+  const value = annotationOf(document, ALLOW_UNVERIFIED) ?? 'false'
+  const values = ['true', 'false']
+  const where = [...path, 'metadata', 'annotations', ALLOW_UNVERIFIED]
+  if (!values.includes(value)) errors.add(where, unsupportedValue(value.slice(0, 100), values))
+  return value === 'true'
 }

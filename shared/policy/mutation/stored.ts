@@ -68,7 +68,7 @@ export function withValue(object: JsonObject, path: Path, value: Value): JsonObj
 }
 
 /** A tag counts as its pinned form, since the stored digest is written back after the mutations. */
-function isAsStored(sent: Value, stored: Value): boolean {
+export function isAsStored(sent: Value, stored: Value): boolean {
   if (sent === undefined || stored === undefined) return sent === stored
   if (typeof sent === 'string' && typeof stored === 'string')
     return sent === stored || stored.startsWith(`${sent}@sha256:`)

@@ -1,12 +1,19 @@
-import { createInstanceState } from '../../engine/instance.ts'
+import { createInstanceState, type InstanceState } from '../../engine/instance.ts'
 import { mutateObject } from '../../engine/mutating/request.ts'
 import type { EngineCall } from '../../engine/types.ts'
 import { AdmissionError } from '../../errors.ts'
 import { SEAL_TTL_MS } from '../../limits/seal.ts'
 import { createView } from '../../policy/request-view.ts'
-import { type CompiledPolicy, POLICY_SCOPES } from '../../policy/types.ts'
+import { type CompiledPolicy, isImagePolicy, POLICY_SCOPES } from '../../policy/types.ts'
 import { PODS, readObject } from './audit/objects/stored.ts'
 import { listTestImages } from './test-image.ts'
+
+export interface UnverifiedRewrite {
+  policy: CompiledPolicy
+  message: string
+  /** Admission denies the Pod that was tried, whatever webhooks the policies get. */
+  isDenied: boolean
+}
 
 /**
  * Finds the MutatingPolicies that take images out of their image policy, by trying each on a Pod for
@@ -15,33 +22,73 @@ import { listTestImages } from './test-image.ts'
 export async function findUnverifiedRewrites(
   policies: readonly CompiledPolicy[],
   now: number,
-): Promise<{ policy: CompiledPolicy; message: string }[]> {
+): Promise<UnverifiedRewrite[]> {
   const mutating = policies.filter(({ mutations, autogen }) => mutations && !autogen)
   if (mutating.length === 0) return []
-  const instance = createInstanceState({
+  const asWritten = createInstance(policies, now)
+  const everywhere = createInstance(policies.map(withoutConditions), now)
+
+  async function tryOn(policy: CompiledPolicy, pod: TestPod): Promise<UnverifiedRewrite[]> {
+    const certain = await mutate(asWritten, policy, pod, [])
+    if (certain?.status === 'fail')
+      return [{ policy, message: `Pods are denied, because ${certain.message}`, isDenied: true }]
+    const possible = await mutate(everywhere, policy, pod, [policy.name])
+    const message =
+      possible?.status === 'fail'
+        ? `Pods may be denied, because ${possible.message}`
+        : possible?.unverified
+    return message ? [{ policy, message, isDenied: false }] : []
+  }
+
+  const images = listTestImages(policies)
+  const namespaces = policies.filter(isImagePolicy).flatMap(({ namespace }) => namespace ?? [])
+  const tries = mutating.flatMap((policy) =>
+    [...new Set(policy.namespace ? [policy.namespace] : ['default', ...namespaces])].flatMap(
+      (namespace) => images.map((image) => tryOn(policy, { namespace, image })),
+    ),
+  )
+  const found = (await Promise.all(tries)).flat()
+  return [...new Map(found.map((each) => [`${each.policy.source} ${each.message}`, each])).values()]
+}
+
+interface TestPod {
+  namespace: string
+  image: string
+}
+
+/** The finding of a policy that runs among those of these names, or among all of its kind. */
+async function mutate(
+  instance: InstanceState,
+  { kind, name }: CompiledPolicy,
+  { namespace, image }: TestPod,
+  policies: readonly string[],
+) {
+  const call: EngineCall = {
+    cluster: 'test',
+    scope: POLICY_SCOPES[kind],
+    policies,
+    webhookSelects: true,
+    signal: new AbortController().signal,
+  }
+  const metadata = { name: 'test', namespace }
+  const spec = { containers: [{ name: 'test', image }] }
+  const { request } = readObject({ apiVersion: 'v1', kind: 'Pod', metadata, spec }, PODS)
+  const run = { call, instance, resolver: instance.createResolver(call, request) }
+  const { findings } = await mutateObject(createView(request), run)
+  return findings.find(({ prepared }) => prepared.policy.name === name)
+}
+
+function createInstance(policies: readonly CompiledPolicy[], now: number): InstanceState {
+  return createInstanceState({
     policies,
     live: () => Promise.reject(new AdmissionError('REGISTRY_UNREACHABLE', 'no registry is called')),
     outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
     now: () => now,
   })
+}
 
-  async function tryOn(policy: CompiledPolicy, image: string) {
-    const call: EngineCall = {
-      cluster: 'test',
-      scope: POLICY_SCOPES[policy.kind],
-      policies: [policy.name],
-      webhookSelects: true,
-      signal: new AbortController().signal,
-    }
-    const metadata = { name: 'test', namespace: policy.namespace ?? 'default' }
-    const spec = { containers: [{ name: 'test', image }] }
-    const { request } = readObject({ apiVersion: 'v1', kind: 'Pod', metadata, spec }, PODS)
-    const run = { call, instance, resolver: instance.createResolver(call, request) }
-    const { unverified } = await mutateObject(createView(request), run)
-    return unverified ? { policy, message: unverified } : []
-  }
-
-  const images = listTestImages(policies)
-  const found = mutating.flatMap((policy) => images.map((image) => tryOn(policy, image)))
-  return (await Promise.all(found)).flat()
+/** The policy for every namespace and label. An image policy also loses its match conditions. */
+function withoutConditions(policy: CompiledPolicy): CompiledPolicy {
+  const { namespaceSelector: _, objectSelector: __, ...matchConstraints } = policy.matchConstraints
+  return { ...policy, matchConstraints, ...(isImagePolicy(policy) && { matchConditions: [] }) }
 }

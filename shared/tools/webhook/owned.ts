@@ -9,15 +9,18 @@ import { CONTROLLERS, matchesWorkload, PODS, type Workload } from './workloads.t
 /** The name of the match condition that skips workloads owned by a controller. */
 export const NOT_OWNED = 'countersign.dev/not-owned'
 
+/** The workloads that no MutatingPolicy changes while a controller owns them. */
+const NEVER_MUTATED = ['replicasets', 'replicationcontrollers']
+
 /** CEL: an owner of the object is its controller. */
 export const HAS_CONTROLLER =
   'object.metadata.?ownerReferences.orValue([]).exists(owner, owner.?controller.orValue(false))'
 
 /**
  * The match condition that skips owned workloads on which these policies have no effect, so that
- * rollouts do not wait for the functions. Mutate never patches an owned workload, and validate
+ * rollouts do not wait for the functions. Mutate never pins an owned workload, and validate
  * skips it if the policy checks its Pods. Undefined if no workload qualifies. A ValidatingPolicy
- * judges owned workloads too, as in Kyverno.
+ * judges owned workloads too, as in Kyverno, and a MutatingPolicy spares only two kinds of them.
  */
 export function ownedCondition(
   sources: readonly PolicySource[],
@@ -31,6 +34,7 @@ export function ownedCondition(
           matchesWorkload(form.matchConstraints.resourceRules, workload),
         ),
       )
+      if (about.some(mutates) && !NEVER_MUTATED.includes(workload.resource)) return false
       return about.length > 0 && (phase === 'mutate' || about.every(alsoMatchesPods))
     }),
   )

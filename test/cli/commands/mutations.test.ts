@@ -243,26 +243,28 @@ describe.each([
           cosign: { key: { kms: 'awskms:///arn:aws:kms:eu-central-1:111122223333:alias/a' } },
         },
       ],
-      validations: [{ expression: 'true' }],
+      validations: [
+        { expression: 'images.containers.all(i, verifyImageSignatures(i, [attestors.a]) > 0)' },
+      ],
     },
   })
   test.each([
-    ['warns of a rewrite that leaves the image policy', [['origin.test/*']], true],
-    ['warns although another policy matches every image', [['origin.test/*'], ['*']], true],
+    ['fails a rewrite that leaves the image policy', [['origin.test/*']], true],
+    ['fails although another policy matches every image', [['origin.test/*'], ['*']], true],
     ['accepts a policy with both names', [['origin.test/*', 'cache.test/*']], false],
     ['accepts a policy for each name', [['origin.test/*'], ['cache.test/*']], false],
     ['accepts the rewrite of an image that was not verified', [['other.test/*']], false],
-  ])('%s', async (_, globs, warns) => {
+  ])('%s', async (_, globs, fails) => {
     const { code, said } = await scratch({
       'policies.yaml': [rewriting('origin.test', 'cache.test'), ...globs.map(verifying)],
       'pod.yaml': [
         { ...webPod(), spec: { containers: [{ name: 'a', image: 'origin.test/app' }] } },
       ],
     }).run(line)
-    expect([code, said.includes('by signed-0; add a glob such as cache.test/*')], said).toEqual([
-      0,
-      warns,
-    ])
+    const isNamed = /by\s+signed-0:\s+add\s+a\s+glob\s+such\s+as\s+cache.test\/\*/.test(said)
+    // Where the new name is covered, only a registry could tell whether the Pod is admitted.
+    expect(isNamed, said).toBe(fails)
+    if (fails || line.startsWith('lint')) expect(code, said).toBe(fails ? 1 : 0)
   })
 })
 

@@ -14,6 +14,9 @@ import {
   START,
   type World,
 } from '#test/fakes/world.ts'
+import { validatingDocument } from '#test/shared/policy/documents.ts'
+import { FAILING, mutating } from './mutating/setup.ts'
+import { checks } from './validating/setup.ts'
 
 let world: World
 let signed: PushedImage
@@ -196,18 +199,28 @@ describe('a total exception', () => {
     },
   )
 
-  test('needs no evidence, and gives none to another policy with required', async () => {
-    const validations = '    - expression: "true"'
-    const engine = await world.engine([
-      policyText(world.keys),
-      policyText(world.keys, { name: 'noop', validations }),
-      exceptionText(),
-    ])
-    const { validated } = await admit(engine, podWith([signed.tagged]))
-    expect(validated.status?.message).toBe(
-      `Policy noop failed: image ${signed.pinned} is not verified: no policy performed a signature or attestation check on it`,
-    )
-  })
+  test.each([
+    { name: 'a total exception', spec: () => ({}), onMissing: 'verify' },
+    { name: 'an exception for images', spec: () => ({ images: ['*'] }), onMissing: 'verify' },
+    { name: 'an exception under onMissing: deny', spec: () => ({}), onMissing: 'deny' },
+  ] as const)(
+    'with $name, a policy that relies on the evidence admits a signed image and no other',
+    async ({ spec, onMissing }) => {
+      const validations = '    - expression: "true"'
+      const engine = await world.engine(
+        [
+          policyText(world.keys),
+          policyText(world.keys, { name: 'noop', validations }),
+          exceptionText(spec()),
+        ],
+        { outcomes: { onMissing, lifetimeMs: 120_000 } },
+      )
+      const judge = async ({ tagged }: PushedImage) =>
+        (await admit(engine, podWith([tagged]))).validated.status?.message
+      expect(await judge(signed)).toBeUndefined()
+      expect(await judge(unsigned)).toMatch(/^Policy noop failed: image .*unsigned/)
+    },
+  )
 
   test('admits under onMissing: deny', async () => {
     const engine = await world.engine([policyText(world.keys), exceptionText()], {
@@ -433,5 +446,40 @@ describe('an exception for images', () => {
     ])
     world.clock.now = START + 2000
     expect((await admit(engine, podWith([excused.tagged]))).validated.allowed).toBe(false)
+  })
+})
+
+describe('an exception that has ended', () => {
+  const expiresAt = '2026-02-01T00:00:00Z'
+  const ENDED = ` (exception shop/let ended at ${expiresAt})`
+  const elsewhere = [{ name: 'a', expression: "request.namespace == 'elsewhere'" }]
+
+  test.each([
+    { name: 'is named if it was total', spec: () => ({}), remark: ENDED },
+    {
+      name: 'is named if it had the image',
+      spec: () => ({ images: [unsigned.tagged] }),
+      remark: ENDED,
+    },
+    { name: 'is not named for an image that passes', spec: () => ({ images: [signed.tagged] }) },
+    { name: 'is not named where it never matched', spec: () => ({ matchConditions: elsewhere }) },
+    { name: 'is not named in a cluster without it', spec: () => ({}), enabled: [] },
+  ])('$name', async ({ spec, remark = '', enabled }) => {
+    const texts = [policyText(world.keys), exceptionText({ ...spec(), expiresAt })]
+    const { status } = await (await world.engine(texts)).validate(
+      requestFor(podWith([signed.pinned, unsigned.pinned])),
+      callFor(enabled && { exceptions: new Set(enabled) }),
+    )
+    expect(status?.message).toBe(`Policy signed failed: every image must be signed${remark}`)
+  })
+
+  test.each([
+    ['ValidatingPolicy', 'validate', 'vpol', validatingDocument(checks('false'), 'signed')],
+    ['MutatingPolicy', 'mutate', 'mpol', mutating('signed', [FAILING])],
+  ] as const)('is named in the denial of a %s', async (kind, phase, scope, policy) => {
+    const exception = exceptionText({ policyRefs: [{ kind, name: 'signed' }], expiresAt })
+    const engine = await world.engine([JSON.stringify(policy), exception])
+    const { status } = await engine[phase](requestFor(podWith(['a'])), callFor({ scope }))
+    expect(status?.message).toContain(ENDED)
   })
 })

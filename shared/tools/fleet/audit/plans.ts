@@ -22,8 +22,8 @@ export interface SharedPlan {
   objects: { plan: ObjectPlan; current: ObjectPlan | undefined }
   /** The image policies again, for the ReplicaSets and Jobs that controllers create. */
   owned: { plan: VariantPlan; current: VariantPlan | undefined }
-  /** The MutatingPolicies, for the Pods that templates would make. */
-  mutations: { plan: AuditPlan; current: AuditPlan | undefined }
+  /** The MutatingPolicies, for the Jobs and Pods that templates would make. */
+  mutations: { plan: VariantPlan; current: VariantPlan | undefined }
   /** Equal for Pods that the policies cannot tell apart. */
   getKey: (pod: RunningPod) => string
   /** The verdict that another cluster has for this key, if it holds here too, or else `judge`'s. */

@@ -21,20 +21,14 @@ export async function examineMutations(
   exam: Examination,
 ): Promise<{ object: JsonObject; outcomes: Map<CompiledPolicy, ImageOutcome> }> {
   const outcomes = new Map<CompiledPolicy, ImageOutcome>()
-  const { object, findings, unverified } = await mutateObject(
-    exam.view,
-    exam,
-    async (prepared, before) => {
-      const { outcome, ...result } = await examinePolicy(prepared, before, exam)
-      if (outcome) outcomes.set(prepared.policy, outcome)
-      return result
-    },
-  )
+  const { object, findings } = await mutateObject(exam.view, exam, async (prepared, before) => {
+    const { outcome, ...result } = await examinePolicy(prepared, before, exam)
+    if (outcome) outcomes.set(prepared.policy, outcome)
+    return result
+  })
   for (const found of findings) {
     const { policy } = found.prepared
-    if (outcomes.has(policy)) continue
-    const warning = found.mutated && unverified && getOutcome('tolerated', unverified, CHECK)
-    outcomes.set(policy, warning || toOutcome(found))
+    if (!outcomes.has(policy)) outcomes.set(policy, toOutcome(found, exam))
   }
   return { object, outcomes }
 }
@@ -98,7 +92,11 @@ function findUnknownReason(
     : undefined
 }
 
-function toOutcome({ status, message, fault, failedOpen, excuse }: Finding): ImageOutcome {
+function toOutcome(found: Finding, { view }: Examination): ImageOutcome {
+  const { status, message, fault, failedOpen, excuse, unverified } = found
+  if (unverified) return getOutcome('tolerated', unverified, CHECK)
+  if (status === 'fail' && found.stage === 'namespaceSelector')
+    return getOutcome('unknown', describeMissingNamespace(view.request.namespace), CHECK)
   if (status === 'skip') return { skipped: message }
   if (status === 'pass' && !failedOpen) return { checks: [] }
   return {

@@ -13,6 +13,11 @@ const job = ({ tagged: image }: PushedImage) => ({
   metadata: storedMetadata('web', {}),
   spec: { template: { spec: { containers: [{ name: 'c0', image }] } } },
 })
+const cronJob = (image: PushedImage) => ({
+  ...job(image),
+  kind: 'CronJob',
+  spec: { schedule: '@daily', jobTemplate: { spec: job(image).spec } },
+})
 const idle = (image: PushedImage) => [
   job(image),
   runningPod('other', [runs(signed)], { labels: { team: 'a' } }),
@@ -26,6 +31,12 @@ const verify = policyText(world.keys)
 const team = requireTeam('team', ['pods'], {
   spec: { autogen: { podControllers: { controllers: [] } } },
 })
+const JOBS = {
+  resourceRules: [
+    { apiGroups: ['batch'], apiVersions: ['v1'], operations: ['CREATE'], resources: ['jobs'] },
+  ],
+}
+const teamOfJobs = requireTeam('team', ['jobs'], { spec: { matchConstraints: JOBS } })
 const mend = rewriting(unsigned.tagged, signed.tagged)
 const spoil = rewriting(signed.tagged, unsigned.tagged)
 const verifyOnly = policyText(world.keys, {
@@ -57,10 +68,31 @@ test.each<[string, object[], Setup, (string | number)[]]>([
     ['web cannot-restart new', 1],
   ],
   [
-    'a proposed rewrite to a name that is not verified is unknown',
+    'a proposed rewrite to a name that is not verified is denied',
     running(signed),
     { policies: [verifyOnly], proposed: [verifyOnly, moveOut] },
-    ['web unknown new', 2],
+    ['web cannot-restart new', 1],
+  ],
+  [
+    'such a rewrite is new even if it is in force, since older functions admit it',
+    running(signed),
+    { policies: [verifyOnly, moveOut], proposed: [verifyOnly, moveOut] },
+    ['web cannot-restart new', 1],
+  ],
+  [
+    'the Job of a CronJob is mutated before it is validated',
+    [cronJob(signed), ...idle(signed).slice(1)],
+    { policies: [teamOfJobs, labelling('add', 'team', "'a'", { matchConstraints: JOBS }), verify] },
+    [0],
+  ],
+  [
+    'a CronJob does not hide that the mutation of its Job is removed',
+    [cronJob(signed), ...idle(signed).slice(1)],
+    {
+      policies: [teamOfJobs, labelling('add', 'team', "'a'", { matchConstraints: JOBS }), verify],
+      proposed: [teamOfJobs, verify],
+    },
+    ['web fail new', 1],
   ],
   [
     'the same rewrite in force is not new',

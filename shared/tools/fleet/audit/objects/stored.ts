@@ -16,7 +16,7 @@ export interface StoredObject {
   request: AdmissionRequest
   /** The keys of the policies that it was listed for; all if absent. */
   granted: ReadonlySet<string> | undefined
-  /** A new Pod as the MutatingPolicies in force make it, if the proposed ones make another. */
+  /** A new Pod or Job as the MutatingPolicies in force make it, if the proposed ones make another. */
   current?: StoredObject | undefined
 }
 

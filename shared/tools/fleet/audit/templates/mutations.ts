@@ -1,9 +1,9 @@
 import pLimit from 'p-limit'
 import { applyPatch } from '../../../../admission/patch.ts'
+import type { UserInfo } from '../../../../admission/types.ts'
 import { createInstanceState } from '../../../../engine/instance.ts'
 import { applyMutatingPolicies } from '../../../../engine/mutating/request.ts'
-import { describeUnverified } from '../../../../engine/mutating/unverified.ts'
-import type { AppliedPolicy, EngineCall } from '../../../../engine/types.ts'
+import type { AppliedPolicy } from '../../../../engine/types.ts'
 import { AdmissionError, toAdmissionError } from '../../../../errors.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { SEAL_TTL_MS } from '../../../../limits/seal.ts'
@@ -15,39 +15,49 @@ import {
   POLICY_SCOPES,
   policyKey,
 } from '../../../../policy/types.ts'
-import { creatorsOf } from '../../../../policy/workload-pod.ts'
+import { creatorsOf, toControllerUser } from '../../../../policy/workload-pod.ts'
 import { withTimeout } from '../../../../timeout.ts'
 import { listSkips } from '../exceptions.ts'
 import type { JudgePorts, PodVerdict } from '../judge.ts'
 import { OBJECT_TIMEOUT_MS } from '../objects/judge.ts'
-import { PODS, readObject } from '../objects/stored.ts'
+import type { VariantPlan } from '../objects/plan.ts'
+import { type Api, JOBS, PODS, readObject } from '../objects/stored.ts'
 import { type AuditedCluster, type AuditPlan, whySkipped } from '../policies.ts'
 import type { PodFinding } from '../report.ts'
 import { AUDIT_SCOPE } from '../tags.ts'
 import { markNew } from '../what-if.ts'
+import { createNextPod } from './next-pod.ts'
+
+const CRON_JOB_CONTROLLER = toControllerUser('cronjob-controller')
 
 /** Pods of one cluster that are mutated at once: hides the latency of what policies look up. */
 const CONCURRENT_PODS = 8
 
-/** What the MutatingPolicies make of a new Pod. One that they leave alone keeps its identity. */
-export interface MutatedPod {
+/** A new Pod, and the Job that has to be created before it. */
+export interface Made {
   pod: JsonObject
-  /** The Pod under the policies in force, if the others are only proposed. Otherwise it is `pod`. */
-  current: JsonObject
+  job?: JsonObject | undefined
+}
+
+/** What the MutatingPolicies make of both. An object that they leave alone keeps its identity. */
+export interface MutatedPod extends Made {
+  /** The same under the policies in force, if the others are only proposed. */
+  current: Made
   /** Their errors, and the exceptions that were used. */
   verdict: PodVerdict
 }
 
-/** Mutates a Pod that a workload of this kind makes. It never rejects. */
-export type PodMutator = (pod: JsonObject, kind: string) => Promise<MutatedPod>
+/** Mutates what a workload of this kind makes. It never rejects. */
+export type PodMutator = (made: Made, kind: string) => Promise<MutatedPod>
 
-export function planMutations(all: readonly CompiledPolicy[], cluster: AuditedCluster): AuditPlan {
-  const own = all.filter(
-    (each) =>
-      isMutatingKind(each.kind) &&
-      !each.autogen &&
-      (cluster.policies?.includes(policyKey(each)) ?? true),
+export function planMutations(
+  all: readonly CompiledPolicy[],
+  cluster: AuditedCluster,
+): VariantPlan {
+  const variants = all.filter(
+    (each) => isMutatingKind(each.kind) && (cluster.policies?.includes(policyKey(each)) ?? true),
   )
+  const own = variants.filter((each) => !each.autogen)
   const forPods = own.filter((each) => whySkipped(each) === undefined)
   return {
     policies: new Map(own.map((policy) => [policyKey(policy), { policy, readsUser: undefined }])),
@@ -56,94 +66,114 @@ export function planMutations(all: readonly CompiledPolicy[], cluster: AuditedCl
       return keys.length > 0 ? { scope, granted: new Set(keys), namespace: undefined } : []
     }),
     exceptions: cluster.exceptions && new Set(cluster.exceptions),
+    variants,
   }
 }
 
 /** The audited policies of one kind, and those in force if the first are only proposed. */
-interface Plans {
-  plan: AuditPlan
-  current: AuditPlan | undefined
+interface Plans<Plan> {
+  plan: Plan
+  current: Plan | undefined
 }
 
-/** Undefined if no policy mutates Pods. */
+/** Undefined if there is no MutatingPolicy. */
 export function createPodMutator(
-  { plan, current }: Plans,
-  images: Plans,
+  { plan, current }: Plans<VariantPlan>,
+  images: Plans<AuditPlan>,
   ports: JudgePorts,
 ): PodMutator | undefined {
-  if (plan.routes.length === 0 && !current?.routes.length) return undefined
+  if (plan.variants.length === 0 && !current?.variants.length) return undefined
   const mutate = createRunner(plan, images.plan, ports)
-  const mutateNow = current && createRunner(current, images.current ?? images.plan, ports)
+  const mutateNow = current && createRunner(current, images.current ?? images.plan, ports, true)
   const limit = pLimit(CONCURRENT_PODS)
-  return (pod, kind) =>
+  return (sent, kind) =>
     limit(async () => {
-      const made = await mutate(pod, kind)
-      const now = await mutateNow?.(pod, kind)
+      const proposed = await mutate(sent, kind)
+      const now = await mutateNow?.(sent, kind)
       return {
-        pod: made.pod,
-        current: (now ?? made).pod,
-        verdict: now ? markNew(made, now) : made.verdict,
+        ...proposed.made,
+        current: (now ?? proposed).made,
+        verdict: now ? markNew(proposed, now) : proposed.verdict,
       }
     })
 }
 
 function createRunner(
-  plan: AuditPlan,
+  plan: VariantPlan,
   images: AuditPlan,
   { live, context, now, signal: outer }: JudgePorts,
+  isCurrent = false,
 ) {
-  const { routes, exceptions } = plan
+  const { variants, exceptions } = plan
+  const scopes = (['mpol', 'nmpol'] as const).filter((scope) =>
+    variants.some(({ kind }) => POLICY_SCOPES[kind] === scope),
+  )
   const instance = createInstanceState({
-    policies: [...plan.policies.values(), ...images.policies.values()].map(({ policy }) => policy),
+    policies: [...variants, ...[...images.policies.values()].map(({ policy }) => policy)],
     live: async () => live,
     context: async () => context,
     outcomes: { onMissing: 'verify', lifetimeMs: SEAL_TTL_MS },
     now,
   })
-  return async (sent: JsonObject, kind: string) => {
-    let pod = sent
+  return async (sent: Made, kind: string) => {
+    const made = { ...sent }
     const findings: PodFinding[] = []
-    const [userInfo] = creatorsOf(kind)
-    const run = async (signal: AbortSignal) => {
-      const toRequest = (object: JsonObject) => ({ ...readObject(object, PODS).request, userInfo })
-      const call: EngineCall = {
-        cluster: AUDIT_SCOPE,
-        scope: 'mpol',
-        policies: [],
-        signal,
-        ...(exceptions && { exceptions }),
-      }
-      for (const { scope } of routes) {
-        const {
-          applied,
-          status,
-          warnings,
-          patch = [],
-        } = await applyMutatingPolicies(toRequest(pod), { ...call, scope }, instance)
+    const mutate = async (
+      object: JsonObject,
+      api: Api,
+      userInfo: UserInfo,
+      signal: AbortSignal,
+    ) => {
+      let mutated = object
+      for (const scope of scopes) {
+        const request = { ...readObject(mutated, api).request, userInfo }
+        const call = {
+          cluster: AUDIT_SCOPE,
+          scope,
+          policies: [],
+          signal,
+          ...(exceptions && { exceptions }),
+        }
+        const { applied, status, warnings, patch } = await applyMutatingPolicies(
+          request,
+          call,
+          instance,
+        )
         if (applied === undefined)
           throw new AdmissionError('INTERNAL', status?.message ?? warnings.join('; '))
-        findings.push(...applied().flatMap((each) => toFindings(each, plan)))
+        findings.push(...applied().flatMap((each) => toFindings(each, plan, isCurrent)))
         if (patch.length > 0)
-          pod = applyPatch(
-            pod,
+          mutated = applyPatch(
+            mutated,
             patch.map((each) => ({ ...each })),
           )
       }
-      const message = await describeUnverified(toRequest(sent), pod, { call, instance })
-      if (message) findings.push({ type: 'unknown', message, images: [], reasons: [] })
+      return mutated
     }
     try {
-      await withTimeout(outer, OBJECT_TIMEOUT_MS, 'the mutations', run)
+      await withTimeout(outer, OBJECT_TIMEOUT_MS, 'the mutations', async (signal) => {
+        made.job &&= await mutate(made.job, JOBS, CRON_JOB_CONTROLLER, signal)
+        if (made.job && made.job !== sent.job) made.pod = createNextPod(made.job).pod
+        made.pod = await mutate(made.pod, PODS, creatorsOf(kind)[0], signal)
+      })
     } catch (thrown) {
       const { message } = toAdmissionError(thrown, 'mutating a Pod')
       findings.push({ type: 'unknown', message, images: [], reasons: [] })
     }
-    return { plan, pod, verdict: { passed: [], findings, evidence: [] } }
+    return { plan, made, verdict: { passed: [], findings, evidence: [] } }
   }
 }
 
-function toFindings(result: AppliedPolicy, { policies }: AuditPlan): PodFinding[] {
-  const { policy, kind: policyKind, status, message } = result
+function toFindings(
+  result: AppliedPolicy,
+  { policies }: AuditPlan,
+  isCurrent: boolean,
+): PodFinding[] {
+  const { policy, kind: policyKind, status, message, unverified } = result
+  if (unverified) return [{ type: 'unknown', message: unverified, images: [], reasons: [] }]
+  // The functions in force may be of a version that only warned of such a rewrite.
+  if (status === 'fail')
+    return isCurrent ? [] : [{ type: 'fail', policy, policyKind, message, images: [], reasons: [] }]
   const compiled = policies.get(policy)?.policy
   if (status !== 'error' || compiled === undefined)
     return listSkips(result, []).map((skip) => ({ ...skip, policyKind }))

@@ -49,7 +49,9 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
   return async (template: Template, mutate: PodMutator | undefined): Promise<NextPod> => {
     const { object, sample, self } = template
     const { pod: sent, owned } = createNextPod(object)
-    const { pod = sent, current: now = sent, verdict } = (await mutate?.(sent, self.kind)) ?? {}
+    const made = { pod: sent, job: owned?.kind === 'Job' ? owned : undefined }
+    const mutated = await mutate?.(made, self.kind)
+    const [{ pod, job }, { pod: now, job: jobNow }] = [mutated ?? made, mutated?.current ?? made]
     const other = now === pod || isJsonEqual(now, pod) ? undefined : now
     const shown = sample?.group.first.containers.filter(({ name }) =>
       [pod, now].every((each) => findImage(each, name) === findImage(sent, name)),
@@ -63,15 +65,19 @@ export function createPodMaker({ getKey, objects }: SharedPlan) {
     return {
       group,
       labels: labelsIn(pod),
-      mutated: verdict,
+      mutated: mutated?.verdict,
       stored: hasPodPolicy ? await chooseValidated(template, { pod, other }, mutate) : undefined,
       owned: owned && {
-        ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS),
-        // It is new, so the autogen variants judge it although it has a controller.
-        controller: undefined,
+        ...readOwned(job ?? owned),
+        ...(jobNow && !isJsonEqual(jobNow, job ?? null) && { current: readOwned(jobNow) }),
       },
     }
   }
+}
+
+/** The object is new, so the autogen variants judge it although it has a controller. */
+function readOwned(owned: JsonObject): StoredObject {
+  return { ...readObject(owned, owned.kind === 'Job' ? JOBS : REPLICA_SETS), controller: undefined }
 }
 
 function readNewPod(pod: JsonObject, shown: readonly Container[] | undefined): RunningPod {
@@ -98,7 +104,8 @@ async function chooseValidated(
 ): Promise<StoredObject> {
   if (other) return { ...readObject(pod, PODS), current: readObject(other, PODS) }
   const renewed = renew(sample, pod)
-  const isOlder = mutate && renewed !== pod && (await mutate(renewed, self.kind)).pod !== renewed
+  const isOlder =
+    mutate && renewed !== pod && (await mutate({ pod: renewed }, self.kind)).pod !== renewed
   return readObject(isOlder ? pod : renewed, PODS)
 }
 

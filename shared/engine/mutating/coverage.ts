@@ -1,0 +1,59 @@
+import type { PartialExemption } from '../../policy/exemption.ts'
+import { getImages, matchesImage } from '../../policy/images.ts'
+import type { PreparedPolicy } from '../../policy/prepare.ts'
+import { createView, type RequestView } from '../../policy/request-view.ts'
+import { selectorKey } from '../../policy/selector.ts'
+import { creatorsOf, podOf } from '../../policy/workload-pod.ts'
+import { applyPolicies } from '../apply-policies.ts'
+import { ofAllWebhooks } from '../existing/unchanged.ts'
+import type { EngineRun } from '../instance.ts'
+
+/** An image policy that applies to an object, or to the Pods that the object makes. */
+export interface Coverage {
+  prepared: PreparedPolicy
+  view: RequestView
+  exemption: PartialExemption | 'total' | undefined
+  /** The key of its namespace selector, if the labels that it reads are not known. */
+  undecided?: string
+}
+
+/** A policy about Pods alone counts for a workload too, since the Pods get the template's images. */
+export async function listCoverage(view: RequestView, run: EngineRun): Promise<Coverage[]> {
+  const pod = podOf(view.request, creatorsOf(view.request.kind.kind)[0])
+  const found: Coverage[] = []
+  for (const each of pod ? [view, createView(pod, view)] : [view]) {
+    for (const prepared of await ofAllWebhooks(each.request, run))
+      found.push(...(await matchPolicy(prepared, each, run)))
+  }
+  return found
+}
+
+/** A policy whose conditions end in an error applies, since it reports that error. */
+async function matchPolicy(
+  prepared: PreparedPolicy,
+  view: RequestView,
+  run: EngineRun,
+): Promise<Coverage[]> {
+  const { policies, exemptions, findings } = await applyPolicies([prepared], view, run)
+  if (policies.length > 0) return [{ prepared, view, exemption: exemptions.get(prepared) }]
+  const [found] = findings
+  if (found === undefined || found.failedOpen) return []
+  if (found.stage !== 'namespaceSelector')
+    return [{ prepared, view, exemption: found.exempt && 'total' }]
+  const { namespaceSelector, ...matchConstraints } = prepared.policy.matchConstraints
+  const anywhere = { ...prepared, policy: { ...prepared.policy, matchConstraints } }
+  const matched = await matchPolicy(anywhere, view, run)
+  return matched.map((each) => ({ ...each, undecided: selectorKey(namespaceSelector) }))
+}
+
+/** True if the policy is about this image, or cannot tell. */
+export function coversImage({ prepared, view }: Coverage, image: string): boolean {
+  const found = getImages(prepared, view)
+  if (found.status === 'ok') return found.all.includes(image)
+  const match = matchesImage(prepared, view, image)
+  return match.status === 'error' || match.matched
+}
+
+export function exemptsImage({ exemption }: Coverage, image: string): boolean {
+  return exemption === 'total' || exemption?.namesImage(image) === true
+}
