@@ -2,10 +2,11 @@ import { describe, expect, test } from 'vitest'
 import type { StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { applying, rewriting, tracing } from '#test/fakes/pod-mutations.ts'
 import { FULL_ONLY } from '#test/runner/full.ts'
-import { imagesOf, outcomesOf, pod, workload } from './parts/objects.ts'
+import { imagesOf, outcomesOf, ownedBy, pod, workload } from './parts/objects.ts'
 import { DENIED } from './parts/policies.ts'
 import type { Setup } from './parts/project.ts'
 import { describeCluster, images, installed, ns, stage } from './parts/suite.ts'
+import { validatingPolicy } from './parts/validating.ts'
 
 const ORIGIN = 'origin.invalid'
 const IMAGE = `${ORIGIN}/signed:1`
@@ -103,6 +104,99 @@ describeCluster('objects under MutatingPolicies', () => {
       })
       const { stdout } = await stage.project.shell('countersign doctor --cluster prod-eu --calls 1')
       expect(stdout.match(/other webhooks .*/g)).toEqual([expect.stringMatching(named)])
+    })
+  })
+
+  describe('that set what a ValidatingPolicy requires', () => {
+    const required = validatingPolicy({ name: 'needs-dir' }, [
+      'object.spec.containers.all(c, has(c.workingDir))',
+      'has no workingDir',
+    ])
+    const forJobs = applying(
+      'deadline',
+      'Object{spec: Object.spec{activeDeadlineSeconds: 900}}',
+      {},
+      { apiGroups: ['batch'], resources: ['jobs'] },
+    )
+    const inContainers = (list: string) => `Object{spec: Object.spec{containers: ${list}}}`
+    const adding = () =>
+      applying(
+        'a-proxy',
+        inContainers(
+          `[Object.spec.containers{name: 'proxy', image: '${stage.registry.host}/proxy:1'}]`,
+        ),
+      )
+    const setting = applying(
+      'set-dir',
+      inContainers(
+        "object.spec.containers.map(c, Object.spec.containers{name: c.name, workingDir: '/srv'})",
+      ),
+    )
+    const forImport = {
+      apiVersion: 'policies.kyverno.io/v1',
+      kind: 'PolicyException',
+      metadata: { name: 'import', namespace: 'tools' },
+      spec: {
+        policyRefs: [{ kind: 'ImageValidatingPolicy', name: 'signed' }],
+        matchConditions: [
+          {
+            name: 'import',
+            expression: `request.namespace == 'tools' && object.metadata.?labels[?'job-name'].hasValue()`,
+          },
+        ],
+      },
+    }
+    installed(() => ({
+      ...setUp([required, forJobs, adding(), setting, forImport]),
+      registries: { tagCacheSeconds: 0 },
+    }))
+
+    /** A ConfigMap stands for an operator's custom resource. */
+    async function createOwner() {
+      const owner = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'db' } }
+      const { stdout } = await ns.kubectl('create -o json -f -', owner)
+      return ownedBy(JSON.parse(stdout))
+    }
+
+    test('a CronJob that is older than the policies goes on making Jobs and Pods', async () => {
+      const proxy = await stage.registry.push('proxy', { key: 'team' })
+      await stage.beforeWebhooks(() =>
+        stage.plane.api('POST', ns.pathOf('CronJob'), workload('CronJob', IMAGE)),
+      )
+      await ns.kubectl('create job now --from=cronjob/web')
+      const job = await ns.get('Job', 'now')
+      expect(job).toMatchObject({
+        metadata: { ownerReferences: [{ kind: 'CronJob', controller: true }] },
+        spec: { activeDeadlineSeconds: 900 },
+      })
+      await expect.poll(() => ns.images('Pod')).toEqual([images.signed.pinned, proxy.pinned])
+    })
+
+    test("an operator's StatefulSet gets its Pod, and sending it again changes nothing", async () => {
+      const proxy = await stage.registry.push('proxy', { key: 'team' })
+      const written = workload('StatefulSet', IMAGE, await createOwner())
+      await ns.create(written)
+      await expect.poll(() => ns.images('Pod')).toEqual([images.signed.pinned, proxy.pinned])
+      await ns.kubectl('replace -f -', written)
+      await ns.kubectl('apply --server-side --force-conflicts -f -', written)
+      expect((await ns.get('StatefulSet')).metadata.generation).toBe(1)
+    })
+
+    test("an operator's StatefulSet that is older than the policies is not restarted", async () => {
+      const written = workload('StatefulSet', IMAGE, await createOwner())
+      await stage.beforeWebhooks(() => stage.plane.api('POST', ns.pathOf('StatefulSet'), written))
+      await ns.kubectl('replace -f -', written)
+      expect((await ns.get('StatefulSet')).metadata.generation).toBe(1)
+    })
+
+    test("a new replica has the sidecar's digest from its template, although the tag has moved", async () => {
+      const first = await stage.registry.push('proxy', { key: 'team' })
+      await ns.create(workload('Deployment', IMAGE))
+      await expect.poll(() => ns.list('Pod')).toHaveLength(1)
+      expect((await stage.registry.push('proxy', { key: 'team' })).pinned).not.toBe(first.pinned)
+      await ns.kubectl('scale deployment/web --replicas=2')
+      const each = [images.signed.pinned, first.pinned]
+      await expect.poll(() => ns.images('Pod')).toEqual([...each, ...each])
     })
   })
 

@@ -73,10 +73,24 @@ async function install(
     policyAbout(world, 'pods/ephemeralcontainers', 'debug'),
     ...(isSplit ? [second] : []),
   ]
-  const deployment = await deploymentOf(documents, {
-    outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing },
-    registries: { plainHttp: [world.registry.host] },
-  })
+  return { onMissing, isSplit, ...(await installDocuments(world, documents, onMissing)) }
+}
+
+/** `cluster` is merged into the config of the only cluster. */
+export async function installDocuments(
+  world: World,
+  documents: readonly object[],
+  onMissing: Installation['onMissing'],
+  cluster: object = {},
+): Promise<Pick<Installation, 'mutating' | 'validating' | 'answer'>> {
+  const deployment = await deploymentOf(
+    documents,
+    {
+      outcomes: { key: { secrets: [{ id: 'a', env: 'SEAL' }] }, onMissing },
+      registries: { plainHttp: [world.registry.host] },
+    },
+    cluster,
+  )
   const platform = {
     env: ENV,
     now: () => world.clock.now,
@@ -97,5 +111,5 @@ async function install(
   const target = { kind: 'url', base: `https://admission.example.com/v1/prod/${TOKEN}` } as const
   const generated = await generateWebhooks(deployment.policies, { target, onMissing })
   const { mutating, validating } = JSON.parse(JSON.stringify(generated))
-  return { onMissing, isSplit, mutating, validating, answer }
+  return { mutating, validating, answer }
 }
