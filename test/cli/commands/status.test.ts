@@ -50,7 +50,7 @@ test.each([
   await writeFile(policy, (await readFile(policy, 'utf8')).replace('glob: "*"', `glob: "${glob}"`))
   const { out } = await status('--config', `${folder}/countersign.yaml`)
   expect(out).toMatch(/1 unknown/)
-  expect(out.includes('use-cache: a rewritten image is not verified')).toBe(isNamed)
+  expect(out.includes('use-cache: Pods are denied, because the rewritten image')).toBe(isNamed)
 })
 
 test.each([

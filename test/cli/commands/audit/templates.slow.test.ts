@@ -266,9 +266,11 @@ describe('a what-if from Audit to Deny', () => {
     'signed',
     "'pod-template-hash' in object.metadata.?labels.orValue({}) && request.namespace == 'elsewhere'",
   )
-  const pinnedTemplate = {
-    template: { spec: { containers: [{ name: 'c0', image: signed.pinned }] } },
-  }
+  const ofJobs = waive(
+    'ImageValidatingPolicy',
+    'signed',
+    "object.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'Job')",
+  )
   const rollout = (is: 'good' | 'bad', pod: object) => [
     workload('Deployment', 'web', is),
     child('web-1', is),
@@ -288,28 +290,25 @@ describe('a what-if from Audit to Deny', () => {
 
   test.each<[string, object | string, object[], object[], (string | number)[]]>([
     [
-      'finds a signed tag in the Job that admission would not pin',
+      'passes a signed tag in a Job, whatever an exception says of other namespaces',
       signedPolicy,
       [elsewhere],
       idle('good'),
-      ['nightly fail new', 1],
+      [0],
     ],
     [
-      'finds it in the next ReplicaSet of a running Deployment',
+      'passes it in the next ReplicaSet of a running Deployment',
       signedPolicy,
       [elsewhere],
       rollout('good', goodPod(of('ReplicaSet', 'web-1'))),
-      ['web cannot-restart new', 1],
+      [0],
     ],
     [
-      'passes such a Job once its template has a digest',
+      'finds an unsigned tag in a Job whose Pods alone are exempt',
       signedPolicy,
-      [elsewhere],
-      [
-        goodPod(),
-        workload('CronJob', 'nightly', 'good', { spec: { jobTemplate: { spec: pinnedTemplate } } }),
-      ],
-      [0],
+      [ofJobs],
+      idle('bad'),
+      ['nightly skip', 'nightly fail new', 1],
     ],
     [
       'finds the Job between an exempt CronJob and its exempt Pods',
