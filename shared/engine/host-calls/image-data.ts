@@ -20,9 +20,10 @@ export async function readImageData(
   const platform = platformDigest(root)
   const manifest = platform === undefined ? root : await required(registry, image, platform)
   const config = await registry.blob(repository, configDescriptor(manifest), MAX_BLOB_BYTES)
+  const tag = reference.tag === undefined ? '' : `:${reference.tag}`
   return {
     image: reference.text,
-    resolvedImage: `${reference.registry}/${reference.repository}@${descriptor.digest}`,
+    resolvedImage: `${reference.registry}/${reference.repository}${tag}@${descriptor.digest}`,
     registry: reference.registry,
     repository: reference.repository,
     identifier: reference.digest ?? reference.tag ?? '',

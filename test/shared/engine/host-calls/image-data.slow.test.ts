@@ -73,11 +73,21 @@ describe('image.GetMetadata', () => {
     const expression = `[${parts.map((name) => `variables.data.${name}`)}].join(" ") + " " + string(variables.data.imageIndex == null) + " " + variables.data.config.config.User + " " + variables.data.manifest.mediaType`
     const { host } = world.registry
     expect(await messageOf(at(':one'), expression)).toBe(
-      `${host}/data:one ${host}/data@${digest} ${host} data one one ${digest} true 1000 ${OCI_MANIFEST}`,
+      `${host}/data:one ${host}/data:one@${digest} ${host} data one one ${digest} true 1000 ${OCI_MANIFEST}`,
     )
     expect(
       await messageOf(at(`@${digest}`), 'variables.data.identifier + variables.data.tag'),
     ).toBe(digest)
+  })
+
+  test.each([
+    ['no tag', '', ':latest'],
+    ['a tag and a digest', ':latest@DIGEST', ':latest'],
+    ['a digest', '@DIGEST', ''],
+  ])('of an image with %s has its tag in resolvedImage', async (_, written, tag) => {
+    const { digest } = await pushConfig('latest', '{}')
+    const image = at(written.replace('DIGEST', digest))
+    expect(await messageOf(image, 'variables.data.resolvedImage')).toBe(at(`${tag}@${digest}`))
   })
 
   test('of an index is about its image for linux/amd64, and under the digest of the index', async () => {
