@@ -116,7 +116,7 @@ export async function refuse(
     (prepared): Finding => ({
       prepared,
       status: 'error',
-      message: `error: ${reason}`,
+      message: reason,
       auditAnnotations: {},
       images: [],
       reasons: [],

@@ -162,8 +162,7 @@ function evaluateValidating(
 ): EvaluationResult {
   const run = new Run(prepared, activationOf(prepared, view, {}, exemption), host)
   const verdict = run.validations()
-  if (verdict.status === 'pending') return verdict
-  if (verdict.status === 'error') return { ...verdict, message: `error: ${verdict.message}` }
+  if (verdict.status === 'pending' || verdict.status === 'error') return verdict
   if (prepared.auditAnnotations.length === 0) return verdict
   const annotations = run.auditAnnotations()
   if (annotations.status === 'pending') return annotations
@@ -171,7 +170,7 @@ function evaluateValidating(
   const { validationIndex } = verdict
   return validationIndex === undefined
     ? { ...annotations, message: `${CONTEXT_ERROR}: ${annotations.message}` }
-    : { ...annotations, message: `error: ${annotations.message}`, validationIndex }
+    : { ...annotations, validationIndex }
 }
 
 /** How Kyverno begins an error of a policy, and one of a ValidatingPolicy outside its validations. */

@@ -335,7 +335,7 @@ describe('what cannot quote a Secret is not withheld', () => {
     [
       'the expression that failed',
       { validations: [{ expression: 'int(object.data.url) > 0' }] },
-      "Policy rule error: error: expression 'int(object.data.url) > 0' ended in an error, which is left out because it could quote a Secret",
+      "Policy rule error: expression 'int(object.data.url) > 0' ended in an error, which is left out because it could quote a Secret",
     ],
   ])('%s', async (_, spec, text) => {
     expect(

@@ -13,7 +13,7 @@ export interface ValidatingRow {
   result: 'pass' | 'fail' | 'error' | 'skip'
   /** Absent where the policy does not apply, so that no user sees a message. */
   message?: string
-  /** Countersign's message, where it says more on purpose. */
+  /** Countersign's message, where it differs on purpose. */
   ours?: string
   /** Kyverno 1.17 answers differently, or cannot load the policy. */
   needs119?: true
@@ -46,7 +46,11 @@ const BROKEN = 'object.spec.missing == 1'
 const NEVER = 'object.metadata.name == "nobody"'
 const PASS = { result: 'pass', message: 'success' } as const
 const FAIL = { result: 'fail', message: 'no' } as const
-const ERROR = { result: 'error', message: 'error: no such key: missing' } as const
+const ERROR = {
+  result: 'error',
+  message: 'error: no such key: missing',
+  ours: 'no such key: missing',
+} as const
 
 export const VALIDATING_ROWS: readonly ValidatingRow[] = [
   { name: 'a true validation passes', spec: check('true'), ...PASS },
@@ -161,6 +165,7 @@ export const VALIDATING_ROWS: readonly ValidatingRow[] = [
     workload: 'Rollout',
     result: 'error',
     message: 'error: extraction mode: no pod template found in argoproj.io/v1alpha1/Rollout',
+    ours: 'extraction mode: no pod template found in argoproj.io/v1alpha1/Rollout',
     needs119: true,
   },
   {
@@ -174,6 +179,7 @@ export const VALIDATING_ROWS: readonly ValidatingRow[] = [
     spec: check('x509.decode("text").IsCA == true'),
     result: 'error',
     message: 'error: failed to decode PEM block',
+    ours: 'failed to decode PEM block',
   },
   {
     name: 'an exception skips the policy, whatever its match conditions say',
