@@ -86,6 +86,8 @@ export type CallFailure =
   | 'timeout'
   /** The request's time ran out during the call. */
   | 'deadline'
+  /** Its answer was no longer needed, which says nothing about the service. */
+  | 'cancelled'
   /** The circuit breaker did not let the call through. */
   | 'skipped'
   | 'forbidden-address'

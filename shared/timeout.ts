@@ -3,6 +3,17 @@ import { AdmissionError, type CallName } from './errors.ts'
 /** The abort reason of a finished review: its calls are no longer needed, not timed out. */
 export const ANSWERED = 'the review is answered'
 
+/** The error of a call whose answer is no longer needed. */
+export function cancelled({ what, host }: Omit<CallName, 'code'>): AdmissionError {
+  const message = `${what}: cancelled, because its answer is no longer needed`
+  return new AdmissionError('DEADLINE_EXCEEDED', message, { host, reason: 'cancelled' })
+}
+
+/** True if we have ended the signal's calls ourselves, so that no service is to blame. */
+export function isCancelled({ reason }: AbortSignal): boolean {
+  return reason === ANSWERED || (reason instanceof AdmissionError && reason.reason === 'cancelled')
+}
+
 /**
  * The result of `run`. Throws `DEADLINE_EXCEEDED` when the request ends first. When
  * `timeoutMs` passes first, it throws what `timedOut` makes, or else the call's code, which is
@@ -17,14 +28,15 @@ export async function withTimeout<T>(
   timedOut?: () => Error,
 ): Promise<T> {
   const call: CallName = typeof name === 'string' ? { what: name, code: 'DEADLINE_EXCEEDED' } : name
-  if (outer.aborted) throw deadlineExceeded(call)
+  const ended = () => (isCancelled(outer) ? cancelled(call) : deadlineExceeded(call))
+  if (outer.aborted) throw ended()
   const controller = new AbortController()
   let fail: (reason: Error) => void
   const stop = (reason: Error): void => {
     fail(reason)
     controller.abort(reason)
   }
-  const end = (): void => stop(deadlineExceeded(call))
+  const end = (): void => stop(ended())
   const timer = setTimeout(() => stop(timedOut?.() ?? noAnswer(call, timeoutMs)), timeoutMs)
   outer.addEventListener('abort', end)
   try {

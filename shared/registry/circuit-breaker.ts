@@ -6,7 +6,7 @@ import {
   REGISTRY_CALL_TIMEOUT_MS,
   UNRESPONSIVE_AFTER_MS,
 } from '../limits/registry.ts'
-import { ANSWERED } from '../timeout.ts'
+import { isCancelled } from '../timeout.ts'
 
 /** An unresponsive `SERVICE` or `SERVICE REPOSITORY`, and how long a call waited for it. */
 export type UnresponsiveTarget = readonly [name: string, waitedMs: number]
@@ -94,7 +94,7 @@ class RequestCircuitBreaker implements CircuitBreaker {
       return await call.run()
     } catch (thrown) {
       const waitedMs = Math.floor(now() - since)
-      if (waitedMs < UNRESPONSIVE_AFTER_MS || signal?.reason === ANSWERED) throw thrown
+      if (waitedMs < UNRESPONSIVE_AFTER_MS || (signal && isCancelled(signal))) throw thrown
       if (!this.#isHeardSince(nameOf(target), sequence)) this.#cutOff(nameOf(target), waitedMs)
       if (!this.#isHeardSince(target.service, sequence)) {
         this.#remember(suspects, target.service, waitedMs)

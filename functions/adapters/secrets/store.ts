@@ -1,7 +1,7 @@
 import type { SecretsConfig, StoredVariable } from '#functions/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
-import { wait } from '#shared/timeout.ts'
+import { isCancelled, wait } from '#shared/timeout.ts'
 import type { AwsPlatform } from '../aws/client.ts'
 import { readSource } from './read.ts'
 import { describeSource, SecretError, type Source } from './source.ts'
@@ -18,6 +18,12 @@ const READ_TIMEOUT_MS = 3000
 
 /** Timeout of a read if the last value can serve, milliseconds. The review still has its work to do. */
 const REFRESH_TIMEOUT_MS = 1000
+
+/**
+ * A read that its request's deadline ends sooner is no failure of the source, milliseconds: the
+ * request has spent its time elsewhere.
+ */
+const MIN_FAILED_READ_MS = 500
 
 /** How often a request looks whether another's read has ended, milliseconds: a read takes a few of these. */
 const POLL_MS = 20
@@ -37,6 +43,8 @@ interface Known {
   last?: { value: string; readAt: number } | undefined
   /** Why the latest read gave it no value, if it gave none. */
   error?: AdmissionError
+  /** Set if that error only says that the request gave the read up. */
+  isGivenUp?: true
 }
 
 /** The variables of a source by their names, as one read has left them. */
@@ -110,7 +118,7 @@ class CachedSource {
     const { error, last } = known
     if (error === undefined && last !== undefined) return last.value
     const usable = this.#getUsable(known)
-    if (error !== undefined) this.#logFailure(error, usable)
+    if (error !== undefined && !known.isGivenUp) this.#logFailure(error, usable)
     if (usable !== undefined) return usable.value
     if (!(error instanceof SecretError)) throw error
     const message = `variable ${name} cannot be read from ${describeSource(this.#source)}: ${error.message}`
@@ -169,10 +177,21 @@ class CachedSource {
       this.#keep(await readSource(this.#source, this.#platform, options), readAt)
     } catch (thrown) {
       const error = toAdmissionError(thrown, `reading ${describeSource(this.#source)}`)
-      this.#update(({ name: each }) => ({ last: this.#snapshot.get(each)?.last, error }))
+      const failed = (each: StoredVariable) => ({
+        last: this.#snapshot.get(each.name)?.last,
+        error,
+      })
+      const wasLate = signal.aborted && this.#now() - readAt < MIN_FAILED_READ_MS
+      // Other requests do not learn of it, so that the next one reads again.
+      if (wasLate || isCancelled(signal))
+        return new Map(
+          this.#variables.map((each) => [each.name, { ...failed(each), isGivenUp: true }]),
+        )
+      this.#update(failed)
+    } finally {
+      if (this.#askedAt === readAt) this.#readingUntil = Number.NEGATIVE_INFINITY
     }
     if (!signal.aborted) this.#finishedAt = Math.max(this.#finishedAt, readAt)
-    if (this.#askedAt === readAt) this.#readingUntil = Number.NEGATIVE_INFINITY
     return this.#snapshot
   }
 

@@ -8,7 +8,7 @@ import { createView, type RequestView } from '../../policy/request-view.ts'
 import { findOldImage, findTags } from '../../policy/tags.ts'
 import type { CompiledPolicy } from '../../policy/types.ts'
 import { bringsImages } from '../../policy/update/new-images.ts'
-import { withTimeout } from '../../timeout.ts'
+import { cancelled, withTimeout } from '../../timeout.ts'
 import { withLookups } from '../host-calls/lookups.ts'
 import { learnNamespace } from '../host-calls/namespace.ts'
 import type { EngineRun } from '../instance.ts'
@@ -142,9 +142,11 @@ export async function warnOfMovedTags(
     warnings.set(stored, `${gone}; ${remedy}`)
   }
   const timeoutMs = Math.min(TAG_CHECK_TIMEOUT_MS, (call.timeMs ?? Number.POSITIVE_INFINITY) / 4)
-  await withTimeout(call.signal, timeoutMs, 'checking tags', (signal) =>
-    Promise.allSettled([...distinct.values()].map((each) => check(each, signal))),
-  ).catch(() => undefined)
+  const what = 'checking tags'
+  const checkAll = (signal: AbortSignal) =>
+    Promise.allSettled([...distinct.values()].map((each) => check(each, signal)))
+  const giveUp = () => cancelled({ what })
+  await withTimeout(call.signal, timeoutMs, what, checkAll, giveUp).catch(() => undefined)
   return [...distinct.keys()].flatMap((stored) => warnings.get(stored) ?? [])
 }
 

@@ -14,6 +14,7 @@ import {
   OCSP_TIMEOUT_MS,
 } from '../../limits/signature.ts'
 import type { FetchPort } from '../../ports.ts'
+import { isCancelled } from '../../timeout.ts'
 import type { Certificate } from '../x509/certificate.ts'
 import { printName } from '../x509/name.ts'
 import { readCrl } from './crl.ts'
@@ -149,8 +150,9 @@ class ReviewSource implements RevocationSource {
     }
     if (reasons.length === 0) return unknown('it has no usable OCSP or CRL URL')
     // A Pod's author can use up the review's time, so only a long wait is the responder's failure.
-    const wasLate = this.#review.signal.aborted && this.#now() - since < UNRESPONSIVE_AFTER_MS
-    const isCutShort = wasLate || this.#isBudgetSpent
+    const { signal } = this.#review
+    const wasLate = signal.aborted && this.#now() - since < UNRESPONSIVE_AFTER_MS
+    const isCutShort = wasLate || isCancelled(signal) || this.#isBudgetSpent
     return { status: 'unknown', detail: reasons.join('; '), ...(isCutShort && { isCutShort }) }
   }
 

@@ -3,6 +3,7 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { SECRET_TRIES } from '#functions/adapters/secrets/source.ts'
 import { MIN_READ_INTERVAL_MS } from '#functions/adapters/secrets/store.ts'
 import { readVariable, withSecrets } from '#functions/adapters/variables.ts'
+import { ANSWERED, withTimeout } from '#shared/timeout.ts'
 import { minimal } from '#test/cli/config/parse-setup.ts'
 import { type SecretService, startSecrets } from '#test/fakes/secrets.ts'
 import { holdTimers, useHeldTimers } from '#test/fakes/timers.ts'
@@ -75,6 +76,43 @@ test('a request does not depend on the read of another, which may be cancelled',
   const both = Promise.all([read('A', { signal: other.signal }), read('A')])
   other.abort()
   expect(await both).toEqual([expect.stringMatching(/^DEADLINE_EXCEEDED/), 's3cr3t-a'])
+})
+
+describe.each([
+  ['a first read', 'secret-unavailable', undefined],
+  ['a refresh', 'secret-stale', 2 * REFRESH_MS],
+])('%s', (_, event, ageMs) => {
+  test.each<[string, unknown, number, string[]]>([
+    ['that is cancelled with its review raises no alarm', ANSWERED, 900, []],
+    ['that began just before the deadline raises no alarm', undefined, 499, []],
+    ['that the deadline ends after a long wait is logged', undefined, 500, [event]],
+  ])('%s', async (_, reason, waitedMs, events) => {
+    const { read, clock, logged } = start()
+    // Reading any variable loads the store.
+    await read(ageMs === undefined ? 'A' : 'C')
+    clock.now += ageMs ?? 0
+    const review = new AbortController()
+    let reading: Promise<string> | undefined
+    // A login or a key service reads with the signal of its own call.
+    const call = withTimeout(review.signal, 60_000, 'a call', (signal) => {
+      reading = read('C', { signal })
+      return reading
+    })
+    clock.now += waitedMs
+    review.abort(reason)
+    await Promise.allSettled([call, reading])
+    expect(await read('C')).toBe('s3cr3t-c')
+    expect(logged.map((line) => line.event)).toEqual(events)
+  })
+})
+
+test('a cancelled refresh is made up for by the next request', async () => {
+  const { read, clock } = start()
+  await read('C')
+  aws.values.set('/app/c', 'rotated')
+  clock.now = 2 * REFRESH_MS
+  expect(await read('C', { signal: AbortSignal.abort(ANSWERED) })).toBe('s3cr3t-c')
+  expect(await read('C')).toBe('rotated')
 })
 
 test('a new value is used after refreshSeconds, and logged without it', async () => {

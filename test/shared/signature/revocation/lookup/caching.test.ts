@@ -4,6 +4,7 @@ import type { CallContext } from '#shared/http/context.ts'
 import { REJECTION_TTL_MS } from '#shared/limits/cache.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { MAX_REVOCATION_TTL_MS } from '#shared/signature/revocation/lookup.ts'
+import { ANSWERED } from '#shared/timeout.ts'
 import { mintRoot } from '#test/fakes/pki.ts'
 import { CURRENT, mintOcsp } from '#test/fakes/revocation.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
@@ -131,14 +132,15 @@ describe('revocation lookups', () => {
   test.each([
     { blamed: 'itself', waitedMs: 999, isCutShort: true },
     { blamed: 'the responder', waitedMs: 1000, isCutShort: undefined },
+    { blamed: 'its answer', waitedMs: 2000, isCutShort: true, reason: ANSWERED },
   ])(
     'give an unknown status if the review ends after $waitedMs ms, and attribute that to $blamed',
-    async ({ waitedMs, isCutShort }) => {
+    async ({ waitedMs, isCutShort, reason }) => {
       const ending = new AbortController()
       let now = NOW
       const hanging: FetchPort = () => {
         now = NOW + waitedMs
-        ending.abort()
+        ending.abort(reason)
         return new Promise(() => {})
       }
       const source = sourceOf(hanging, { now: () => now })(review(ending.signal))
