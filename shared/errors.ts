@@ -96,6 +96,9 @@ export type CallFailure =
   | 'redirect'
   | 'too-large'
   | 'no-credential'
+  /** The registry has said that it has no image of that name. */
+  | 'tag-not-found'
+  | 'digest-not-found'
   | 'untrusted-token-service'
 
 /** What is known about a failed outside call. Code decides by these fields, never by a message. */

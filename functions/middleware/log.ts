@@ -5,6 +5,7 @@ import type { EmitEvents } from '#functions/events/emit.ts'
 import { isProbe } from '#shared/admission/probe.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
+import type { PolicyRecord } from '#shared/engine/messages/policy-record.ts'
 import type { EngineCall, EngineDecision, ReviewPhase } from '#shared/engine/types.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { HashPort, LogPort } from '#shared/ports.ts'
@@ -127,20 +128,29 @@ export function toDecisionRecord(
 const ERROR_CAUSES = ['ImageVerificationError', 'ValidationError']
 
 /**
- * Why a request is denied, or would be outside audit mode: a policy rejected it, or could
- * not decide. Alarms watch the latter.
+ * Why a request is denied, or would be outside audit mode: a policy rejected it, a registry
+ * lacks its image, or a policy could not decide. Alarms watch the last.
  */
 function getCause(
-  { status, audited }: EngineDecision,
+  { status, audited, record }: EngineDecision,
   { error, request }: Outcome,
-): 'rejected' | 'inconclusive' | undefined {
+): 'rejected' | 'image-not-found' | 'inconclusive' | undefined {
   const denial = status ?? audited
   if (denial === undefined) return undefined
   if (error !== undefined) return 'inconclusive'
   // Its image is in no registry, so each `status` or `sync` would raise the alarm.
   if (request !== undefined && isProbe(request)) return 'rejected'
-  const causes = denial.details?.causes ?? []
-  return causes.some(({ reason }) => ERROR_CAUSES.includes(reason)) ? 'inconclusive' : 'rejected'
+  const errors = denial.details?.causes.filter(({ reason }) => ERROR_CAUSES.includes(reason)) ?? []
+  if (errors.length === 0) return 'rejected'
+  // The engine writes this member of a decision's record.
+  const policies = (record?.policies ?? []) as readonly PolicyRecord[]
+  // A cause's field is `policy` or `policy[image]`.
+  const isNotFound = errors.every(({ field = '' }) =>
+    policies.some(
+      ({ policy, cause }) => cause === 'image-not-found' && policy === field.split('[')[0],
+    ),
+  )
+  return isNotFound ? 'image-not-found' : 'inconclusive'
 }
 
 function formatKind(group: string, version: string, kind: string): string {

@@ -21,6 +21,7 @@ import type { Lookups } from './host-calls/lookups.ts'
 import type { Resolver } from './host-calls/resolver.ts'
 import type { Learned, Settled } from './host-calls/settled.ts'
 import type { Pass } from './host-calls/types.ts'
+import { describeNotFound } from './messages/not-found.ts'
 import { outage } from './messages/outage.ts'
 
 /** Why a signature or attestation did not verify, for the reader of a denial. */
@@ -240,7 +241,7 @@ function failed(
     const error = unreadOf(settled)
     return error && found.causes?.includes(error) ? outage(error, query.image) : ''
   })
-  return { ...found, message: `${[...new Set(outages)].join('')}${result.message}`, learned }
+  return { ...found, message: `${[...new Set(outages)].join('')}${found.message}`, learned }
 }
 
 /** The error that prevented a verification, or the reading of a verified attestation's payload. */
@@ -309,7 +310,8 @@ function reasonOf(settled: Settled, image: string): string | undefined {
 
 export function errorFinding(prepared: PreparedPolicy, error: EvaluationError): Finding {
   const causes = listHostErrors(error.fault).flatMap((each) => each.causes ?? [])
-  return { ...finding(prepared, 'error', error.message), ...error, causes }
+  const message = describeNotFound(causes) + error.message
+  return { ...finding(prepared, 'error', message), ...error, message, causes }
 }
 
 export function finding(

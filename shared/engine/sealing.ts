@@ -15,6 +15,7 @@ import type { Finding } from './evaluation.ts'
 import type { CallCache } from './host-calls/call-cache.ts'
 import type { Settled, VerificationQuery } from './host-calls/settled.ts'
 import type { EngineOptions } from './instance.ts'
+import { toProperties } from './messages/not-found.ts'
 import { NO_SEALING_KEY } from './messages/outage.ts'
 import { getRuleName, recordKey } from './messages/reporting.ts'
 import type { EngineCall } from './types.ts'
@@ -243,6 +244,6 @@ function record(finding: Finding): OutcomeRecord {
     message,
     status,
     ...(warns ? { emitWarning: true } : {}),
-    properties: { ...auditAnnotations },
+    properties: { ...auditAnnotations, ...toProperties(finding.causes) },
   }
 }

@@ -1,5 +1,5 @@
 import { assertDigest, type Bytes, isDigest } from '../bytes.ts'
-import { AdmissionError } from '../errors.ts'
+import { AdmissionError, type CallFailure } from '../errors.ts'
 import type { CallContext } from '../http/context.ts'
 import type { GuardedRequest, GuardedResponse } from '../http/fetch.ts'
 import { startEarly } from '../lazy.ts'
@@ -178,6 +178,12 @@ function invalid(message: string): AdmissionError {
   return new AdmissionError('REGISTRY_RESPONSE_INVALID', message)
 }
 
-export function notFound(repository: Repository, what: string): AdmissionError {
-  return new AdmissionError('REGISTRY_NOT_FOUND', `${formatRepository(repository)}: ${what}`)
+export function notFound(
+  repository: Repository,
+  what: string,
+  reason?: CallFailure,
+): AdmissionError {
+  return new AdmissionError('REGISTRY_NOT_FOUND', `${formatRepository(repository)}: ${what}`, {
+    reason,
+  })
 }

@@ -159,9 +159,9 @@ class Session implements DirectSession {
   async #describe(repository: Repository, requested: string): Promise<Descriptor> {
     const stated = isDigest(requested) ? undefined : await this.#api.head(repository, requested)
     const found = stated ?? (await this.manifest(repository, requested))?.descriptor
-    if (found === undefined)
-      throw notFound(repository, `${isDigest(requested) ? 'digest' : 'tag'} ${requested} not found`)
-    return found
+    if (found !== undefined) return found
+    const kind = isDigest(requested) ? 'digest' : 'tag'
+    throw notFound(repository, `${kind} ${requested} not found`, `${kind}-not-found`)
   }
 
   manifest(

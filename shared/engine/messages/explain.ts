@@ -13,6 +13,7 @@ import type { EngineOptions, EngineRun } from '../instance.ts'
 import type { PinningFailure } from '../pinning.ts'
 import { type Evaluated, withDecidingReasons } from './deciding-reasons.ts'
 import { withEndedExceptions } from './ended-exceptions.ts'
+import { readCauses } from './not-found.ts'
 import { describeUnpinned, NO_SEALING_KEY } from './outage.ts'
 import { recordKey } from './reporting.ts'
 
@@ -75,10 +76,12 @@ export async function explain(
   return Promise.all(
     withFirstOutageMessage(seal, decided, options).map((finding): Finding | Promise<Finding> => {
       if (!needsMutateResult(finding)) return finding
-      const { status, message } =
-        seal.records.get(recordKey(finding.prepared.policy, options.policies)) ?? {}
-      if ((status === 'fail' || status === 'error') && message)
-        return { ...finding, status, message, reasons: [] }
+      const record = seal.records.get(recordKey(finding.prepared.policy, options.policies))
+      if ((record?.status === 'fail' || record?.status === 'error') && record.message) {
+        const { status, message } = record
+        const causes = [...(finding.causes ?? []), ...readCauses(record)]
+        return { ...finding, status, message, causes, reasons: [] }
+      }
       if (finding.isUnpinned) return whyUnpinned(finding, known)
       if (unsealed === undefined) return finding
       return {

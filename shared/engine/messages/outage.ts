@@ -1,5 +1,6 @@
 import type { AdmissionError } from '../../errors.ts'
 import { apiHost, parseReference } from '../../image/reference.ts'
+import { describeNotFound } from './not-found.ts'
 
 /**
  * Every policy's recorded message when `onMissing: deny` needs a seal and there is no key for it.
@@ -27,7 +28,7 @@ export function outage({ code, host, reason, mirror }: AdmissionError, image: st
   return isLate ? `registry ${registry()} did not answer in time: ` : ''
 }
 
-/** Why these images could not be pinned: the outage prefix, then Kyverno's message. */
+/** Why these images could not be pinned: what is down or not found, then Kyverno's message. */
 export function describeUnpinned(
   failures: readonly { image: string; error: AdmissionError }[],
 ): string {
@@ -35,5 +36,6 @@ export function describeUnpinned(
   const texts = failures.map(
     ({ image, error }) => `failed to resolve digest for image ${image}: ${error.message}`,
   )
-  return `${[...outages].join('')}failed to update digest: ${texts.join('; ')}`
+  const absent = describeNotFound(failures.map(({ error }) => error))
+  return `${[...outages].join('')}${absent}failed to update digest: ${texts.join('; ')}`
 }

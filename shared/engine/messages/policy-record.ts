@@ -4,6 +4,7 @@ import { MAX_RECORDED, MAX_RECORDED_CHARS } from '../../limits/events.ts'
 import { type CompiledPolicy, isImagePolicy, policyKey } from '../../policy/types.ts'
 import { truncate } from '../../truncate.ts'
 import type { Finding } from '../evaluation.ts'
+import { isOnlyNotFound } from './not-found.ts'
 
 /** Errors that one policy's record lists, which is as many as its message reports. */
 const MAX_RECORDED_ERRORS = 3
@@ -25,8 +26,11 @@ export interface PolicyRecord
   message?: string
   /** The outside calls that kept the policy from a verdict. */
   errors?: RecordedError[]
-  /** The seal does not list the policy, or an expression read a field that the object lacks. */
-  cause?: 'not-sealed' | 'missing-field'
+  /**
+   * The seal does not list the policy, an expression read a field that the object lacks, or the
+   * only errors are images that their registries lack.
+   */
+  cause?: 'not-sealed' | 'missing-field' | 'image-not-found'
 }
 
 export function toPolicyRecord(finding: Finding): PolicyRecord {
@@ -49,9 +53,10 @@ export function toPolicyRecord(finding: Finding): PolicyRecord {
   }
 }
 
-function getCause({ status, isMissing, fault }: Finding): PolicyRecord['cause'] {
+function getCause({ status, isMissing, fault, causes }: Finding): PolicyRecord['cause'] {
   if (isMissing && status === 'fail') return 'not-sealed'
-  return hasFault(fault, 'missing-key') ? 'missing-field' : undefined
+  if (hasFault(fault, 'missing-key')) return 'missing-field'
+  return isOnlyNotFound(causes) ? 'image-not-found' : undefined
 }
 
 function toRecordedError({ code, host, status, reason, networkCode }: AdmissionError) {

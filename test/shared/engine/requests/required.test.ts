@@ -71,7 +71,7 @@ test('a missing image denies, and the other images are still pinned', async () =
   const validated = await call('ivpol/validate', requestFor(final))
   const { message } = validated.status
   expect(message).toMatch(
-    /^Policy pin error: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: .*tag 1\.0 not found$/,
+    /^Policy pin error: tag not found: failed to update digest: failed to resolve digest for image .*shop\/gone:1\.0: .*tag 1\.0 not found$/,
   )
   expect(validated.status.details.causes).toEqual([
     { reason: 'ImageVerificationError', field: `pin[${gone}]`, message },
