@@ -1,5 +1,6 @@
 import type { Bytes } from '../bytes.ts'
 import type { AdmissionError } from '../errors.ts'
+import type { JsonValue } from '../json.ts'
 import type { Descriptor, LocatedImage, Repository } from '../registry/types.ts'
 import type { Artifact, OpenedBundle } from './sigstore/types.ts'
 import type { Candidate } from './types.ts'
@@ -93,9 +94,12 @@ export interface FoundSignatures<Content = SignedContent> {
   omitted: readonly Omission[]
   /** Set if there may be more, because their list was served wrongly. */
   error?: AdmissionError | undefined
-  /** The quoted types of those that were left out unread, being listed as something else. */
-  others?: readonly string[]
+  /** The types of those that were left out unread, being listed as something else. */
+  others?: readonly StatedType[]
 }
+
+/** The type that an attestation claims to have. Anyone with push access can make it anything. */
+export type StatedType = JsonValue | undefined
 
 /** The items that were skipped because of a limit. */
 export interface Omission {

@@ -2,6 +2,7 @@ import type { Bytes } from '../bytes.ts'
 import { AdmissionError } from '../errors.ts'
 import { fieldAt } from '../json/fields.ts'
 import { isJsonObject, type JsonValue } from '../json.ts'
+import type { StatedType } from './content.ts'
 import { readJsonWithout, valueAt } from './json-span.ts'
 import { digestHex, malformed, quote } from './untrusted.ts'
 
@@ -62,10 +63,9 @@ export function readWithoutPredicate(payload: Bytes): JsonValue {
 
 /** Thrown for a statement or referrer whose type was not requested. */
 export class UnwantedPredicate extends AdmissionError {
-  /** Quoted. */
-  readonly predicateType: string
+  readonly predicateType: StatedType
 
-  constructor(predicateType: string, message: string) {
+  constructor(predicateType: StatedType, message: string) {
     super('SIGNATURE_MALFORMED', message)
     this.predicateType = predicateType
   }
@@ -79,8 +79,7 @@ export function unwantedPredicate(
   const expected = required.includes(SIGN_PREDICATE)
     ? 'not an image signature'
     : `expected ${required.join(' or ')}`
-  const named = quote(found)
-  return new UnwantedPredicate(named, `an attestation of type ${named}, ${expected}`)
+  return new UnwantedPredicate(found, `an attestation of type ${quote(found)}, ${expected}`)
 }
 
 /**

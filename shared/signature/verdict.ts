@@ -1,7 +1,8 @@
 import { AdmissionError } from '../errors.ts'
-import type { Omission, Subject } from './content.ts'
+import type { Omission, StatedType, Subject } from './content.ts'
 import { byVersion, type LayoutResult } from './layouts/examine.ts'
 import type { Candidate, Verification } from './types.ts'
+import { quote } from './untrusted.ts'
 
 /** How many other types, and how many candidates, a message lists. */
 const MAX_NAMED = 10
@@ -59,9 +60,9 @@ export function describeCandidates(candidates: readonly Candidate[]): string {
   return [...shown, ...(hidden > 0 ? [`${hidden} more`] : [])].join('; ')
 }
 
-/** The first few of these quoted types, each once. */
-export function describeTypes(types: readonly string[]): string {
-  return [...new Set(types)].slice(0, MAX_NAMED).join(' ')
+/** The first few of these types, quoted, each once. */
+export function describeTypes(types: readonly StatedType[]): string {
+  return [...new Set(types.map((type) => quote(type)))].slice(0, MAX_NAMED).join(' ')
 }
 
 /** Names the first limit that was hit, and how many items it skipped. */

@@ -25,7 +25,7 @@ import { renderPage } from './html/page.ts'
 import { type InputOptions, loadInputs } from './inputs.ts'
 import { createProgress } from './progress.ts'
 import { renderReports, saveReports, writeReportsOption } from './reports.ts'
-import { auditSigners, signersOption } from './signers/run.ts'
+import { auditSigners, printPoliciesOption, signersOption } from './signers/run.ts'
 import { renderText } from './text.ts'
 
 type Writer = (
@@ -67,6 +67,7 @@ export function auditCommand(cli: Cli): Command {
     )
     .option('-p, --policies <path>', 'list what would newly fail under these policies')
     .addOption(signersOption())
+    .addOption(printPoliciesOption())
     .addOption(formatOption(Object.keys(WRITERS)))
     .addOption(outputFileOption())
     .option('--html <file>', 'also write the findings as one self-contained page')
@@ -155,6 +156,7 @@ Examples:
   $ countersign audit --cluster prod-eu -o csv --output-file audit.csv
   $ countersign audit --write-reports
   $ countersign audit --signers
+  $ countersign audit --signers --print-policies --output-file policies/publishers.yaml
   $ countersign audit --policies policies        # all that the edited policies would deny
   $ countersign audit --policies policies-next   # only what today's policies do not deny
   $ ${DUMP_COMMAND} | countersign audit -f - --cluster prod-eu

@@ -3,6 +3,33 @@ import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 /** The KMS key that a project without `--target` tells its user to create. */
 export const SIGNING_KEY = 'awskms:///alias/image-signing'
 
+/** The lines of a `spec` that match Pods and workloads whenever something new would run. */
+export const WORKLOAD_MATCH = `  matchConstraints:
+    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        # kubectl debug adds its container through pods/ephemeralcontainers.
+        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [daemonsets, deployments, replicasets, statefulsets]
+      - apiGroups: [batch]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [cronjobs, jobs]
+  matchConditions:
+    # Skip updates that do not change the Pod spec or template. With Deny, the API server evaluates
+    # this condition itself, so scaling and removing finalizers work while the webhooks are down.
+    # On creation, Kyverno passes an empty oldObject instead of null.
+    - name: something-new-runs
+      expression: >-
+        oldObject == null || !has(oldObject.spec) ||
+        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
+        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)`
+
 interface PolicyOptions {
   /** A PEM public key. Without one, the policy uses `kmsKey`. */
   publicKey?: string | undefined
@@ -39,31 +66,7 @@ spec:
   # Deny rejects unsigned images. Audit admits them and reports them in audit annotations and logs.
   validationActions: [${action}]
   failurePolicy: Fail
-  matchConstraints:
-    # Workloads are listed because Kyverno's autogen skips a policy that names pods/ephemeralcontainers.
-    resourceRules:
-      - apiGroups: [""]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE]
-        # kubectl debug adds its container through pods/ephemeralcontainers.
-        resources: [pods, pods/ephemeralcontainers, replicationcontrollers]
-      - apiGroups: [apps]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE]
-        resources: [daemonsets, deployments, replicasets, statefulsets]
-      - apiGroups: [batch]
-        apiVersions: [v1]
-        operations: [CREATE, UPDATE]
-        resources: [cronjobs, jobs]
-  matchConditions:
-    # Skip updates that do not change the Pod spec or template. With Deny, the API server evaluates
-    # this condition itself, so scaling and removing finalizers work while the webhooks are down.
-    # On creation, Kyverno passes an empty oldObject instead of null.
-    - name: something-new-runs
-      expression: >-
-        oldObject == null || !has(oldObject.spec) ||
-        object.spec.?template.or(object.spec.?jobTemplate).orValue(object.spec)
-        != oldObject.spec.?template.or(oldObject.spec.?jobTemplate).orValue(oldObject.spec)
+${WORKLOAD_MATCH}
   # Only matching images are checked. ${hint}
   matchImageReferences:
 ${globs.join('\n')}

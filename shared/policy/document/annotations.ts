@@ -13,7 +13,7 @@ const MAX_PREDICATE_TYPES = 20
  * accepted as image signatures. By default none are, even if trusted keys signed them: a failed
  * scan is an attestation too.
  */
-const PREDICATE_TYPES = 'countersign.dev/signature-predicate-types'
+export const PREDICATE_TYPES = 'countersign.dev/signature-predicate-types'
 
 /** A predicate type URI: a scheme, and no whitespace or commas, which could be separators. */
 const URI = /^[A-Za-z][A-Za-z0-9+.-]*:[^\s,]{1,500}$/

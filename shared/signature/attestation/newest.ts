@@ -7,7 +7,7 @@ import {
   SIGNATURE_BATCH,
 } from '../../limits/signature.ts'
 import { MIB } from '../../limits/units.ts'
-import type { FoundSignature, FoundSignatures } from '../content.ts'
+import type { FoundSignature, FoundSignatures, StatedType } from '../content.ts'
 import {
   examineLayout,
   type Layout,
@@ -171,7 +171,7 @@ class Search<Content> {
   async #list(
     found: FoundSignature<Content>,
     rank: number,
-    others: string[],
+    others: StatedType[],
   ): Promise<Listed<Content>[]> {
     let createdAt: number | undefined
     try {

@@ -15,7 +15,7 @@ import {
 } from '../layouts/referrer.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { AttestationVerification } from '../types.ts'
-import { malformed, parseInstant, quote, readDescriptor } from '../untrusted.ts'
+import { malformed, parseInstant, readDescriptor } from '../untrusted.ts'
 import { describeOmitted } from '../verdict.ts'
 import { findNewest } from './newest.ts'
 import { conclude } from './verdict.ts'
@@ -119,7 +119,7 @@ async function findReferrers(
       parseInstant(annotations?.[CREATED_ANNOTATION]) ?? (await read()).createdAt
     return { location: digest, read, created, screen: async () => size }
   })
-  const others = listing.descriptors.filter(isOther).map((each) => quote(typeOf(each)))
+  const others = listing.descriptors.filter(isOther).map(typeOf)
   // Among undated ones the search prefers the last, and Kyverno the first that is listed.
   return { signatures: signatures.toReversed(), ...unlisted(listing), others }
 }
@@ -133,7 +133,7 @@ function readReferrer({ json, descriptor }: Manifest, subject: Subject, type: st
     fieldAt(layer, 'annotations', PREDICATE_ANNOTATION)
   const stated =
     isPredicateType(type) && artifactType === IN_TOTO ? (predicateType ?? IN_TOTO) : artifactType
-  if (stated !== type) throw new UnwantedPredicate(quote(stated), 'of another type')
+  if (stated !== type) throw new UnwantedPredicate(stated, 'of another type')
   assertSubject(json, subject.digest)
   if (!Array.isArray(layers) || layers.length !== 1) {
     throw malformed('invalid referrer descriptor, must have only one layer')

@@ -10,6 +10,7 @@ import {
   type FoundSignatures,
   getStore,
   type SignedContent,
+  type StatedType,
   type Subject,
 } from '../content.ts'
 import { plainString, valueAt } from '../json-span.ts'
@@ -44,14 +45,14 @@ export async function findBundles(
   const listing = await listReferrers(registry, getStore(subject), subject.digest)
   const isForSignatures = expected.includes(SIGN_PREDICATE)
   const signatures: FoundSignature[] = []
-  const others: string[] = []
+  const others: StatedType[] = []
   for (const descriptor of listing.descriptors) {
     const type = listedType(descriptor) ?? BUNDLE_PREFIX
     if (!isBundleType(type) && !(isForSignatures && type === OCI11_SIGNATURE)) continue
     const { digest, annotations = {} } = descriptor
     const predicateType = annotations[PREDICATE_ANNOTATION]
     if (isUnwanted(predicateType, expected)) {
-      others.push(quote(predicateType))
+      others.push(predicateType)
       continue
     }
     const manifest = async () => bundleManifest(await listing.read(digest), expected)

@@ -95,7 +95,7 @@ export async function findTagAttestations(
         { location, screen, read: () => readEnvelopeLayer(layer, subject, registry, expected) },
       ]
     }
-    others.push(quote(stated))
+    others.push(stated)
     return []
   })
   return {

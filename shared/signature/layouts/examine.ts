@@ -1,7 +1,7 @@
 import { AdmissionError, toAdmissionError } from '../../errors.ts'
 import { MAX_SIGNATURE_READS, SIGNATURE_BATCH } from '../../limits/signature.ts'
 import { truncate } from '../../truncate.ts'
-import type { FoundSignature, FoundSignatures, Omission } from '../content.ts'
+import type { FoundSignature, FoundSignatures, Omission, StatedType } from '../content.ts'
 import { UnwantedPredicate } from '../statement.ts'
 import type { Candidate, CheckStep, KeyVersion, SignerIdentity } from '../types.ts'
 import { isContentError } from '../untrusted.ts'
@@ -27,8 +27,8 @@ export interface LayoutResult {
   /** The first error that may have hidden a valid signature. */
   error?: AdmissionError
   omitted: Omission[]
-  /** The quoted types of attestations that were not asked for. */
-  others: string[]
+  /** The types of attestations that were not asked for. */
+  others: StatedType[]
 }
 
 /** The verdict on one signature. */

@@ -10,15 +10,18 @@ import { openSource } from '#functions/fleet/audit.ts'
 import { printable } from '#shared/text.ts'
 import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
 import { listSigners } from '#shared/tools/fleet/signers/list.ts'
+import { draftPolicies } from '#shared/tools/fleet/signers/policies.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import type { NamedRoot } from '#shared/tools/fleet/signers/trust.ts'
 import { type InputOptions, loadInputs } from '../inputs.ts'
+import { describeCoverage, renderPolicies } from './policies.ts'
 import { describeGaps, renderSigners } from './text.ts'
 
 interface SignersFlags extends InputOptions {
   output: string
   outputFile?: string
   verbose?: boolean
+  printPolicies?: boolean
 }
 
 type Writer = (report: SignersReport, io: Io, isVerbose: boolean) => string
@@ -36,10 +39,21 @@ export function signersOption(): Option {
   ).conflicts(['policies', 'html', 'writeReports'])
 }
 
+export function printPoliciesOption(): Option {
+  return new Option(
+    '--print-policies',
+    'as --signers, but print Audit policies that the signed images pass',
+  )
+    .implies({ signers: true })
+    .conflicts(['policies', 'html', 'writeReports'])
+}
+
 /** `countersign audit --signers`. */
 export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitCode> {
-  const { output, outputFile = '-', verbose = false } = options
+  const { output, outputFile = '-', verbose = false, printPolicies } = options
   const write = WRITERS[output]
+  if (printPolicies && output !== 'text' && output !== 'yaml')
+    throw badInput(`--print-policies prints YAML: leave out -o ${output}`)
   if (write === undefined)
     throw badInput(`--signers cannot be written as ${output}: use -o text, json or yaml`)
   const { deployment, targets, notes, live } = await loadInputs(io, options)
@@ -62,6 +76,12 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   }).finally(() => io.status?.(''))
   refuseInterrupted(io.signal)
   io.presetExitCode(report.exitCode)
+  if (printPolicies) {
+    const policies = await draftPolicies(report, deployment.policies, roots)
+    await writeOutput(io, outputFile, () => [renderPolicies(policies, report)])
+    for (const line of [...describeCoverage(policies, report), ...describeGaps(report)]) say(line)
+    return report.exitCode
+  }
   await writeOutput(io, outputFile, (to) => [write(report, to, verbose)])
   if (output !== 'text' || outputFile !== '-') for (const line of describeGaps(report)) say(line)
   return report.exitCode

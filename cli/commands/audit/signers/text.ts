@@ -2,13 +2,13 @@ import type { Io } from '#cli/common/io.ts'
 import { oneLineYaml } from '#cli/common/kubernetes-yaml.ts'
 import { printable } from '#shared/text.ts'
 import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { type DraftAttestor, toDraftAttestor } from '#shared/tools/fleet/signers/policies.ts'
 import {
   type ListedImage,
   type RepositoryOwner,
   SIGNER_STATUSES,
   type SignerStatus,
   type SignersReport,
-  type SigningIdentity,
 } from '#shared/tools/fleet/signers/report.ts'
 import { groupsOf } from '#shared/tools/grouped.ts'
 
@@ -16,11 +16,14 @@ import { groupsOf } from '#shared/tools/grouped.ts'
 const LABELS = {
   keyless: ['signed keyless', 'green'],
   'known-key': ['signed by a known key', 'green'],
+  attested: ['attested', 'green'],
   unknown: ['could not tell', 'red'],
   'unknown-key': ['signed by an unknown key', 'yellow'],
   unverified: ['with no signature that verifies', 'yellow'],
   unsigned: ['unsigned', 'yellow'],
 } as const satisfies Record<SignerStatus, readonly [string, string]>
+
+export const describeStatus = (status: SignerStatus) => LABELS[status][0]
 
 /** The characters of a digest that are shown without `--verbose`: `sha256:` and 12 digits. */
 const SHORT_DIGEST_CHARS = 19
@@ -31,7 +34,7 @@ export function renderSigners(report: SignersReport, io: Io, isVerbose: boolean)
   const parts = [
     ...owners.map((owner) => renderOwner(owner, io, isVerbose)),
     ...(identities.length > 0 ? [[io.colors.bold('Attestors to copy into spec.attestors:')]] : []),
-    ...identities.map(renderIdentity),
+    ...identities.map(toDraftAttestor).map(renderAttestor),
     [summarize(report), ...describeGaps(report).map((line) => printable(line)), caution],
   ]
   return `${parts.map((lines) => lines.join('\n')).join('\n\n')}\n`
@@ -64,14 +67,17 @@ function renderOwner({ owner, images }: RepositoryOwner, { colors }: Io, isVerbo
   ]
 }
 
-function describeSigners({ identities, attestors }: ListedImage): string {
-  const by = identities.length > 0 ? ` by ${identities.join(', ')}` : ''
-  return attestors.length > 0 ? `${by} (verified by ${attestors.join(', ')})` : by
+function describeSigners({ identities, attestors, attestation }: ListedImage): string {
+  const [kind, type] = Object.entries(attestation ?? {})[0] ?? []
+  return [
+    identities.length > 0 ? ` by ${identities.join(', ')}` : '',
+    kind === undefined ? '' : ` with ${kind}.type ${type}`,
+    attestors.length > 0 ? ` (verified by ${attestors.join(', ')})` : '',
+  ].join('')
 }
 
 /** Valid YAML at the usual depth of `spec.attestors`, so that it can be pasted as it is. */
-function renderIdentity({ subjects, attestor, note }: SigningIdentity): string[] {
-  const comments = [...subjects.map((each) => `Seen: ${each}`), ...(note ? [note] : [])]
+export function renderAttestor({ attestor, comments }: DraftAttestor): string[] {
   return [
     ...comments.map((comment) => `# ${printable(comment)}`),
     ...oneLineYaml([attestor]).trimEnd().split('\n'),
@@ -84,7 +90,7 @@ function summarize({ clusters, owners }: SignersReport): string {
   const pods = read.reduce((sum, each) => sum + each.pods, 0)
   const counts = SIGNER_STATUSES.flatMap((status) => {
     const { length } = images.filter((each) => each.status === status)
-    return length > 0 ? [`${numberText(length)} ${LABELS[status][0]}`] : []
+    return length > 0 ? [`${numberText(length)} ${describeStatus(status)}`] : []
   })
   const total = `${counted(images.length, 'image')} of ${counted(pods, 'Pod')} in ${counted(read.length, 'cluster')}`
   return counts.length > 0 ? `${total}: ${counts.join(', ')}.` : `${total}.`

@@ -1,17 +1,26 @@
 import type { CosignSpec } from '../../../policy/document/attestors.ts'
 import { type CertificateIdentity, extensionId } from '../../../signature/sigstore/fulcio.ts'
-import { escapeRegex } from '../../escape-regex.ts'
+import { isCommit, isMainBranch, isTag, toPattern, toReleasesPattern } from './refs.ts'
 
 /** A keyless signer whose certificate verified, and the fields of an attestor that accepts it. */
 export interface KeylessSigner {
   issuer: string
   subject: string
   cosign: CosignSpec
-  note: string | undefined
+  /** Sentences about what the attestor accepts, where that is not every release and no more. */
+  notes: readonly string[]
 }
 
-/** A workflow at a tag. A branch may have `@refs/tags/` in its name, so there is only one `@`. */
-const AT_TAG = /^(https:\/\/[^@]+@)(refs\/tags\/[^@]+)$/
+/** What an attestor asks of a certificate, beside its issuer. */
+interface Match {
+  /** RE2 for what follows the `@` of the subject. Undefined if the subject is exact. */
+  pattern?: string | undefined
+  extensions: Record<string, string>
+  notes: string[]
+}
+
+/** A workflow, and the ref or commit of its file. */
+const WORKFLOW = /^(https:\/\/[^@]+@)(.+)$/s
 
 /** `lint` takes a `*` in an exact name for a mistake, and other characters can pass for ASCII. */
 const NEEDS_PATTERN = /\*|[^ -~]/
@@ -30,14 +39,15 @@ export function toKeylessSigner(
   const { issuer } = certificate
   const subject = certificate.names.find((name) => name !== '')
   if (!issuer || subject === undefined) return undefined
-  const { extensions, ref, note } = describeRun(certificate, subject)
-  const [, workflow, tag] = AT_TAG.exec(subject) ?? []
-  // The tag of somebody else's reusable workflow is its version, and not this project's release.
-  const isRelease = workflow !== undefined && (ref ?? tag) === tag
+  const [, workflow = '', version] = WORKFLOW.exec(subject) ?? []
+  const run = readRun(certificate)
+  const { pattern, extensions, notes } = isNamedBy(subject, run)
+    ? matchWorkflow(version, run)
+    : matchCaller(version, run)
   const identity = {
     ...(NEEDS_PATTERN.test(issuer) ? { issuerRegExp: `^${toPattern(issuer)}$` } : { issuer }),
-    ...(isRelease
-      ? { subjectRegExp: `^${toPattern(workflow)}refs/tags/[^@]+$` }
+    ...(pattern !== undefined
+      ? { subjectRegExp: `^${toPattern(workflow)}${pattern}$` }
       : NEEDS_PATTERN.test(subject)
         ? { subjectRegExp: `^${toPattern(subject)}$` }
         : { subject }),
@@ -48,48 +58,90 @@ export function toKeylessSigner(
     ...(trust.keyless?.roots !== undefined && { roots: trust.keyless.roots }),
   }
   const { keyless: _, ...others } = trust
-  return { issuer, subject, cosign: { keyless, ...others }, note }
+  return { issuer, subject, cosign: { keyless, ...others }, notes }
+}
+
+/** Signers that one attestor accepts, such as the releases of one workflow, have the same key. */
+export const toSignerKey = ({ cosign }: KeylessSigner) => JSON.stringify(cosign)
+
+/** Extensions of a certificate by what they say, each as its name and value. */
+type Run = Partial<Record<'repository' | 'ref' | 'trigger' | 'config' | 'name', Extension>>
+type Extension = readonly [name: string, value: string]
+
+function readRun({ extension }: CertificateIdentity): Run {
+  const names = {
+    // Certificates from before 2023 have only the extensions that are named after GitHub.
+    repository: ['sourceRepositoryURI', 'githubWorkflowRepository'],
+    ref: ['sourceRepositoryRef', 'githubWorkflowRef'],
+    trigger: ['buildTrigger', 'githubWorkflowTrigger'],
+    config: ['buildConfigURI'],
+    name: ['githubWorkflowName'],
+  }
+  const read = (name: string) => [name, extension(extensionId(name) ?? '')]
+  return Object.fromEntries(
+    Object.entries(names).map(([what, all]) => [what, all.map(read).find(([, value]) => value)]),
+  )
+}
+
+function pin(...extensions: (Extension | undefined)[]): Record<string, string> {
+  return Object.fromEntries(extensions.filter((each) => each !== undefined))
+}
+
+/** False if the subject is a reusable workflow, which any repository can call. */
+function isNamedBy(subject: string, { repository, ref, config }: Run): boolean {
+  if (config !== undefined) return config[1] === subject
+  return !ref || (subject.endsWith(`@${ref[1]}`) && subject.includes(`${repository?.[1]}/`))
+}
+
+/** For a subject that names the run itself. Only the version in its ref is left open. */
+function matchWorkflow(version: string | undefined, { repository, ref, trigger }: Run): Match {
+  const extensions = pin(repository)
+  if (version === undefined) return { extensions, notes: [] }
+  const pattern = (ref?.[1] ?? version) === version ? toReleasesPattern(version) : undefined
+  const notes = []
+  if (pattern !== undefined && !isTag(version))
+    notes.push('This accepts any version in the name of the branch.')
+  if (pattern === undefined && !isMainBranch(version))
+    notes.push(`This accepts ${version} only, and so perhaps this release alone.`)
+  if (trigger?.[1] === 'schedule' && !isTag(version))
+    notes.push(
+      'This was a scheduled build. A release that is signed at a tag needs an attestor of its own.',
+    )
+  return { pattern, extensions, notes }
 }
 
 /**
- * The extensions that tie a certificate to its repository. Any repository can call a reusable
- * workflow, and gets a certificate with that workflow as its subject.
+ * For a reusable workflow. Extensions name its caller, and they are compared exactly. The version
+ * of the reusable workflow is the caller's choice, so it is left open once the caller is named.
  */
-function describeRun({ extension }: CertificateIdentity, subject: string) {
-  const read = (name: string) => extension(extensionId(name) ?? '') || undefined
-  const pick = (...names: string[]): Record<string, string> =>
-    Object.fromEntries(
-      names.map((name) => [name, read(name) ?? '']).filter(([, value]) => value !== ''),
-    )
-  // Certificates from before 2023 have only the extensions that are named after GitHub.
-  const either = (name: string, older: string) => (read(name) === undefined ? older : name)
-  const repositoryName = either('sourceRepositoryURI', 'githubWorkflowRepository')
-  const refName = either('sourceRepositoryRef', 'githubWorkflowRef')
-  const triggerName = either('buildTrigger', 'githubWorkflowTrigger')
-  const [ref, config] = [read(refName), read('buildConfigURI')]
-  const repository = pick(repositoryName)
-  const isOwnRun = subject.endsWith(`@${ref}`) && subject.includes(`${read(repositoryName)}/`)
-  const isNamedBySubject = config === undefined ? ref === undefined || isOwnRun : config === subject
-  if (isNamedBySubject) return { extensions: repository, ref, note: undefined }
-
-  const caller = { ...repository, ...pick('githubWorkflowName', triggerName) }
-  const isAtTag = ref?.startsWith('refs/tags/') === true
+function matchCaller(version: string | undefined, run: Run): Match {
+  const { repository, ref, trigger, config, name } = run
+  const at = ref?.[1] ?? ''
+  const isOpen = version !== undefined && repository !== undefined
+  const pattern = isOpen ? toVersionsPattern(version) : undefined
+  const notes =
+    pattern !== undefined && version !== at
+      ? ['This accepts any version of the reusable workflow that the repository calls.']
+      : []
+  // The trigger is left open on a branch, where a schedule may run the same workflow again.
+  if (isMainBranch(at)) return { pattern, extensions: pin(repository, config ?? name, ref), notes }
   // GitHub's release event always runs at a tag, so no branch can have this trigger.
-  if (isAtTag && read(triggerName) === 'release' && 'githubWorkflowName' in caller) {
-    const note = 'The calling workflow is matched by its name, because its path includes the tag.'
-    return { extensions: caller, ref, note }
+  if (isTag(at) && trigger?.[1] === 'release' && name !== undefined) {
+    notes.push(
+      'The calling workflow is matched by its name, because its path includes the tag. Only its runs for a release event are accepted, and no scheduled rebuild.',
+    )
+    return { pattern, extensions: pin(repository, name, trigger), notes }
   }
-  const exact = pick('buildConfigURI', refName)
-  const note = `This accepts one release only: the subject does not name the calling workflow, and extensions are compared exactly. Without ${Object.keys(exact).join(' and ')} it accepts later releases, and also runs on any branch of that repository.`
-  return { extensions: { ...caller, ...exact }, ref, note: isAtTag ? note : undefined }
+  const exact = pin(config, ref)
+  notes.push(
+    `This accepts one ${isTag(at) ? 'release' : 'branch'} only: the subject does not name the calling workflow, and extensions are compared exactly. Without ${Object.keys(exact).join(' and ')} it accepts later releases, and also runs on any branch of that repository.`,
+  )
+  const caller = pin(repository, name, isTag(at) ? trigger : undefined)
+  return { pattern, extensions: { ...caller, ...exact }, notes }
 }
 
-/** RE2 that matches this text alone, written in printable ASCII. */
-function toPattern(text: string): string {
-  return escapeRegex(text).replaceAll(
-    /[^ -~]/gu,
-    (character) => `\\x{${character.codePointAt(0)?.toString(16)}}`,
-  )
+function toVersionsPattern(version: string): string | undefined {
+  return isCommit(version) ? '[0-9a-f]{40}' : toReleasesPattern(version)
 }
 
 /** A name that can follow `attestors.` in CEL, such as `fluxcd_flux2_release`. */
@@ -98,7 +150,7 @@ export function suggestName({ subject, cosign }: KeylessSigner): string {
     cosign.keyless?.additionalExtensions ?? {}
   const own = subject.startsWith(`${repository ?? subject}/`) ? subject : (repository ?? subject)
   const path = (workflow ?? own)
-    .replace(/^[a-z]+:\/\/[^/]*|@refs\/.*/gs, '')
+    .replace(/^[a-z]+:\/\/[^/]*|@refs\/.*|@[0-9a-f]{40}$/gs, '')
     .replace(/\.github\/workflows|\.ya?ml$/g, '')
   const words = path.toLowerCase().match(/[a-z0-9]+/g) ?? []
   const name = words.join('_').slice(0, MAX_NAME_CHARS)

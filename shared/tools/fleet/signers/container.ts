@@ -4,7 +4,8 @@ import { parseReference } from '../../../image/reference.ts'
 import { withOwnListeners } from '../../../timeout.ts'
 import type { Container } from '../audit/pod.ts'
 import { type Login, TagLookup } from '../audit/tags.ts'
-import { type Examined, type ExaminePorts, examineImage } from './examine.ts'
+import { type Examined, examineImage } from './examine.ts'
+import type { ExaminePorts } from './ports.ts'
 import { SIGNER_STATUSES } from './report.ts'
 
 /** Finds who signed what a container runs, with the first login that can read it. Never throws. */
@@ -24,7 +25,7 @@ export async function examineContainer(
   const own = await examineWith({}, container, ports)
   for (const login of own.status === 'unknown' ? ports.trust.logins : []) {
     const found = await examineWith(login, container, ports)
-    if (found.status !== 'unknown') return found
+    if (found.status !== 'unknown') return { ...found, ...login }
   }
   return own
 }
@@ -63,9 +64,9 @@ async function examineWith(
     const { found: tagged } = await examine(tag.digest)
     return isAbsent || rank(tagged) <= rank(found) ? tagged : found
   }
-  return tag.status === 'different'
-    ? { ...found, notes: [...found.notes, tag.note] }
-    : { ...found, status: 'unknown', errors: [...found.errors, tag.note] }
+  if (tag.status === 'different') return { ...found, notes: [...found.notes, tag.note] }
+  const status = found.status === 'attested' ? found.status : 'unknown'
+  return { ...found, status, errors: [...found.errors, tag.note] }
 }
 
 const rank = ({ status }: Examined) => SIGNER_STATUSES.indexOf(status)

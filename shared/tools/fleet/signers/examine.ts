@@ -1,40 +1,37 @@
-import type { Live } from '../../../engine/host-calls/types.ts'
 import type { RegistrySession, ResolvedImage } from '../../../registry/types.ts'
 import type { Attestor, Candidate } from '../../../signature/types.ts'
-import { describeTypes } from '../../../signature/verdict.ts'
-import { AUDIT_SCOPE } from '../audit/tags.ts'
 import type { KeylessSigner } from './attestor.ts'
+import { examineAttestations } from './examine-attestations.ts'
 import { identifySigner, type Signature } from './identify.ts'
+import { type ExaminePorts, toContext } from './ports.ts'
 import { type ListedImage, SIGNER_STATUSES, type SignerStatus } from './report.ts'
-import { searchSignatures } from './search.ts'
-import type { KnownAttestor, ProjectTrust } from './trust.ts'
-
-export interface ExaminePorts {
-  live: Live
-  trust: ProjectTrust
-  /** Epoch milliseconds. */
-  now: () => number
-  signal: AbortSignal
-}
+import { type Identify, searchSignatures, searchSources } from './search.ts'
+import type { KnownAttestor } from './trust.ts'
 
 /** Who signed one image. */
-export type Examined = Pick<ListedImage, 'digest' | 'status' | 'attestors' | 'notes' | 'errors'> & {
+export type Examined = Pick<
+  ListedImage,
+  'digest' | 'status' | 'attestation' | 'attestors' | 'credentials' | 'notes' | 'errors'
+> & {
   signers: readonly KeylessSigner[]
 }
 
-/** Finds who signed one digest. */
+/** Finds who signed one digest or, if nobody is known to have, who has attested it. */
 export async function examineImage(
   image: ResolvedImage,
   registry: RegistrySession,
   ports: ExaminePorts,
 ): Promise<Examined> {
-  const search = await searchSignatures(image, registry, (content) =>
-    identifySigner(content, ports.trust.keyless, ports.now()),
+  const identify: Identify = (content) => identifySigner(content, ports.trust.keyless, ports.now())
+  const search = await searchSources(image, registry, (session) =>
+    searchSignatures(image, session, identify),
   )
+  const verify = (known: KnownAttestor) =>
+    ports.live.verifier.verifyImage(image, known.attestor, toContext(known, registry, ports))
   const results = await Promise.all(
     ports.trust.attestors
       .filter(({ attestor }) => search.signatures.size > 0 || looksElsewhere(attestor))
-      .map(async (known) => ({ ...known, verdict: await verify(image, known, registry, ports) })),
+      .map(async (known) => ({ ...known, verdict: await verify(known) })),
   )
   const verified = results.filter(({ verdict }) => verdict.status === 'verified')
   const signers = [...search.signatures.values()].flatMap((each) =>
@@ -51,9 +48,14 @@ export async function examineImage(
   const isKeyless =
     signers.length > 0 || verified.some(({ attestor }) => attestor.kind === 'cosign-keyless')
   const isSigned = isKeyless || verified.length > 0
+  const attested = isSigned
+    ? undefined
+    : await examineAttestations(image, registry, identify, ports)
+  const { attestation } = attested ?? {}
   const errors = [
     ...search.errors,
-    ...(search.sourceError === undefined || isSigned ? [] : [search.sourceError]),
+    ...(attested?.errors ?? []),
+    ...(search.sourceError === undefined || isSigned || attestation ? [] : [search.sourceError]),
     // An attestor that cannot be asked hides nothing once every signature has its signer.
     ...results.flatMap(({ attestor, names, verdict }) =>
       verdict.status === 'inconclusive' &&
@@ -62,27 +64,29 @@ export async function examineImage(
         : [],
     ),
   ]
+  const unexplained = [...open, ...(attested?.open ?? [])]
   const applies: Record<SignerStatus, boolean> = {
     keyless: isKeyless,
     'known-key': isSigned,
+    attested: attestation !== undefined,
     unknown: errors.length > 0,
-    'unknown-key': open.some(({ kind }) => kind === 'key'),
-    unverified: open.length > 0,
+    'unknown-key': unexplained.some(({ kind }) => kind === 'key'),
+    unverified: unexplained.length > 0,
     unsigned: true,
   }
   const status = SIGNER_STATUSES.find((each) => applies[each]) ?? 'unknown'
-  const notes = open.flatMap((each) => {
+  const isVouchedFor = isSigned || attestation !== undefined
+  const notes = unexplained.flatMap((each) => {
     if (each.kind === 'unverified') return [`a signature does not verify: ${each.reason}`]
-    return isSigned && errors.length === 0 ? ['it also has a signature by an unknown key'] : []
+    return isVouchedFor && errors.length === 0 ? ['it also has a signature by an unknown key'] : []
   })
-  if (!isSigned && search.attestations.length > 0)
-    notes.push(`it has attestations of type ${describeTypes(search.attestations)}`)
   return {
     digest: image.descriptor.digest,
     status,
-    signers,
-    attestors: verified.flatMap(({ names }) => names),
-    notes: [...new Set(notes)],
+    ...(attestation && { attestation }),
+    signers: attested?.signers ?? signers,
+    attestors: attested?.attestors ?? verified.flatMap(({ names }) => names),
+    notes: [...new Set([...notes, ...(attested?.notes ?? [])])],
     errors: [...new Set(errors)],
   }
 }
@@ -113,16 +117,4 @@ const PROOF: Readonly<Record<Attestor['kind'], string>> = {
 /** True if the attestor accepts what a search for the image's own signatures does not find. */
 function looksElsewhere(attestor: Attestor): boolean {
   return attestor.kind !== 'notary' && (attestor.source ?? attestor.predicateTypes) !== undefined
-}
-
-function verify(
-  image: ResolvedImage,
-  { attestor, credentials }: KnownAttestor,
-  session: RegistrySession,
-  { live, signal }: ExaminePorts,
-) {
-  const hasRepository = attestor.kind !== 'notary' && attestor.source?.repository !== undefined
-  const registry = hasRepository && credentials ? session.withCredentials(credentials) : session
-  const context = { cluster: AUDIT_SCOPE, registry, signal, thorough: true }
-  return live.verifier.verifyImage(image, attestor, context)
 }

@@ -1,11 +1,11 @@
 import pLimit from 'p-limit'
 import { deduplicateCalls } from '../../../engine/host-calls/deduplicate.ts'
-import { isReference, parseReference } from '../../../image/reference.ts'
 import { type CompiledPolicy, compareTexts } from '../../../policy/types.ts'
 import { grouped, groupsOf } from '../../grouped.ts'
-import { type KeylessSigner, suggestName } from './attestor.ts'
+import { type KeylessSigner, suggestName, toSignerKey } from './attestor.ts'
 import { examineContainer } from './container.ts'
-import type { ExaminePorts } from './examine.ts'
+import { getOwner, takeName } from './names.ts'
+import type { ExaminePorts } from './ports.ts'
 import { SIGNERS_CAUTION, type SignersReport, type SigningIdentity } from './report.ts'
 import { type PodSource, RunningImages } from './running.ts'
 import { collectTrust, type NamedRoot } from './trust.ts'
@@ -43,7 +43,7 @@ export async function listSigners(
   // Nodes may report one image under different names and digests.
   const images = groupsOf(examined, ({ found }) => JSON.stringify(found)).map((same) => {
     const { signers, ...image } = same[0].found
-    const names = signers.flatMap((each) => identities.get(toKey(each))?.name ?? [])
+    const names = signers.flatMap((each) => identities.get(toSignerKey(each))?.name ?? [])
     return {
       ...image,
       identities: [...new Set(names)].sort(),
@@ -67,29 +67,17 @@ export async function listSigners(
   }
 }
 
-const toKey = ({ cosign }: KeylessSigner) => JSON.stringify(cosign)
-
 /** Signers that one attestor accepts, such as the releases of one workflow, are one identity. */
 function nameIdentities(signers: readonly KeylessSigner[]): Map<string, SigningIdentity> {
   const taken = new Set<string>()
-  const groups = [...grouped(signers, toKey)].sort(([a], [b]) => compareTexts(a, b))
+  const groups = [...grouped(signers, toSignerKey)].sort(([a], [b]) => compareTexts(a, b))
   return new Map(
     groups.map(([key, same]) => {
-      const [{ issuer, cosign, note }] = same
-      const suggested = suggestName(same[0])
-      let name = suggested
-      for (let count = 2; taken.has(name); count++) name = `${suggested}_${count}`
-      taken.add(name)
+      const [{ issuer, cosign }] = same
+      const name = takeName(suggestName(same[0]), '_', taken)
+      const note = [...new Set(same.flatMap(({ notes }) => notes))].join(' ') || undefined
       const subjects = [...new Set(same.map(({ subject }) => subject))].sort()
       return [key, { name, issuer, subjects, attestor: { name, cosign }, note }]
     }),
   )
-}
-
-/** The registry, and the first part of the repository's path if it has several. */
-function getOwner(image: string): string {
-  if (!isReference(image)) return '(invalid names)'
-  const { registry, repository } = parseReference(image)
-  const host = registry.toLowerCase().replace(/^index\.(?=docker\.io$)/, '')
-  return [host, ...repository.split('/').slice(0, -1).slice(0, 1)].join('/')
 }

@@ -1,9 +1,11 @@
 import type { CosignFields } from '../../../policy/document/attestors.ts'
+import type { CredentialNames } from '../../../registry/types.ts'
 
 /** What is known about who signed an image. The first that applies is the image's status. */
 export const SIGNER_STATUSES = [
   'keyless',
   'known-key',
+  'attested',
   'unknown',
   'unknown-key',
   'unverified',
@@ -11,6 +13,9 @@ export const SIGNER_STATUSES = [
 ] as const
 
 export type SignerStatus = (typeof SIGNER_STATUSES)[number]
+
+/** The predicate type of a statement, or the type of a signed referrer, as a policy names them. */
+export type AttestationType = { intoto: string } | { referrer: string }
 
 /** Part of every output, because a list of signers is easily taken for a list of whom to trust. */
 export const SIGNERS_CAUTION =
@@ -42,6 +47,10 @@ export interface ListedImage extends RunningPlaces {
   /** The digest whose signatures were examined. */
   digest?: string | undefined
   status: SignerStatus
+  /** For status `attested`: what its identities and attestors have signed, in place of the image. */
+  attestation?: AttestationType
+  /** The login of a policy that it was read with, if the config's own could not. */
+  credentials?: CredentialNames | undefined
   /** The names of the report's `identities` that signed it. */
   identities: readonly string[]
   /** The project's attestors that verify it, as `policy/name`. */
@@ -68,6 +77,6 @@ export interface SigningIdentity {
   subjects: readonly string[]
   /** An entry for `spec.attestors`. */
   attestor: CosignFields
-  /** Set if the attestor is narrower or wider than one workflow with any release tag. */
+  /** Set if the attestor is narrower or wider than the releases of one workflow. */
   note?: string | undefined
 }

@@ -9,36 +9,39 @@ import { lookEverywhere } from '../../../signature/second-look.ts'
 import type { Candidate } from '../../../signature/types.ts'
 import { describeOmitted } from '../../../signature/verdict.ts'
 import type { Signature } from './identify.ts'
+import type { AttestationType } from './report.ts'
 
 /** The signatures that are stored with an image. */
-export interface Search {
-  /** By location, as `Candidate` has it. */
-  signatures: Map<string, Signature>
-  /** The quoted types of the attestations among its referrers. */
-  attestations: string[]
+export interface Search<Found extends Signature = Signature> {
+  /** Those of the image itself are by location, as `Candidate` has it. */
+  signatures: Map<string, Found>
+  /** The types of its attestations, if those were searched. */
+  attestations: AttestationType[]
   errors: string[]
   /** Why not all of its mirrors and its origin have answered. One valid signature makes up for it. */
   sourceError?: string
 }
 
-type Identify = (content: SignedContent) => Promise<Signature>
+export type Identify = (content: SignedContent) => Promise<Signature>
 
 /**
- * Reads every signature of an image. As at admission, a mirror can only show that a valid one
+ * Runs a search on the sources of an image. As at admission, a mirror can only show that a valid one
  * exists: that there is none takes the answers of all mirrors and of the origin. Never throws.
  */
-export async function searchSignatures(
+export async function searchSources<Found extends Signature>(
   image: ResolvedImage,
   registry: RegistrySession,
-  identify: Identify,
-): Promise<Search> {
-  if (registry.searchSources === undefined) return searchSource(image, registry, identify)
-  const all: Search = { signatures: new Map(), attestations: [], errors: [] }
+  search: (session: RegistrySession) => Promise<Search<Found>>,
+): Promise<Search<Found>> {
+  const searchSource = (session: RegistrySession) =>
+    search(lookEverywhere(session, image.repository))
+  if (registry.searchSources === undefined) return searchSource(registry)
+  const all: Search<Found> = { signatures: new Map(), attestations: [], errors: [] }
   let hasOriginAnswered = false
   const searchOne = async (session: RegistrySession, mirror?: Repository) => {
     // An image that its registry lacks is an error, and not unsigned.
     if (mirror === undefined) await session.resolve(image.reference)
-    const found = await searchSource(image, session, identify)
+    const found = await searchSource(session)
     if ([...found.signatures.values()].some(({ kind }) => kind === 'keyless')) return found
     for (const [location, each] of found.signatures) all.signatures.set(location, each)
     all.attestations.push(...found.attestations)
@@ -59,12 +62,12 @@ export async function searchSignatures(
   }
 }
 
-async function searchSource(
+/** Reads every signature of an image in one source. Never throws. */
+export async function searchSignatures(
   image: ResolvedImage,
-  session: RegistrySession,
+  registry: RegistrySession,
   identify: Identify,
 ): Promise<Search> {
-  const registry = lookEverywhere(session, image.repository)
   const subject = toSubject(image)
   const signatures = new Map<string, Signature>()
   const examine = <Content>(
@@ -103,7 +106,7 @@ async function searchSource(
       if (!signatures.has(location))
         signatures.set(location, { kind: 'unverified', reason: detail })
   }
-  return { signatures, attestations: results.flatMap(({ others }) => others), errors }
+  return { signatures, attestations: [], errors }
 }
 
 interface Located<Content> {

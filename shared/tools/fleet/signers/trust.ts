@@ -6,6 +6,7 @@ import type { Trust } from '../../../signature/sigstore/types.ts'
 import type { Attestor, SigstoreTrust } from '../../../signature/types.ts'
 import { groupsOf } from '../../grouped.ts'
 import type { Login } from '../audit/tags.ts'
+import type { AttestationType } from './report.ts'
 
 /** A trusted root of the config. That of the public-good instance has no `mirror`. */
 export interface NamedRoot {
@@ -24,6 +25,8 @@ export interface KnownAttestor {
   attestor: Attestor
   names: readonly string[]
   credentials: CredentialNames | undefined
+  /** The attestations of those policies. */
+  attestations: readonly AttestationType[]
 }
 
 /** Whom and what a project trusts already. */
@@ -46,12 +49,14 @@ export async function collectTrust(
       attestor,
       name: `${policyKey(policy)}/${attestor.name}`,
       credentials: policy.credentials,
+      attestations: policy.attestations.map(({ name: _, ...type }) => type),
     })),
   )
   const attestors = groupsOf(all, ({ attestor }) => attestor.hash).flatMap((same) => {
     const [{ attestor, credentials }] = same
     const names = same.map(({ name }) => name)
-    return attestor.kind === 'unresolved' ? [] : [{ attestor, names, credentials }]
+    const attestations = same.flatMap((each) => each.attestations)
+    return attestor.kind === 'unresolved' ? [] : [{ attestor, names, credentials, attestations }]
   })
   const settings = distinct<SigstoreTrust>([
     ...roots.map(({ root }) => ({ root })),
@@ -63,7 +68,7 @@ export async function collectTrust(
     keyless: await Promise.all(
       settings.map(async (each) => ({
         trust: await createTrust(each),
-        fields: toFields(each, roots),
+        fields: toTrustFields(each, roots),
       })),
     ),
     attestors,
@@ -73,7 +78,7 @@ export async function collectTrust(
 }
 
 /** The fields of `cosign` that compile to this trust. */
-function toFields(trust: SigstoreTrust, named: readonly NamedRoot[]): CosignSpec {
+export function toTrustFields(trust: SigstoreTrust, named: readonly NamedRoot[]): CosignSpec {
   const { root, roots, ignoreTlog, ignoreSct, ...keys } = trust
   const known = named.find((each) => each.root === root)
   const ctlog = {

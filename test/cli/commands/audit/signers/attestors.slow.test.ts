@@ -71,7 +71,7 @@ test.each<[string, SigningRun, Record<string, SigningRun>, boolean]>([
   [
     'a reusable workflow that a release calls',
     { reusable: `${SHARED}@refs/tags/v3`, trigger: 'release' },
-    { 'version of it': { reusable: `${SHARED}@refs/tags/v4` } },
+    { 'branch of it': { reusable: `${SHARED}@refs/heads/topic` } },
     true,
   ],
   ['a reusable workflow that a push calls', { reusable: `${SHARED}@refs/tags/v3` }, {}, false],
@@ -88,6 +88,113 @@ test.each<[string, SigningRun, Record<string, SigningRun>, boolean]>([
   expect(await admits(await push([byRun({ ...run, ...NEXT })], 'dsse'))).toBe(admitsNext)
   for (const [name, other] of Object.entries({ ...OTHERS, ...more }))
     expect(await admits(await push([byRun({ ...run, ...other })])), `another ${name}`).toBe(false)
+})
+
+const tag = (name: string) => ({ ref: `refs/tags/${name}` })
+const branch = (name: string) => ({ ref: `refs/heads/${name}` })
+const commit = (digit: string) => ({ reusable: `${SHARED}@${digit.repeat(40)}` })
+const RELEASED = { trigger: 'release' }
+
+/** Whether the attestor for the first run admits each of the others. */
+async function admitsEach(first: SigningRun, others: readonly SigningRun[]) {
+  const { out, admits } = await paste(await push([byRun(first)]))
+  const admitted = []
+  for (const other of [{}, ...others])
+    admitted.push(await admits(await push([byRun({ ...first, ...other })])))
+  return { out, admitted: admitted.slice(1), admitsFirst: admitted[0] }
+}
+
+test.each<[string, SigningRun, SigningRun[], SigningRun[]]>([
+  [
+    "a monorepo's tag",
+    tag('server@1.0.0'),
+    [tag('server@1.1.0'), tag('server@2.0.0-rc.1')],
+    [tag('client@1.1.0'), { file: 'release.yml@refs/tags/server', ...branch('topic') }],
+  ],
+  [
+    "a scoped package's tag",
+    tag('@acme/api@1.0.0'),
+    [tag('@acme/api@1.0.1')],
+    [tag('@acme/web@1.0.1')],
+  ],
+  ["a Go module's tag", tag('api/v1.0.0'), [tag('api/v1.1.0')], [tag('web/v1.1.0')]],
+  ['a tag with a prefix', tag('api-v1.0.0'), [tag('api-v1.1.0')], [branch('api-v1.1.0')]],
+  [
+    'a release branch',
+    branch('release-1.9'),
+    [branch('release-1.10'), branch('release-2.0')],
+    [branch('release-1.10-mine'), branch('main'), branch('my/release-1.10')],
+  ],
+  [
+    'a branch of a minor version',
+    branch('k8s/v1.2.x'),
+    [branch('k8s/v1.3.x')],
+    [branch('k9s/v1.3.x')],
+  ],
+  ['a branch of a major version', branch('v3'), [branch('v4')], [branch('w4')]],
+  [
+    'a workflow that is pinned by commit',
+    { ...commit('a'), ...RELEASED },
+    [{ ...commit('b'), ...NEXT }],
+    [
+      { reusable: `${SHARED.replace('sign', 'test')}@${'b'.repeat(40)}` },
+      { reusable: `${SHARED}@refs/heads/x` },
+    ],
+  ],
+  [
+    'a reusable workflow at its next version',
+    { reusable: `${SHARED}@refs/tags/v3`, ...RELEASED },
+    [{ reusable: `${SHARED}@refs/tags/v4`, ...NEXT }],
+    [{ reusable: `${SHARED.replace('tools', 'evil')}@refs/tags/v4` }],
+  ],
+  [
+    'a scheduled rebuild',
+    { ...commit('a'), ...branch('main') },
+    [{ trigger: 'schedule' }, { ...commit('b'), trigger: 'workflow_dispatch', name: 'Renamed' }],
+    [{ ref: 'refs/pull/1/merge', trigger: 'pull_request' }],
+  ],
+])(
+  'the attestor for %s admits the next release, and no other signer',
+  async (_, first, next, others) => {
+    const denied = [...others, ...Object.values(OTHERS)]
+    expect(await admitsEach(first, [...next, ...denied])).toMatchObject({
+      admitsFirst: true,
+      admitted: [...next.map(() => true), ...denied.map(() => false)],
+    })
+  },
+)
+
+test.each<[string, SigningRun, SigningRun, string]>([
+  ['a tag that begins with its version', tag('1.0.0@api'), tag('1.1.0@api'), 'this release alone'],
+  [
+    'a branch that is named after a build',
+    branch('build-41'),
+    branch('build-42'),
+    'this release alone',
+  ],
+  [
+    'a pull request',
+    { ref: 'refs/pull/1/merge' },
+    { ref: 'refs/pull/2/merge' },
+    'this release alone',
+  ],
+  ['a pushed tag that calls a workflow', commit('a'), NEXT, 'accepts one release only'],
+  [
+    'a release branch that calls a workflow',
+    { ...commit('a'), ...branch('release-1.0') },
+    branch('release-1.1'),
+    'accepts one branch only',
+  ],
+  ['a scheduled build', { ...branch('main'), trigger: 'schedule' }, NEXT, 'signed at a tag needs'],
+  [
+    'a release that calls a workflow',
+    { ...commit('a'), ...RELEASED },
+    { ...branch('main'), trigger: 'schedule' },
+    'no scheduled rebuild',
+  ],
+])('the attestor for %s says that it may deny the next release', async (_, first, next, note) => {
+  const out = expect.stringContaining(note)
+  expect(await admitsEach(first, [next])).toEqual({ admitsFirst: true, admitted: [false], out })
 })
 
 test('the advice for a reusable workflow admits the next release, and still no other caller', async () => {

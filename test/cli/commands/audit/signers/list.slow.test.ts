@@ -3,12 +3,11 @@ import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { keylessSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
-import { attest, signImage } from '#cli/emulators/publish/sign.ts'
+import { signImage } from '#cli/emulators/publish/sign.ts'
 import { startRegistry } from '#cli/emulators/registry/server.ts'
 import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import { countersign } from '#test/cli/harness.ts'
-import { PROVENANCE } from '#test/fakes/github.ts'
 import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { mint, mintRoot, NOTARY_NAME, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
 import { signNotary } from '#test/fakes/publish.ts'
@@ -151,15 +150,6 @@ describe('the status of an image', () => {
     }
     expect(await printed({})).toEqual({ tuf: { mirror: MIRROR } })
     expect(await printed({ sct: 'none' })).toEqual(settings)
-  })
-
-  test('is unsigned with attestations alone, which are named', async () => {
-    const image = await push([])
-    const attested = { predicateType: PROVENANCE, predicate: {}, layout: 'dsse' } as const
-    await attest(image.target, image, byRun(), attested)
-    expect((await list([podOf(image)])).images).toMatchObject([
-      { status: 'unsigned', notes: [`it has attestations of type "${PROVENANCE}"`] },
-    ])
   })
 
   test("is that of the signed index if the node reports a platform's manifest", async () => {

@@ -9,7 +9,9 @@ import { LocalSigstore } from '#cli/emulators/sigstore/authority.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { countersign } from '#test/cli/harness.ts'
+import { pushMultiArchImage } from '#test/fakes/multi-arch.ts'
 import { runningPod, writeAuditProject } from '#test/fakes/running.ts'
+import { pushSignedReferrer } from '#test/fakes/signed-referrer.ts'
 import { certificateOf, type SigningRun } from '#test/fakes/signers.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 import { createWorld, type PushedImage, policyText, type World } from '#test/fakes/world.ts'
@@ -42,6 +44,16 @@ export async function push(signers: readonly Signer[], layout: SignatureLayout =
   const image = await world.push(`acme/app-${pushes++}`, [])
   if (signers.length > 0) await signImage(image.target, image, signers, layout)
   return image
+}
+
+/** An index without a signature, whose two platforms each have a referrer by one of the signers. */
+export async function pushHardened(signers: readonly [Signer, Signer]): Promise<PushedImage> {
+  const image = await push([])
+  const { target, tagged } = image
+  const { index, platforms } = await pushMultiArchImage(target, { text: tagged, tag: '1.0' })
+  await pushSignedReferrer(target, platforms.amd64, { by: [signers[0]] })
+  await pushSignedReferrer(target, platforms.arm64, { by: [signers[1]] })
+  return { ...image, descriptor: index, digest: index.digest, pinned: `${tagged}@${index.digest}` }
 }
 
 export const podOf = ({ tagged, reference, digest }: PushedImage, options = {}) =>

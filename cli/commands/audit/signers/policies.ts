@@ -1,0 +1,93 @@
+import { oneLineYaml } from '#cli/common/kubernetes-yaml.ts'
+import { WORKLOAD_MATCH } from '#cli/common/sample-policies/init.ts'
+import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
+import { printable } from '#shared/text.ts'
+import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import { takeName } from '#shared/tools/fleet/signers/names.ts'
+import type { DraftPolicy } from '#shared/tools/fleet/signers/policies.ts'
+import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
+import { describeStatus, renderAttestor } from './text.ts'
+
+/** The policies as one YAML file. All text from clusters, registries and certificates stays text. */
+export function renderPolicies(
+  policies: readonly DraftPolicy[],
+  { caution }: SignersReport,
+): string {
+  return policies.length === 0 ? '' : `# ${caution}\n${policies.map(renderPolicy).join('---\n')}`
+}
+
+function renderPolicy(policy: DraftPolicy): string {
+  const { name, annotations, repositories, credentials, attestors, others } = policy
+  const { attestations, conditions } = toConditions(policy)
+  const metadata = { name, ...(Object.keys(annotations).length > 0 && { annotations }) }
+  const matchImageReferences = repositories.map((each) => ({ glob: `${escapeGlob(each)}:*` }))
+  const lines = [
+    ...others.map(
+      ({ image, status }) => `# Not known to pass: ${printable(image)} (${describeStatus(status)})`,
+    ),
+    'apiVersion: policies.kyverno.io/v1',
+    'kind: ImageValidatingPolicy',
+    toLines({ metadata }, 0),
+    'spec:',
+    '  validationActions: [Audit]',
+    '  failurePolicy: Fail',
+    WORKLOAD_MATCH.replaceAll(/^ *#.*\n/gm, ''),
+    toLines({ matchImageReferences, ...(credentials && { credentials }) }, 2),
+    '  images:',
+    '    - name: volumes',
+    '      expression: >-',
+    indent(IMAGE_VOLUMES, 8),
+    '  attestors:',
+    ...attestors.flatMap(renderAttestor),
+    ...(attestations.length > 0 ? [toLines({ attestations }, 2)] : []),
+    '  variables:',
+    '    - name: unsigned',
+    '      expression: >-',
+    '        images.map(name, images[name]).flatten().filter(image,',
+    `          ${conditions.join(' &&\n          ')})`,
+    '  validations:',
+    '    - expression: variables.unsigned.size() == 0',
+    '      message: an image is not signed by its publisher',
+    `      messageExpression: '"not signed by its publisher: " + variables.unsigned.distinct().join(", ")'`,
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+/** The policy's attestations, and for each thing that it accepts the condition that an image lacks it. */
+function toConditions({ accepted }: DraftPolicy) {
+  const taken = new Set<string>()
+  const attestations: object[] = []
+  const conditions = accepted.map(({ attestation, attestors }) => {
+    const list = `[${attestors.map((name) => `attestors.${name}`).join(', ')}]`
+    if (attestation === undefined) return `verifyImageSignatures(image, ${list}) == 0`
+    const [[kind, type] = []] = Object.entries(attestation)
+    const name = takeName(type?.includes('provenance') ? 'provenance' : 'attestation', '_', taken)
+    attestations.push({ name, [`${kind}`]: { type } })
+    return `verifyAttestationSignatures(image, attestations.${name}, ${list}) == 0`
+  })
+  return { attestations, conditions }
+}
+
+/** The address of a registry may have the brackets of IPv6. */
+const escapeGlob = (name: string) => name.replaceAll(/[[\]]/g, '\\$&')
+
+const toLines = (value: object, spaces: number) => indent(oneLineYaml(value), spaces)
+const indent = (text: string, spaces: number) =>
+  text.trimEnd().replaceAll(/^/gm, ' '.repeat(spaces))
+
+/** Says how many images the policies cover, and names those that they do not. */
+export function describeCoverage(
+  policies: readonly DraftPolicy[],
+  { owners }: SignersReport,
+): string[] {
+  const others = new Set(policies.flatMap((each) => each.others))
+  const images = owners.flatMap((each) => each.images)
+  const left = images.filter((each) => each.identities.length + each.attestors.length === 0)
+  return [
+    `${policies.length === 1 ? '1 policy' : `${policies.length} policies`} for ${images.length - left.length} of ${counted(images.length, 'image')}`,
+    ...left.map((each) => {
+      const fate = others.has(each) ? 'is not known to pass its policy' : 'has no policy'
+      return `${each.image} ${fate}: ${describeStatus(each.status)}`
+    }),
+  ]
+}

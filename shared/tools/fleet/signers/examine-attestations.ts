@@ -1,0 +1,84 @@
+import type { RegistrySession, ResolvedImage } from '../../../registry/types.ts'
+import { describeTypes } from '../../../signature/verdict.ts'
+import { groupsOf } from '../../grouped.ts'
+import type { KeylessSigner } from './attestor.ts'
+import type { Signature } from './identify.ts'
+import { type ExaminePorts, toContext } from './ports.ts'
+import type { AttestationType } from './report.ts'
+import { type Identify, searchSources } from './search.ts'
+import { searchAttestations } from './search-attestations.ts'
+import type { KnownAttestor } from './trust.ts'
+
+/** Who vouches for an image by an attestation. */
+export interface ExaminedAttestations {
+  /** The type that `signers` and `attestors` have signed. Undefined if none verifies. */
+  attestation?: AttestationType
+  signers: KeylessSigner[]
+  attestors: string[]
+  /** If none verifies, the signatures whose signer is not known. */
+  open: Exclude<Signature, { kind: 'keyless' }>[]
+  notes: string[]
+  errors: string[]
+}
+
+/** Finds the first type of attestation that verifies, keyless or by an attestor of the project. */
+export async function examineAttestations(
+  image: ResolvedImage,
+  registry: RegistrySession,
+  identify: Identify,
+  ports: ExaminePorts,
+): Promise<ExaminedAttestations> {
+  const search = await searchSources(image, registry, (session) =>
+    searchAttestations(image, session, identify),
+  )
+  const signatures = [...search.signatures.values()]
+  const keyless = signatures.filter((each) => each.kind === 'keyless')
+  const signed = signatures.map(({ attestation }) => attestation)
+  const stored = distinct([...signed, ...search.attestations])
+  // An attestor with a source of its own may find what the search beside the image does not.
+  const elsewhere = ports.trust.attestors.flatMap((known) => listElsewhere(known))
+  const first = keyless[0]?.attestation
+  const errors = [...search.errors]
+  const undecided = search.sourceError === undefined ? [] : [search.sourceError]
+  for (const attestation of first ? [first] : distinct([...stored, ...elsewhere])) {
+    const attestors: string[] = []
+    for (const known of ports.trust.attestors) {
+      const { attestor, names } = known
+      const isPossible =
+        attestor.kind === 'notary'
+          ? 'referrer' in attestation && has(stored, attestation)
+          : has([...signed, ...listElsewhere(known)], attestation)
+      if (!isPossible) continue
+      const context = toContext(known, registry, ports)
+      const wanted = { name: '', isOnlyCounted: true, ...attestation }
+      const verdict = await ports.live.verifier.verifyAttestation(image, wanted, attestor, context)
+      if (verdict.status === 'verified') attestors.push(...names)
+      if (verdict.status === 'inconclusive')
+        undecided.push(`attestor ${names[0]}: ${verdict.error.message}`)
+    }
+    const signers = keyless.filter((each) => has([each.attestation], attestation))
+    if (signers.length + attestors.length === 0) continue
+    const found = { signers: signers.map(({ signer }) => signer), attestors }
+    return { attestation, ...found, open: [], notes: [], errors }
+  }
+  const types = stored.map((each) => ('intoto' in each ? each.intoto : each.referrer))
+  return {
+    signers: [],
+    attestors: [],
+    open: signatures.filter((each) => each.kind !== 'keyless'),
+    notes: types.length > 0 ? [`it has attestations of type ${describeTypes(types)}`] : [],
+    errors: [...errors, ...undecided],
+  }
+}
+
+function listElsewhere({ attestor, attestations }: KnownAttestor): readonly AttestationType[] {
+  return attestor.kind !== 'notary' && attestor.source !== undefined ? attestations : []
+}
+
+function distinct(types: readonly AttestationType[]): AttestationType[] {
+  return groupsOf(types, (each) => JSON.stringify(each)).map(([first]) => first)
+}
+
+function has(types: readonly AttestationType[], type: AttestationType): boolean {
+  return types.some((each) => JSON.stringify(each) === JSON.stringify(type))
+}

@@ -1,0 +1,23 @@
+import { isReference, parseReference } from '../../../image/reference.ts'
+
+/** The registry and path of an image, in one spelling. Undefined for an invalid name. */
+export function getRepositoryName(image: string): string | undefined {
+  if (!isReference(image)) return undefined
+  const { registry, repository } = parseReference(image)
+  return `${registry.toLowerCase().replace(/^index\.(?=docker\.io$)/, '')}/${repository}`
+}
+
+/** The registry, and the first part of the repository's path if it has several. */
+export function getOwner(image: string): string {
+  return (
+    getRepositoryName(image)?.split('/').slice(0, -1).slice(0, 2).join('/') ?? '(invalid names)'
+  )
+}
+
+/** Takes the suggested name, or else the first free one with a number after it. */
+export function takeName(suggested: string, separator: string, taken: Set<string>): string {
+  let name = suggested
+  for (let count = 2; taken.has(name); count++) name = `${suggested}${separator}${count}`
+  taken.add(name)
+  return name
+}

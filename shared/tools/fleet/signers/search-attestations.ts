@@ -1,0 +1,167 @@
+import { toAdmissionError } from '../../../errors.ts'
+import { WITHOUT_SCHEME } from '../../../policy/document/attestations.ts'
+import type { RegistrySession, ResolvedImage } from '../../../registry/types.ts'
+import { examineCosignReferrers } from '../../../signature/attestation/cosign-referrer.ts'
+import { readPlatforms } from '../../../signature/attestation/platforms.ts'
+import { getListedType } from '../../../signature/attestation/referrer.ts'
+import type { SignatureCheck } from '../../../signature/check.ts'
+import { type FoundSignatures, type SignedContent, toSubject } from '../../../signature/content.ts'
+import { BUNDLE_PREFIX } from '../../../signature/layouts/bundle.ts'
+import { OCI11_SIGNATURE } from '../../../signature/layouts/cosign.ts'
+import { type Finder, Finders } from '../../../signature/layouts/discover.ts'
+import { examineLayout } from '../../../signature/layouts/examine.ts'
+import { NOTARY_TYPE } from '../../../signature/notary/image.ts'
+import { SIGN_PREDICATE } from '../../../signature/statement.ts'
+import { isContentError } from '../../../signature/untrusted.ts'
+import { describeOmitted } from '../../../signature/verdict.ts'
+import { toSignerKey } from './attestor.ts'
+import type { Signature } from './identify.ts'
+import type { AttestationType } from './report.ts'
+import type { Identify, Search } from './search.ts'
+
+const PROVENANCE = 'https://slsa.dev/provenance/v1'
+
+/** Types of each kind whose signers are looked for: an image with more has the same ones on all. */
+const MAX_TYPES = 5
+
+/** The last attestations of a type that are enough to tell its signer: one may be megabytes. */
+const ENOUGH_ATTESTATIONS = 3
+
+/** A signature on an attestation of this type. */
+export type Attested = Signature & { attestation: AttestationType }
+
+interface Searching {
+  image: ResolvedImage
+  registry: RegistrySession
+  finder: Finder
+  identify: Identify
+  found: Search<Attested>
+}
+
+/**
+ * Looks for the signers of an image's attestations in one source, type by type, until a keyless one
+ * verifies. Provenance comes first, because it is by the builder, and a scan may be by anybody.
+ * Never throws.
+ */
+export async function searchAttestations(
+  image: ResolvedImage,
+  registry: RegistrySession,
+  identify: Identify,
+): Promise<Search<Attested>> {
+  const found: Search<Attested> = { signatures: new Map(), attestations: [], errors: [] }
+  const searching = { image, registry, finder: new Finders().of(registry), identify, found }
+  const isDone = () => [...found.signatures.values()].some(({ kind }) => kind === 'keyless')
+  try {
+    const statements = toTried(await searchStatements(PROVENANCE, searching))
+    found.attestations.push(...statements.map((intoto) => ({ intoto })))
+    for (const type of statements.filter(isPredicateType))
+      if (!isDone()) await searchStatements(type, searching)
+    const referrers = isDone() ? [] : toTried(await listReferrerTypes(image, registry))
+    found.attestations.push(...referrers.map((referrer) => ({ referrer })))
+    for (const type of referrers) if (!isDone()) await searchReferrers(type, searching)
+  } catch (thrown) {
+    const error = toAdmissionError(thrown, 'looking for attestations')
+    if (!isContentError(error)) found.errors.push(error.message)
+  }
+  return found
+}
+
+function toTried(types: readonly unknown[]): string[] {
+  const named = types.filter((type) => typeof type === 'string')
+  const rank = (type: string) => Number(!type.includes('slsa.dev/provenance/'))
+  return [...new Set(named)]
+    .filter((type) => type.trim() !== '' && type !== SIGN_PREDICATE)
+    .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
+    .slice(0, MAX_TYPES)
+}
+
+/** False for a type that no policy can name. */
+function isPredicateType(type: string): boolean {
+  return URL.canParse(type) || WITHOUT_SCHEME.test(type)
+}
+
+/** A check that passes the keyless signatures that `accepts` does, and collects all that it sees. */
+function createCheck(
+  identify: Identify,
+  seen: Signature[],
+  accepts = (_: string) => true,
+): SignatureCheck {
+  const check = async (content: SignedContent) => {
+    const signature = await identify(content)
+    seen.push(signature)
+    return signature.kind === 'keyless' && accepts(toSignerKey(signature.signer))
+      ? { kind: 'verified' as const, signer: signature.signer.subject, detail: '' }
+      : { kind: 'rejected' as const, detail: '' }
+  }
+  return Object.assign(check, { prepare: () => undefined })
+}
+
+function record(seen: readonly Signature[], attestation: AttestationType, { found }: Searching) {
+  for (const signature of seen) {
+    const attested = { ...signature, attestation }
+    found.signatures.set(JSON.stringify(attested), attested)
+  }
+}
+
+/** Records the signers of the last statements of a type, and returns the other types that it met. */
+async function searchStatements(type: string, searching: Searching): Promise<unknown[]> {
+  const { image, finder, identify, found } = searching
+  const subject = toSubject(image)
+  const examine = async (source: 'tag' | 'bundle', find: () => Promise<FoundSignatures>) => {
+    const seen: Signature[] = []
+    const result = await examineLayout(
+      {
+        source,
+        where: `attestations of ${subject.digest}`,
+        find: () => find().then((all) => ({ ...all, signatures: all.signatures.toReversed() })),
+        check: createCheck(identify, seen),
+        batchAt: () => ENOUGH_ATTESTATIONS - Math.min(seen.length, ENOUGH_ATTESTATIONS),
+      },
+      true,
+    )
+    record(seen, { intoto: type }, searching)
+    if (result.error !== undefined) found.errors.push(result.error.message)
+    if (result.omitted.length > 0) found.errors.push(describeOmitted(result.omitted, subject))
+    return result.others
+  }
+  const others = await Promise.all([
+    examine('bundle', () => finder.amongReferrers(subject, [type])),
+    examine('tag', () => finder.underAttestationTag(subject, [type])),
+  ])
+  return others.flat()
+}
+
+/** The types of the referrers that are no signatures: the image's own, or else a platform's. */
+async function listReferrerTypes(image: ResolvedImage, registry: RegistrySession) {
+  const list = async (digest: string) => {
+    const { descriptors, error } = await registry.referrers(image.repository, digest)
+    if (error !== undefined) throw error
+    return descriptors
+      .flatMap((each) => getListedType(each) ?? [])
+      .filter((type) => !type.startsWith(BUNDLE_PREFIX))
+      .filter((type) => type !== OCI11_SIGNATURE && type !== NOTARY_TYPE)
+  }
+  const own = await list(image.descriptor.digest)
+  if (own.length > 0) return own
+  const [platform] = (await readPlatforms(image, registry))?.platforms ?? []
+  return platform === undefined ? [] : list(platform.digest)
+}
+
+/** Records who has signed referrers of a type. A keyless signer counts only as an attestor would. */
+async function searchReferrers(type: string, searching: Searching): Promise<void> {
+  const { image, registry, finder, identify, found } = searching
+  const verify = async (check: SignatureCheck) => {
+    const search = { registry, source: registry, finder, check, thorough: false }
+    const verdict = await examineCosignReferrers(image, toSubject(image), type, search)
+    if (verdict.status === 'inconclusive') found.errors.push(verdict.error.message)
+    return verdict.status === 'verified'
+  }
+  const seen: Signature[] = []
+  await verify(createCheck(identify, seen))
+  for (const signature of new Map(seen.map((each) => [JSON.stringify(each), each])).values()) {
+    const key = signature.kind === 'keyless' ? toSignerKey(signature.signer) : undefined
+    // The signer may have left out a platform.
+    if (key === undefined || (await verify(createCheck(identify, [], (each) => each === key))))
+      record([signature], { referrer: type }, searching)
+  }
+}

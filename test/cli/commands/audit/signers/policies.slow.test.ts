@@ -1,0 +1,277 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { parseAllDocuments } from 'yaml'
+import { keylessSigner, toPemChain, witnessed } from '#cli/emulators/publish/evidence.ts'
+import { pushImage } from '#cli/emulators/publish/image.ts'
+import { attest, signImage } from '#cli/emulators/publish/sign.ts'
+import { startRegistry } from '#cli/emulators/registry/server.ts'
+import type { JsonObject } from '#shared/json.ts'
+import type { AuditReport } from '#shared/tools/fleet/audit/report.ts'
+import { countersign } from '#test/cli/harness.ts'
+import { blockUnder, readPage } from '#test/docs/pages.ts'
+import { mint, mintRoot, NOTARY_NAME, pemOf, UNTIL_TOMORROW } from '#test/fakes/pki.ts'
+import { signNotary } from '#test/fakes/publish.ts'
+import { runningPod } from '#test/fakes/running.ts'
+import { PROVENANCE } from '#test/fakes/signed-referrer.ts'
+import { certificateOf } from '#test/fakes/signers.ts'
+import { type PushedImage, policyText } from '#test/fakes/world.ts'
+import { policyDocument } from '#test/shared/policy/documents.ts'
+import {
+  audit,
+  byRun,
+  DOWN,
+  folder,
+  MIRROR,
+  podOf,
+  push,
+  pushHardened,
+  type Setup,
+  sigstore,
+  useProject,
+  world,
+  writeProject,
+} from './project.ts'
+
+useProject()
+
+const NEXT = { ref: 'refs/tags/v2.0.0' }
+const BUILT = { predicateType: PROVENANCE, predicate: {}, layout: 'dsse' } as const
+
+/** Another image in the repository of this one. */
+async function pushBeside(image: PushedImage, tag: string): Promise<PushedImage> {
+  const descriptor = await pushImage(image.target, { text: `${image.reference} ${tag}`, tag })
+  const tagged = `${image.reference}:${tag}`
+  return { ...image, descriptor, digest: descriptor.digest, tagged }
+}
+
+const toPods = (images: readonly PushedImage[]) =>
+  images.map(({ tagged, reference, digest }, at) =>
+    runningPod(`p${at}`, [[tagged, `${reference}@${digest}`]]),
+  )
+
+/** Prints the policies for some Pods. They have to pass lint, beside the project's own. */
+async function print(pods: readonly JsonObject[], setup: Setup = {}) {
+  const printed = await audit(pods, { ...setup, args: ['--print-policies'] })
+  const policies = [...(setup.policies ?? [policyText(world.keys)]), printed.out]
+  const lint = await countersign(['lint', '--config', await writeProject({ ...setup, policies })])
+  expect(lint.code, lint.out + lint.err).toBe(0)
+  const own = (lint.out + lint.err)
+    .split('\n')
+    .filter((line) => line.includes(`${policies.length - 1}.yaml`))
+  expect(own.filter((line) => !/Kyverno/.test(line))).toEqual([])
+  return { ...printed, documents: parseAllDocuments(printed.out).map((each) => each.toJS()) }
+}
+
+/** For each Pod: whether it passes a printed policy, matches none, or has a finding. */
+async function judge(pods: readonly JsonObject[], printed: string, setup: Setup = {}) {
+  const { out, err } = await audit(pods, { ...setup, policies: [printed], args: ['-o', 'json'] })
+  expect(out, err).not.toBe('')
+  const { workloads } = (JSON.parse(out) as AuditReport).clusters[0]!
+  const names = parseAllDocuments(printed).map((each) => each.toJS())
+  return workloads.map(({ findings, images }) => {
+    const matches = ({ spec }: { spec: { matchImageReferences: { glob: string }[] } }) =>
+      spec.matchImageReferences.some(({ glob }) => images[0]?.image.startsWith(glob.slice(0, -2)))
+    return findings[0]?.type ?? (names.some(matches) ? 'pass' : 'unmatched')
+  })
+}
+
+test('the policies audit, and pass every signed or attested image that runs', async () => {
+  const attested = await push([])
+  await attest(attested.target, attested, byRun({ repository: 'acme/attested' }), BUILT)
+  const images = [
+    await push([byRun()]),
+    await push([byRun({ ref: 'refs/tags/server@1.0.0' })], 'dsse'),
+    await push([world.signers.release]),
+    attested,
+    await pushHardened([byRun(), byRun()]),
+    await push([]),
+    await push([world.signers.other]),
+  ]
+  const { code, out, err, documents } = await print(toPods(images))
+  expect(code).toBe(0)
+  expect(documents.map(({ spec }) => spec.validationActions)).toEqual(Array(5).fill(['Audit']))
+  expect(out).toMatch(/^# A signature shows who signed an image, not who should have/)
+  expect(err).toContain('5 policies for 5 of 7 images')
+  expect(err).toContain(`${images[6]?.tagged} has no policy: signed by an unknown key`)
+  expect((await judge(toPods(images), out)).join(' ')).toBe(
+    'pass pass pass pass pass unmatched unmatched',
+  )
+})
+
+test('a signer is trusted for the next release, and only in the repositories that it was seen in', async () => {
+  const other = { repository: 'acme/other' }
+  const [first, second, third] = [
+    await push([byRun()]),
+    await push([byRun()]),
+    await push([byRun(other)]),
+  ]
+  const { out, documents } = await print(toPods([first, second, third]))
+  expect(documents.map(({ spec }) => spec.matchImageReferences.length)).toEqual([2, 1])
+  const later = []
+  for (const [tag, signers] of Object.entries({ a: [byRun(NEXT)], b: [byRun(other)], c: [] })) {
+    const image = await pushBeside(first, tag)
+    if (signers.length > 0) await signImage(image.target, image, signers, 'dsse')
+    later.push(image)
+  }
+  expect(await judge(toPods(later), out)).toEqual(['pass', 'fail', 'fail'])
+})
+
+test('one repository may have signed, attested and unsigned images, and the last are named', async () => {
+  const signed = await push([byRun()])
+  const [attested, keyed, unsigned] = await Promise.all(
+    ['a', 'b', 'c'].map((tag) => pushBeside(signed, tag)),
+  )
+  await attest(attested!.target, attested!, byRun(NEXT), BUILT)
+  await signImage(keyed!.target, keyed!, [world.signers.release], 'tag')
+  const pods = toPods([signed, attested!, keyed!, unsigned!])
+  const { out, err, documents } = await print(pods)
+  expect(documents).toHaveLength(1)
+  expect(out).toContain(`# Not known to pass: ${unsigned?.tagged} (unsigned)`)
+  expect(err).toContain('is not known to pass its policy: unsigned')
+  expect(await judge(pods, out)).toEqual(['pass', 'pass', 'pass', 'fail'])
+})
+
+const root = mintRoot({ subject: NOTARY_NAME('root'), validity: UNTIL_TOMORROW })
+const leafOf = (name: string) =>
+  mint({ issuer: root, subject: NOTARY_NAME(name), validity: UNTIL_TOMORROW })
+
+test.each<
+  [string, () => object, (image: PushedImage, isGood: boolean) => Promise<unknown>, object?]
+>([
+  [
+    'a logged key',
+    () => ({ cosign: { key: { data: world.keys.release }, tuf: { mirror: MIRROR } } }),
+    (image, isGood) =>
+      signImage(
+        image.target,
+        image,
+        [witnessed(world.signers.release, sigstore, { rekor: isGood ? 'v1' : 'none' })],
+        'tag',
+      ),
+  ],
+  [
+    'a key whose attestations count as signatures',
+    () => ({ cosign: { key: { data: world.keys.release }, ctlog: { insecureIgnoreTlog: true } } }),
+    (image, isGood) =>
+      attest(image.target, image, world.signers.release, {
+        ...BUILT,
+        predicateType: isGood ? PROVENANCE : 'https://a.test',
+      }),
+    { 'countersign.dev/signature-predicate-types': PROVENANCE },
+  ],
+  [
+    'an identity whose signatures are elsewhere',
+    () => ({
+      cosign: {
+        keyless: {
+          identities: [
+            { issuerRegExp: '^https://token\\..*$', subjectRegExp: '^https://github\\.com/.*$' },
+          ],
+          additionalExtensions: { buildTrigger: 'push' },
+        },
+        source: { repository: `${world.registry.host}/signatures` },
+        tuf: { mirror: MIRROR },
+      },
+    }),
+    (image, isGood) =>
+      signImage(
+        { ...image.target, repository: 'signatures' },
+        image,
+        [byRun({ trigger: isGood ? 'push' : 'schedule' })],
+        'tag',
+      ),
+  ],
+  [
+    'a chain of certificates',
+    () => ({
+      cosign: {
+        certificate: { certChain: { value: toPemChain([sigstore.caCertificate]) } },
+        source: { repository: `${world.registry.host}/signatures` },
+        tuf: { mirror: MIRROR },
+      },
+    }),
+    (image, isGood) =>
+      signImage(
+        { ...image.target, repository: 'signatures' },
+        image,
+        [isGood ? byRun() : world.signers.other],
+        'tag',
+      ),
+  ],
+  [
+    'a Notary identity',
+    () => ({ notary: { certs: { value: pemOf(root) } } }),
+    (image, isGood) =>
+      signNotary(image.target, image.descriptor, [leafOf(isGood ? 'ours' : 'theirs'), root]),
+    { 'countersign.dev/notary-identities': 'a: ["x509.subject: C=US, ST=WA, O=Notary, CN=ours"]' },
+  ],
+])(
+  "the copy of the project's attestor for %s is as strict as that",
+  async (_, fields, sign, annotations) => {
+    const good = await push([])
+    const bad = await pushBeside(good, 'bad')
+    await sign(good, true)
+    await sign(bad, false)
+    const expression = 'images.containers.all(i, verifyImageSignatures(i, [attestors.a]) > 0)'
+    const own = policyDocument({
+      attestors: [{ name: 'a', ...fields() }],
+      validations: [{ expression }],
+    })
+    const policies = [JSON.stringify({ ...own, metadata: { name: '1st.own', annotations } })]
+    const { out } = await print(toPods([good]), { policies })
+    expect(out).toContain('# A copy of 1st.own/a.')
+    expect(await judge(toPods([good, bad]), out)).toEqual(['pass', 'fail'])
+  },
+)
+
+test('a policy has the login that its images were read with', async () => {
+  const login = { username: 'robot', password: 'secret' }
+  const locked = await startRegistry({ auth: { kind: 'basic', ...login } })
+  onTestFinished(() => locked.close())
+  const image = await push([byRun()])
+  const { repository } = image.target
+  locked.repositories.set(repository, world.registry.repositories.get(repository)!)
+  const pods = [runningPod('web', [[`${locked.host}/${repository}@${image.digest}`, '']])]
+  const secrets = [{ name: 'robot', dockerConfigEnv: 'ROBOT' }]
+  const setup = {
+    config: { registries: { plainHttp: [locked.host], secrets } },
+    io: { env: { ROBOT: JSON.stringify({ auths: { [locked.host]: login } }) } },
+    policies: [policyText(world.keys, { spec: '  credentials: {secrets: [robot]}' })],
+  }
+  expect(await judge(pods, (await print(pods, setup)).out, setup)).toEqual(['pass'])
+})
+
+test('text from a certificate adds nothing to a policy', async () => {
+  const text = 'a\n---\nkind: Other\r\u0085\u2028  validationActions: [Deny]'
+  const leaf = { ...certificateOf({ name: text }), names: { other: [text] } }
+  const pods = toPods([await push([keylessSigner(sigstore, { leaf })])])
+  const { out, documents } = await print(pods)
+  expect(documents).toMatchObject([{ spec: { validationActions: ['Audit'] } }])
+  expect(await judge(pods, out)).toEqual(['pass'])
+})
+
+test('nothing is printed for an image that cannot be read, and the exit code says so', async () => {
+  const image = await push([byRun()])
+  world.registry.failures.add(DOWN)
+  expect(await audit([podOf(image)], { args: ['--print-policies'] })).toEqual({
+    code: 2,
+    out: '',
+    err: expect.stringMatching(/0 policies for 0 of 1 image\n.*has no policy: could not tell/),
+  })
+})
+
+test.each(['-o json', '--policies next'])('--print-policies %s is refused', async (flags) => {
+  const { code, out } = await audit([], { args: ['--print-policies', ...flags.split(' ')] })
+  expect([code, out]).toEqual([2, ''])
+})
+
+test('the guide shows the real output', async () => {
+  const [signed, unsigned] = [
+    await world.push('acme/operator', []),
+    await world.push('acme/tools', []),
+  ]
+  await signImage(signed.target, signed, [byRun({ repository: 'acme/operator' })], 'tag')
+  const args = ['--print-policies', '--output-file', `${folder}/publishers.yaml`]
+  const { err } = await audit([podOf(signed), podOf(unsigned)], { args })
+  const shown = blockUnder(readPage('docs/guides/audit.md'), 'Write policies for what runs').output!
+  expect(err.replaceAll(world.registry.host, 'ghcr.io')).toMatch(shown)
+})
