@@ -36,9 +36,8 @@ export async function withTimeout<T>(
     fail(reason)
     controller.abort(reason)
   }
-  const end = (): void => stop(ended())
   const timer = setTimeout(() => stop(timedOut?.() ?? noAnswer(call, timeoutMs)), timeoutMs)
-  outer.addEventListener('abort', end)
+  const forget = onAbort(outer, () => stop(ended()))
   try {
     return await new Promise<T>((resolve, reject) => {
       fail = reject
@@ -46,14 +45,34 @@ export async function withTimeout<T>(
     })
   } finally {
     clearTimeout(timer)
-    outer.removeEventListener('abort', end)
+    forget()
   }
 }
 
+class Listeners extends Set<() => void> {
+  readonly callAll = (): void => {
+    for (const listener of this) listener()
+  }
+}
+
+const listeners = new WeakMap<AbortSignal, Listeners>()
+
 /**
- * A signal that follows this one. Node warns when a signal has more than ten listeners, so work
- * that runs beside much other work listens to a signal of its own.
+ * Calls `listener` when the signal aborts, unless what it returns is called first. Node warns when a
+ * signal has more than ten listeners, and a review makes more calls at once, so these count as one.
  */
+export function onAbort(signal: AbortSignal, listener: () => void): () => void {
+  const all = listeners.get(signal) ?? new Listeners()
+  listeners.set(signal, all)
+  if (all.size === 0) signal.addEventListener('abort', all.callAll)
+  all.add(listener)
+  return () => {
+    all.delete(listener)
+    if (all.size === 0) signal.removeEventListener('abort', all.callAll)
+  }
+}
+
+/** A signal that follows this one, for work that hands it to code with listeners or state of its own. */
 export function withOwnListeners(signal: AbortSignal): AbortSignal {
   return AbortSignal.any([signal])
 }
@@ -62,8 +81,7 @@ function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = () => reject(signal.reason)
     if (signal.aborted) stop()
-    signal.addEventListener('abort', stop, { once: true })
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', stop))
+    work.then(resolve, reject).finally(onAbort(signal, stop))
   })
 }
 

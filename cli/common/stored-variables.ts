@@ -1,7 +1,5 @@
-import { setMaxListeners } from 'node:events'
 import { SecretError } from '#functions/adapters/secrets/source.ts'
 import { readVariable, type VariablePlatform } from '#functions/adapters/variables.ts'
-import { withOwnListeners } from '#shared/timeout.ts'
 
 export interface UnusableVariable {
   name: string
@@ -15,12 +13,10 @@ export async function findUnusableVariables(
   signal: AbortSignal,
 ): Promise<UnusableVariable[]> {
   const stored = [...new Set(names)].filter((name) => platform.secrets?.has(name))
-  const shared = withOwnListeners(signal)
-  setMaxListeners(0, shared)
   const found = await Promise.all(
     stored.map(async (name) => {
       try {
-        await readVariable(platform, name, shared)
+        await readVariable(platform, name, signal)
         return []
       } catch (error) {
         if (error instanceof SecretError) return [{ name, error }]

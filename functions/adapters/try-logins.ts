@@ -8,7 +8,7 @@ import { type LoginName, listLogins } from '#functions/deployment/logins.ts'
 import type { LoginResult } from '#shared/admission/probe-logins.ts'
 import { hasRight, type Right } from '#shared/cluster/access-review.ts'
 import { type AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { withOwnListeners, withTimeout } from '#shared/timeout.ts'
+import { withTimeout } from '#shared/timeout.ts'
 import { connectLogin } from './cluster-login/connect.ts'
 import { findTokenEnd } from './cluster-login/end.ts'
 import { openLogin } from './cluster-login/open.ts'
@@ -93,7 +93,7 @@ async function attempt(
   const result: LoginResult = { name, state: 'ok' }
   const what = `trying the login ${name}`
   try {
-    await withTimeout(withOwnListeners(signal), timeoutMs, what, (limited) => use(limited, result))
+    await withTimeout(signal, timeoutMs, what, (limited) => use(limited, result))
     return result
   } catch (thrown) {
     const error = toAdmissionError(thrown, what)

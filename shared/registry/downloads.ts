@@ -1,4 +1,5 @@
 import type { Bytes } from '../bytes.ts'
+import { onAbort } from '../timeout.ts'
 
 interface Download {
   bytes: Promise<Bytes>
@@ -13,8 +14,6 @@ interface Download {
  */
 export class SharedDownloads {
   readonly #downloads = new Map<string, Download>()
-  /** One listener for each review: Node warns past ten on a signal. */
-  readonly #ends = new WeakMap<AbortSignal, Promise<undefined>>()
 
   /**
    * The blob, from another review's download or else from `read`. When another's download fails,
@@ -25,7 +24,7 @@ export class SharedDownloads {
     while (!signal.aborted) {
       const other = this.#downloads.get(key)
       const download = other ?? { bytes: read(), reviews: 0 }
-      const ended = this.#endOf(signal)
+      const ended = new Promise<undefined>((resolve) => onAbort(signal, () => resolve(undefined)))
       this.#downloads.set(key, download)
       download.reviews++
       void ended.then(() => --download.reviews === 0 && this.#forget(key, download))
@@ -39,14 +38,6 @@ export class SharedDownloads {
     }
     // The review's own call reports the deadline.
     return read()
-  }
-
-  #endOf(signal: AbortSignal): Promise<undefined> {
-    const ended =
-      this.#ends.get(signal) ??
-      new Promise((resolve) => signal.addEventListener('abort', () => resolve(undefined)))
-    this.#ends.set(signal, ended)
-    return ended
   }
 
   #forget(key: string, download: Download): void {

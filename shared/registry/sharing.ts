@@ -1,4 +1,5 @@
 import { REGISTRY_CALL_TIMEOUT_MS } from '../limits/registry.ts'
+import { onAbort } from '../timeout.ts'
 
 /**
  * Answers a question by `ask`, unless another review is asking it right now. Then `take` gets that
@@ -29,7 +30,6 @@ export function shareQuestions(now: () => number): (sharer: Sharer) => Share {
   const open = new Map<string, Promise<unknown>>()
   return ({ signal, timeMs = REGISTRY_CALL_TIMEOUT_MS }) => {
     const patientUntil = now() + Math.min(timeMs, REGISTRY_CALL_TIMEOUT_MS) / 2
-    const waiting = new Waiting(signal)
     return <T>(
       question: string,
       ask: () => Promise<T>,
@@ -52,38 +52,18 @@ export function shareQuestions(now: () => number): (sharer: Sharer) => Share {
           stop()
           askOnce().then(resolve, reject)
         }
-        const stop = waiting.until(patientUntil - now(), alone)
+        const timer = setTimeout(alone, Math.max(0, patientUntil - now()))
+        const forget = onAbort(signal, alone)
+        const stop = () => {
+          clearTimeout(timer)
+          forget()
+        }
         const taken = async (answer: T) => {
           stop()
           return take(answer, askOnce)
         }
         first.then((answer) => taken(answer).then(resolve, reject), alone)
       })
-    }
-  }
-}
-
-/** The waits of one review, behind one listener: Node warns past ten on a signal. */
-class Waiting {
-  readonly #signal: AbortSignal
-  readonly #ends = new Set<() => void>()
-  readonly #endAll = () => {
-    for (const end of this.#ends) end()
-  }
-
-  constructor(signal: AbortSignal) {
-    this.#signal = signal
-  }
-
-  /** Calls `end` after `ms` or with the signal, unless what it returns is called first. */
-  until(ms: number, end: () => void): () => void {
-    const timer = setTimeout(end, Math.max(0, ms))
-    if (this.#ends.size === 0) this.#signal.addEventListener('abort', this.#endAll)
-    this.#ends.add(end)
-    return () => {
-      clearTimeout(timer)
-      this.#ends.delete(end)
-      if (this.#ends.size === 0) this.#signal.removeEventListener('abort', this.#endAll)
     }
   }
 }

@@ -14,6 +14,20 @@ describe('timeouts', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 
+  test('many calls and pauses share one listener, and all end with the signal', async () => {
+    const request = new AbortController()
+    const { signal } = request
+    const all = Array.from({ length: 20 }, () => [
+      withTimeout(signal, 60_000, 'x', never),
+      wait(60_000, signal),
+    ]).flat()
+    await withTimeout(signal, 1000, 'x', async () => 1)
+    expect(getEventListeners(signal, 'abort')).toHaveLength(1)
+    request.abort()
+    const ended = await Promise.allSettled(all)
+    expect(new Set(ended.map(({ status }) => status))).toEqual(new Set(['rejected']))
+  })
+
   test('work that ignores its signal ends with the request', async () => {
     const request = new AbortController()
     const call = withTimeout(request.signal, 60_000, 'x', never)

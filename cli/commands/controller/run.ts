@@ -12,7 +12,7 @@ import { createController } from '#functions/controller.ts'
 import type { Config } from '#functions/deployment/config.ts'
 import type { ControllerRun } from '#functions/fleet/run-record.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { wait, withOwnListeners } from '#shared/timeout.ts'
+import { wait } from '#shared/timeout.ts'
 import { ControllerMetrics } from './metrics.ts'
 
 /** Runs at once: a cluster that hangs holds up no other, and few audits share the memory. */
@@ -60,7 +60,7 @@ export async function control(io: Io, options: ControllerOptions): Promise<ExitC
   log({ level: 'info', event: 'started', clusters: names, metricsPort: server?.port })
   const repeat = async ({ name, intervalMs }: (typeof clusters)[number]) => {
     while (!io.signal.aborted) {
-      const due = wait(intervalMs, withOwnListeners(io.signal)).catch(() => undefined)
+      const due = wait(intervalMs, io.signal).catch(() => undefined)
       metrics.count(await run(name))
       await due
     }

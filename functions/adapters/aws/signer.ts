@@ -5,7 +5,7 @@ import { MAX_TRIES } from '#shared/limits/registry.ts'
 import { KIB } from '#shared/limits/units.ts'
 import type { AwsSignerPort, AwsSignerQuery } from '#shared/ports.ts'
 import { partitionOf } from '#shared/signature/keys/kms-reference.ts'
-import { withOwnListeners, withTimeout } from '#shared/timeout.ts'
+import { withTimeout } from '#shared/timeout.ts'
 import { type AwsPlatform, type AwsService, getAwsClient, getRegion } from './client.ts'
 import { describeAwsError, getStatus, loadCredentials } from './errors.ts'
 
@@ -39,7 +39,7 @@ export function createAwsSigner(platform: AwsPlatform, now: () => number): AwsSi
     if (cached !== undefined) return cached
     const what = `AWS Signer GetRevocationStatus in ${query.region}`
     const name = { what, code: 'REVOCATION_UNKNOWN' } as const
-    const revoked = await withTimeout(withOwnListeners(signal), CALL_TIMEOUT_MS, name, (attempt) =>
+    const revoked = await withTimeout(signal, CALL_TIMEOUT_MS, name, (attempt) =>
       getRevoked(platform, query, attempt).catch((cause: unknown) => {
         const hint = getStatus(cause) === 403 ? `: ${explainRefusal(platform, query)}` : ''
         const message = `${what}: ${describeAwsError(cause).reason}${hint}`

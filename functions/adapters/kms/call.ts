@@ -1,6 +1,6 @@
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_TRIES } from '#shared/limits/registry.ts'
-import { wait, withOwnListeners, withTimeout } from '#shared/timeout.ts'
+import { wait, withTimeout } from '#shared/timeout.ts'
 
 /** Wait before the second try of a KMS call, milliseconds, up to half of it again as jitter: the SDK's own is ten times that. */
 const KMS_BACKOFF_MS = 40
@@ -22,7 +22,7 @@ export interface KmsCall<T> {
  * the request was aborted.
  */
 export async function callKms<T>(call: KmsCall<T>): Promise<T> {
-  const signal = withOwnListeners(call.signal)
+  const { signal } = call
   for (let tries = 1; ; tries++) {
     try {
       return await withTimeout(signal, call.timeoutMs, call.doing, call.send, timedOut)
