@@ -22,19 +22,21 @@ export function requiresSignature(
 ): boolean {
   const found = getImages(prepared, view)
   if (found.status === 'error') return false
-  const images = Object.fromEntries(
+  const alone: typeof found.map = Object.fromEntries(
     Object.entries(found.map).map(([name, list]) => [name, list.filter((each) => each === image)]),
   )
   const attestors = prepared.policy.attestors.map(({ name }) => name)
   return prepared.validations.some(({ program }) => {
-    const rejects = (signers: readonly string[]) => {
+    const rejects = (signers: readonly string[], images = alone) => {
       const result = program.evaluate(activationOf(prepared, view, images, undefined), {
         host: assumeSigned(image, signers, lookUp),
         budget: { limit: CEL_POLICY_COST, spent: 0 },
       })
       return result.kind === 'value' && result.value === false
     }
-    return rejects([]) && ![attestors, ...attestors.map((name) => [name])].every(rejects)
+    const signers = [attestors, ...attestors.map((name) => [name])]
+    // A validation that is content with another, signed image does not ask it of this one.
+    return rejects([]) && rejects([], found.map) && !signers.every((each) => rejects(each))
   })
 }
 

@@ -2,7 +2,7 @@ import { AdmissionError, type CallFailure } from '../../errors.ts'
 import type { OutcomeRecord } from '../../seal/types.ts'
 
 // An image that its registry lacks keeps a policy from a verdict, as an outage does. But only the
-// author of the manifest can mend it, so the denial says that first, and no alarm is raised.
+// author of the manifest can fix it, so the denial says that first, and no alarm is raised.
 
 const REASONS: readonly CallFailure[] = ['tag-not-found', 'digest-not-found']
 

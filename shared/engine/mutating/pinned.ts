@@ -1,9 +1,8 @@
 import { applyPatch } from '../../admission/patch.ts'
-import { CONTAINER_LISTS, podSpecPath } from '../../image/extract.ts'
 import { isPinned } from '../../image/pin.ts'
 import { isReference, parseReference } from '../../image/reference.ts'
-import { objectsAt, stringAt } from '../../json/fields.ts'
 import { isJsonEqual, type JsonObject } from '../../json.ts'
+import { listContainerImages } from '../../policy/mutation/rewrites.ts'
 import { outsideNeeds } from '../../policy/outside.ts'
 import { everyExpression, type PreparedPolicy } from '../../policy/prepare.ts'
 import { createView, type RequestView } from '../../policy/request-view.ts'
@@ -80,7 +79,11 @@ async function findCulprit(
   if (images.length === 0) return undefined
   const patches = images
     .filter(({ image }) => !isPinned(image))
-    .map(({ image, path }) => ({ op: 'replace' as const, path, value: `${image}@${DIGEST}` }))
+    .map(({ image, pointer: path }) => ({
+      op: 'replace' as const,
+      path,
+      value: `${image}@${DIGEST}`,
+    }))
   const pinned = applyPatch(start, patches)
   const send = (object: JsonObject) => createView({ ...view.request, object }, view)
   const resent = send(pinned)
@@ -131,14 +134,7 @@ function isSameImage(pinned: string, image: string): boolean {
 }
 
 function listImages({ request }: RequestView, object: JsonObject) {
-  const spec = podSpecPath(request)
-  return (spec ? CONTAINER_LISTS : []).flatMap((list) =>
-    objectsAt(object, ...(spec ?? []), list).map((container, index) => ({
-      name: stringAt(container, 'name'),
-      image: stringAt(container, 'image'),
-      path: `/${spec?.join('/')}/${list}/${index}/image`,
-    })),
-  )
+  return listContainerImages({ ...request, object })
 }
 
 function shorten(text: string): string {

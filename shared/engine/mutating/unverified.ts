@@ -139,13 +139,37 @@ function withLosses(
   }
 }
 
-function describeLoss({ to: { image }, policies }: Loss): string {
+function describeLoss(loss: Loss): string {
+  const {
+    to: { image },
+    policies,
+  } = loss
   const names = [...new Set(policies.map(({ prepared }) => prepared.policy.name))].join(', ')
   const [{ prepared, view }] = policies
   const match = matchesImage(prepared, view, image)
   const fix =
     match.status === 'ok' && match.matched
       ? 'make its matchConditions and selectors match the mutated object'
-      : `add a glob such as ${image.replace(/\/[^/]*$/, '/*')} to its matchImageReferences`
+      : `add a glob such as ${suggestGlob(loss)} to its matchImageReferences`
   return `the rewritten image ${image} is not verified by ${names}: ${fix}, or annotate the MutatingPolicy with ${ALLOW_UNVERIFIED}: "true"`
+}
+
+/**
+ * The policy's own glob, rewritten as the image was. A wider one would take in the images of other
+ * policies, and deny them.
+ */
+function suggestGlob({ from, to, policies: [{ prepared }] }: Loss): string {
+  const [before, after] = [from.image.split('/'), to.image.split('/')]
+  while (before.length > 1 && after.length > 1 && before.at(-1) === after.at(-1)) {
+    before.pop()
+    after.pop()
+  }
+  const [start, newStart] = [`${before.join('/')}/`, `${after.join('/')}/`]
+  const globs = prepared.policy.matchImageReferences.flatMap((each) =>
+    'glob' in each && each.glob.startsWith(start) ? each.glob.slice(start.length) : [],
+  )
+  const own = globs
+    .map((rest) => newStart + rest)
+    .find((glob) => to.image.startsWith(glob.replace(/[*?[{].*/, '')))
+  return own ?? `${to.image.replace(/(:[^/@]*)?(@.*)?$/, '')}:*`
 }

@@ -21,19 +21,26 @@ export interface Rewrite {
   to: PlacedImage
 }
 
+/** The images of the containers, each with its JSON pointer. */
+export function listContainerImages(
+  request: AdmissionRequest,
+): (PlacedImage & { pointer: string })[] {
+  const path = podSpecPath(request)
+  return CONTAINER_LISTS.flatMap((list) =>
+    (path ? objectsAt(request.object, ...path, list) : []).map((each, index) => ({
+      list,
+      name: stringAt(each, 'name'),
+      image: stringAt(each, 'image'),
+      pointer: `/${path?.join('/')}/${list}/${index}/image`,
+    })),
+  )
+}
+
 /** The images of the containers, and all that the extractors of these policies find. */
 export function listImages(
   request: AdmissionRequest,
   extracting: readonly PreparedPolicy[],
 ): PlacedImage[] {
-  const path = podSpecPath(request)
-  const containers = CONTAINER_LISTS.flatMap((list) =>
-    (path ? objectsAt(request.object, ...path, list) : []).map((each) => ({
-      list,
-      name: stringAt(each, 'name'),
-      image: stringAt(each, 'image'),
-    })),
-  )
   const extracted = extracting.flatMap((prepared) => {
     const found = getImages({ ...prepared, references: [] }, createView(request))
     return prepared.extractors.flatMap(({ name }) => {
@@ -42,7 +49,7 @@ export function listImages(
       return images.map((image) => ({ list, name: image, image }))
     })
   })
-  return [...containers, ...extracted]
+  return [...listContainerImages(request), ...extracted]
 }
 
 /** The image that stands in the same list under the same name. */
@@ -53,22 +60,43 @@ export function findAtPlace(
   return images.find((each) => each.list === list && each.name === name)?.image
 }
 
-/**
- * Pairs the images that have changed by their names, since a mutation may insert others. If a list
- * has lost as many names as it has gained, those are paired in their order.
- */
+/** Pairs the images that have changed by their names, since a mutation may insert others. */
 export function listRewrites(
   before: readonly PlacedImage[],
   after: readonly PlacedImage[],
 ): Rewrite[] {
+  const inPlace = after.flatMap((to) => {
+    const image = findAtPlace(before, to)
+    return image === undefined || image === to.image ? [] : { from: { ...to, image }, to }
+  })
   const gone = before.filter((each) => findAtPlace(after, each) === undefined)
   const added = after.filter((each) => findAtPlace(before, each) === undefined)
-  return after.flatMap((to) => {
-    const image = findAtPlace(before, to)
-    if (image !== undefined) return image === to.image ? [] : { from: { ...to, image }, to }
-    const inList = (each: PlacedImage) => each.list === to.list
-    const [lost, gained] = [gone.filter(inList), added.filter(inList)]
-    const from = lost.length === gained.length ? lost[gained.indexOf(to)] : undefined
-    return from === undefined || from.image === to.image ? [] : { from, to }
+  const moved = gone.flatMap((from) => {
+    const isAlike = ({ list }: PlacedImage) => getGroup(list) === getGroup(from.list)
+    return findSuccessors(from, gone.filter(isAlike), added.filter(isAlike))
+      .filter((to) => to.image !== from.image)
+      .map((to) => ({ from, to }))
   })
+  return [...inPlace, ...moved]
+}
+
+/** A container can move to another list of containers, but not to an extractor's. */
+function getGroup(list: string): string {
+  return CONTAINER_LISTS.some((each) => each === list) ? 'containers' : list
+}
+
+/** What an image has become whose place is gone. If nothing tells, it may be any that was added. */
+function findSuccessors(
+  from: PlacedImage,
+  gone: readonly PlacedImage[],
+  added: readonly PlacedImage[],
+): readonly PlacedImage[] {
+  const lastPart = ({ image }: PlacedImage) => image.split('/').at(-1)
+  const guesses = [
+    added.filter(({ name }) => name === from.name),
+    added.filter(({ image }) => image === from.image),
+    added.filter((each) => lastPart(each) === lastPart(from)),
+    added.filter((_, index) => added.length === gone.length && gone[index] === from),
+  ]
+  return guesses.find((each) => each.length > 0) ?? added
 }

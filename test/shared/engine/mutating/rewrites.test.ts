@@ -11,7 +11,7 @@ const SPEC = { containers: [{ name: 'app', image: 'origin.test/shop/app:1' }] }
 const CACHED = { containers: [{ name: 'app', image: 'cache.test/shop/app:1' }] }
 const POD = running('Pod', SPEC)
 const LOST = 'the rewritten image cache.test/shop/app:1 is not verified by origin: '
-const DENIED = `Policy rewrite failed: ${LOST}add a glob such as cache.test/shop/* to its matchImageReferences, or annotate the MutatingPolicy with ${ALLOW}: "true"`
+const DENIED = `Policy rewrite failed: ${LOST}add a glob such as cache.test/* to its matchImageReferences, or annotate the MutatingPolicy with ${ALLOW}: "true"`
 
 const count = (attestor = 'release') => `verifyImageSignatures(i, [attestors.${attestor}])`
 const forAll = (test: string, list = 'containers') => ({
@@ -151,6 +151,37 @@ describe('a rewrite that takes an image out of its denying policy', () => {
       object: POD,
     },
     {
+      name: 'a container that is renamed beside a new one',
+      documents: [
+        replacing(
+          '/spec/containers',
+          "[{'name': 'side', 'image': 'side'}, {'name': 'b', 'image': 'cache.test/shop/app:1'}]",
+        ),
+        ORIGIN,
+      ],
+      object: POD,
+    },
+    {
+      name: 'a container that becomes an init container',
+      documents: [
+        replacing(
+          '/spec',
+          "{'initContainers': [{'name': 'app', 'image': 'cache.test/shop/app:1'}]}",
+        ),
+        ORIGIN,
+      ],
+      object: POD,
+    },
+    {
+      name: 'a container whose new policy is content with another, signed one',
+      documents: withCache({
+        validations: [{ expression: `images.containers.exists(i, ${count()} > 0)` }],
+      }),
+      object: running('Pod', {
+        containers: [...SPEC.containers, { name: 'b', image: 'cache.test/shop/b:1' }],
+      }),
+    },
+    {
       name: 'an image that an extractor finds',
       documents: [
         replacing('/spec/volumes/0/image/reference', "'cache.test/shop/app:1'"),
@@ -176,6 +207,15 @@ describe('a rewrite that takes an image out of its denying policy', () => {
     },
   ])('is denied in $name', async ({ documents, object, fix = 'add a glob' }) => {
     expect((await mutate(documents, about(object))).status?.message).toContain(`${LOST}${fix}`)
+  })
+
+  test.each([
+    { globs: ['origin.test/shop/other:*', 'origin.test/shop/app:*'], is: 'cache.test/shop/app:*' },
+    { globs: ['origin.test/shop/*'], is: 'cache.test/shop/*' },
+    { globs: ['origin.*'], is: 'cache.test/shop/app:*' },
+  ])('advises $is for a policy with $globs, which is no wider', async ({ globs, is }) => {
+    const policy = verifying(['origin'], { matchImageReferences: globs.map((glob) => ({ glob })) })
+    expect((await mutate([REWRITE, policy], about(POD))).status?.message).toContain(`as ${is} to`)
   })
 
   const labelled = (kind: string, spec: JsonObject) => running(kind, spec, { labels: { a: 'b' } })
