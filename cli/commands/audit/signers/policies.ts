@@ -4,7 +4,7 @@ import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { printable } from '#shared/text.ts'
 import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import { takeName } from '#shared/tools/fleet/signers/names.ts'
-import type { DraftPolicy } from '#shared/tools/fleet/signers/policies.ts'
+import { type DraftPolicy, isTrusted } from '#shared/tools/fleet/signers/policies.ts'
 import type { SignersReport } from '#shared/tools/fleet/signers/report.ts'
 import { describeStatus, renderAttestor } from './text.ts'
 
@@ -13,7 +13,7 @@ export function renderPolicies(
   policies: readonly DraftPolicy[],
   { caution }: SignersReport,
 ): string {
-  return policies.length === 0 ? '' : `# ${caution}\n${policies.map(renderPolicy).join('---\n')}`
+  return `# ${caution}\n${policies.map(renderPolicy).join('---\n')}`
 }
 
 function renderPolicy(policy: DraftPolicy): string {
@@ -23,7 +23,7 @@ function renderPolicy(policy: DraftPolicy): string {
   const matchImageReferences = repositories.map((each) => ({ glob: `${escapeGlob(each)}:*` }))
   const lines = [
     ...others.map(
-      ({ image, status }) => `# Not known to pass: ${printable(image)} (${describeStatus(status)})`,
+      (each) => `# Not known to pass: ${printable(`${each.image} (${describeStatus(each)})`)}`,
     ),
     'apiVersion: policies.kyverno.io/v1',
     'kind: ImageValidatingPolicy',
@@ -82,12 +82,12 @@ export function describeCoverage(
 ): string[] {
   const others = new Set(policies.flatMap((each) => each.others))
   const images = owners.flatMap((each) => each.images)
-  const left = images.filter((each) => each.identities.length + each.attestors.length === 0)
+  const left = images.filter((each) => !isTrusted(each))
   return [
     `${policies.length === 1 ? '1 policy' : `${policies.length} policies`} for ${images.length - left.length} of ${counted(images.length, 'image')}`,
     ...left.map((each) => {
       const fate = others.has(each) ? 'is not known to pass its policy' : 'has no policy'
-      return `${each.image} ${fate}: ${describeStatus(each.status)}`
+      return `${each.image} ${fate}: ${describeStatus(each)}`
     }),
   ]
 }

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { Option } from 'commander'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
@@ -54,6 +55,12 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   const write = WRITERS[output]
   if (printPolicies && output !== 'text' && output !== 'yaml')
     throw badInput(`--print-policies prints YAML: leave out -o ${output}`)
+  if (
+    printPolicies &&
+    outputFile !== '-' &&
+    statSync(outputFile, { throwIfNoEntry: false })?.isFile()
+  )
+    throw badInput(`${outputFile} exists, and may have policies that you enforce: name a new file`)
   if (write === undefined)
     throw badInput(`--signers cannot be written as ${output}: use -o text, json or yaml`)
   const { deployment, targets, notes, live } = await loadInputs(io, options)
@@ -78,7 +85,8 @@ export async function auditSigners(io: Io, options: SignersFlags): Promise<ExitC
   io.presetExitCode(report.exitCode)
   if (printPolicies) {
     const policies = await draftPolicies(report, deployment.policies, roots)
-    await writeOutput(io, outputFile, () => [renderPolicies(policies, report)])
+    if (policies.length > 0)
+      await writeOutput(io, outputFile, () => [renderPolicies(policies, report)])
     for (const line of [...describeCoverage(policies, report), ...describeGaps(report)]) say(line)
     return report.exitCode
   }

@@ -23,7 +23,11 @@ const LABELS = {
   unsigned: ['unsigned', 'yellow'],
 } as const satisfies Record<SignerStatus, readonly [string, string]>
 
-export const describeStatus = (status: SignerStatus) => LABELS[status][0]
+/** Why an image does not get a printed policy. */
+export const describeStatus = ({ status, blocking }: ListedImage) =>
+  blocking ? describeBlocking(blocking) : LABELS[status][0]
+
+const describeBlocking = (names: readonly string[]) => `${names.join(', ')} may block its signer`
 
 /** The characters of a digest that are shown without `--verbose`: `sha256:` and 12 digits. */
 const SHORT_DIGEST_CHARS = 19
@@ -67,12 +71,13 @@ function renderOwner({ owner, images }: RepositoryOwner, { colors }: Io, isVerbo
   ]
 }
 
-function describeSigners({ identities, attestors, attestation }: ListedImage): string {
+function describeSigners({ identities, attestors, attestation, blocking }: ListedImage): string {
   const [kind, type] = Object.entries(attestation ?? {})[0] ?? []
   return [
     identities.length > 0 ? ` by ${identities.join(', ')}` : '',
     kind === undefined ? '' : ` with ${kind}.type ${type}`,
     attestors.length > 0 ? ` (verified by ${attestors.join(', ')})` : '',
+    blocking ? `; ${describeBlocking(blocking)}` : '',
   ].join('')
 }
 
@@ -90,7 +95,7 @@ function summarize({ clusters, owners }: SignersReport): string {
   const pods = read.reduce((sum, each) => sum + each.pods, 0)
   const counts = SIGNER_STATUSES.flatMap((status) => {
     const { length } = images.filter((each) => each.status === status)
-    return length > 0 ? [`${numberText(length)} ${describeStatus(status)}`] : []
+    return length > 0 ? [`${numberText(length)} ${LABELS[status][0]}`] : []
   })
   const total = `${counted(images.length, 'image')} of ${counted(pods, 'Pod')} in ${counted(read.length, 'cluster')}`
   return counts.length > 0 ? `${total}: ${counts.join(', ')}.` : `${total}.`

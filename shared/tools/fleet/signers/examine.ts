@@ -11,7 +11,14 @@ import type { KnownAttestor } from './trust.ts'
 /** Who signed one image. */
 export type Examined = Pick<
   ListedImage,
-  'digest' | 'status' | 'attestation' | 'attestors' | 'credentials' | 'notes' | 'errors'
+  | 'digest'
+  | 'status'
+  | 'attestation'
+  | 'attestors'
+  | 'blocking'
+  | 'credentials'
+  | 'notes'
+  | 'errors'
 > & {
   signers: readonly KeylessSigner[]
 }
@@ -80,12 +87,15 @@ export async function examineImage(
     if (each.kind === 'unverified') return [`a signature does not verify: ${each.reason}`]
     return isVouchedFor && errors.length === 0 ? ['it also has a signature by an unknown key'] : []
   })
+  const attestors = attested?.attestors ?? verified.flatMap(({ names }) => names)
+  const blocking = attestors.filter((name) => ports.trust.blocking.includes(name))
   return {
     digest: image.descriptor.digest,
     status,
     ...(attestation && { attestation }),
     signers: attested?.signers ?? signers,
-    attestors: attested?.attestors ?? verified.flatMap(({ names }) => names),
+    attestors,
+    ...(blocking.length > 0 && { blocking }),
     notes: [...new Set([...notes, ...(attested?.notes ?? [])])],
     errors: [...new Set(errors)],
   }

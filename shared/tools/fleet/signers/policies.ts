@@ -68,6 +68,11 @@ export async function draftPolicies(
   })
 }
 
+/** True if an image has a signer, and none that the project may have on a block list. */
+export function isTrusted({ identities, attestors, blocking }: ListedImage): boolean {
+  return identities.length + attestors.length > 0 && blocking === undefined
+}
+
 function toRepository(
   images: readonly [ListedImage, ...ListedImage[]],
   known: readonly KnownAttestor[],
@@ -76,7 +81,7 @@ function toRepository(
     identities.length > 0
       ? identities
       : known.filter(({ names }) => names.some((name) => attestors.includes(name)))
-  const signed = images.filter((image) => signersOf(image).length > 0)
+  const signed = images.filter(isTrusted)
   const accepted = groupsOf(signed, ({ attestation }) => JSON.stringify(attestation ?? null))
     .map((same) => ({
       attestation: same[0].attestation,

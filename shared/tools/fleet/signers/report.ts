@@ -49,6 +49,8 @@ export interface ListedImage extends RunningPlaces {
   status: SignerStatus
   /** For status `attested`: what its identities and attestors have signed, in place of the image. */
   attestation?: AttestationType
+  /** Those of its `attestors` whose signature can make a validation fail, as on a block list. */
+  blocking?: readonly string[]
   /** The login of a policy that it was read with, if the config's own could not. */
   credentials?: CredentialNames | undefined
   /** The names of the report's `identities` that signed it. */

@@ -1,3 +1,5 @@
+import { findCalls } from '../../../policy/analysis/evidence.ts'
+import { moreNeverHurts } from '../../../policy/analysis/signature-counts.ts'
 import type { CosignSpec } from '../../../policy/document/attestors.ts'
 import { type CompiledPolicy, policyKey } from '../../../policy/types.ts'
 import type { CredentialNames } from '../../../registry/types.ts'
@@ -35,6 +37,8 @@ export interface ProjectTrust {
   keyless: readonly KeylessTrust[]
   attestors: readonly KnownAttestor[]
   untried: readonly string[]
+  /** The attestors whose signature can make a validation fail, as on a block list. */
+  blocking: readonly string[]
   /** The registry logins that policies name in place of the config's own. */
   logins: readonly Login[]
 }
@@ -73,8 +77,19 @@ export async function collectTrust(
     ),
     attestors,
     untried: all.filter(({ attestor }) => attestor.kind === 'unresolved').map(({ name }) => name),
+    blocking: written.flatMap(listBlocking),
     logins: distinct(written.flatMap(({ credentials }) => (credentials ? [{ credentials }] : []))),
   }
+}
+
+function listBlocking(policy: CompiledPolicy): string[] {
+  const validations = policy.validations.filter(
+    (each) => !moreNeverHurts({ ...policy, validations: [each] }),
+  )
+  if (validations.length === 0) return []
+  return findCalls({ ...policy, validations }).map(
+    (each) => `${policyKey(policy)}/${each.attestor}`,
+  )
 }
 
 /** The fields of `cosign` that compile to this trust. */

@@ -53,6 +53,7 @@ async function print(pods: readonly JsonObject[], setup: Setup = {}) {
   const printed = await audit(pods, { ...setup, args: ['--print-policies'] })
   const policies = [...(setup.policies ?? [policyText(world.keys)]), printed.out]
   const lint = await countersign(['lint', '--config', await writeProject({ ...setup, policies })])
+  expect(printed.out, printed.err).not.toBe('')
   expect(lint.code, lint.out + lint.err).toBe(0)
   const own = (lint.out + lint.err)
     .split('\n')
@@ -202,7 +203,7 @@ test.each<
     () => ({ notary: { certs: { value: pemOf(root) } } }),
     (image, isGood) =>
       signNotary(image.target, image.descriptor, [leafOf(isGood ? 'ours' : 'theirs'), root]),
-    { 'countersign.dev/notary-identities': 'a: ["x509.subject: C=US, ST=WA, O=Notary, CN=ours"]' },
+    { 'countersign.dev/notary-identities': 'a: ["x509.subject: C=US, ST=WA, O=Example, CN=ours"]' },
   ],
 ])(
   "the copy of the project's attestor for %s is as strict as that",
@@ -222,6 +223,34 @@ test.each<
     expect(await judge(toPods([good, bad]), out)).toEqual(['pass', 'fail'])
   },
 )
+
+test('a signer on a block list gets no policy', async () => {
+  const [good, leaked] = [await push([world.signers.release]), await push([world.signers.other])]
+  const own = policyDocument({
+    attestors: ['release', 'other'].map((name) => ({
+      name,
+      cosign: { key: { data: world.keys[name as 'release'] }, ctlog: { insecureIgnoreTlog: true } },
+    })),
+    validations: ['[attestors.release]) > 0', '[attestors.other]) == 0'].map((end) => ({
+      expression: `images.containers.all(i, verifyImageSignatures(i, ${end})`,
+    })),
+  })
+  const { documents, err } = await print(toPods([good, leaked]), {
+    policies: [JSON.stringify(own)],
+  })
+  expect(documents).toMatchObject([
+    { spec: { matchImageReferences: [{ glob: `${good.reference}:*` }] } },
+  ])
+  expect(err).toMatch(new RegExp(`${leaked.tagged} has no policy: \\S+/other may block its signer`))
+})
+
+test('a file that exists is not replaced', async () => {
+  const args = ['--print-policies', '--output-file', `${folder}/root.json`]
+  expect(await audit([podOf(await push([byRun()]))], { args })).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('root.json exists'),
+  })
+})
 
 test('a policy has the login that its images were read with', async () => {
   const login = { username: 'robot', password: 'secret' }
@@ -273,5 +302,6 @@ test('the guide shows the real output', async () => {
   const args = ['--print-policies', '--output-file', `${folder}/publishers.yaml`]
   const { err } = await audit([podOf(signed), podOf(unsigned)], { args })
   const shown = blockUnder(readPage('docs/guides/audit.md'), 'Write policies for what runs').output!
-  expect(err.replaceAll(world.registry.host, 'ghcr.io')).toMatch(shown)
+  const said = err.replaceAll(/^.*: warning: .*\n/gm, '')
+  expect(said.replaceAll(world.registry.host, 'ghcr.io')).toMatch(shown)
 })
