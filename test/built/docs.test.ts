@@ -50,6 +50,7 @@ const RUN_ELSEWHERE = [
   'Sync',
   'Try one run',
   'Who signed what runs',
+  'Write policies for what runs',
 ]
 
 /** test/clients/guides.test.ts follows these, and test/cluster/logins.test.ts the step on pull secrets. */

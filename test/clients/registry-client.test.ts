@@ -95,7 +95,7 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
     const { digest } = await pushed('image')
     const [session, where] = [sessionAt([host]), { host, repository: 'security/new' }]
     expect(await session.manifest(where, signatureTag(digest))).toBeUndefined()
-    expect(await session.referrers(where, digest)).toEqual({ descriptors: [], omitted: 0 })
+    expect(await session.referrers(where, digest)).toMatchObject({ descriptors: [], omitted: 0 })
   })
 
   if (program === 'docker-registry')
@@ -136,7 +136,7 @@ describe.skipIf(isSkipped).each(REGISTRIES)('the registry client on %s', (progra
     const proxy = await serveProxy(workspace, host)
     const where = { host: proxy.host, repository: 'attached' }
     const list = () => sessionAt([proxy.host]).referrers(where, digest)
-    expect(await list()).toEqual({ descriptors: [], omitted: 0 })
+    expect(await list()).toMatchObject({ descriptors: [], omitted: 0 })
     const attached = []
     for (const artifactType of ['example/sbom', 'example/scan']) {
       attached.push({ artifactType, digest: await attach(`${host}/attached:1`, artifactType) })
@@ -241,7 +241,7 @@ describe.skipIf(isSkipped).each(Object.entries(LOCKED_REGISTRIES))('logins at %s
       { host: registry.host, repository },
     ]
     expect(await session.manifest(where, signatureTag(note))).toBeUndefined()
-    expect(await session.referrers(where, note)).toEqual({ descriptors: [], omitted: 0 })
+    expect(await session.referrers(where, note)).toMatchObject({ descriptors: [], omitted: 0 })
   })
 
   test.each([

@@ -104,7 +104,7 @@ const SAID: readonly {
     image: 'keyless',
     name: 'of another root',
     change: { root: JSON.stringify(new LocalSigstore(SIGNED_AT).trustedRoot()) },
-    says: 'not signed',
+    says: 'not in the trusted root',
   },
   {
     image: 'own',

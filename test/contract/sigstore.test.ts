@@ -138,7 +138,8 @@ describe.each(Object.entries(TARGETS))('Sigstore signatures: %s', (_, open) => {
     'the image %s for the attestor %s is admitted: %s',
     async (image, name, admitted) => {
       const said = await validate(target(), name, pod(world.images.get(image) ?? ''))
-      expect(said).toContain(admitted ? 'admitted' : 'not signed')
+      const denial = image === 'unlogged' ? 'not in the trusted root' : 'not signed'
+      expect(said).toContain(admitted ? 'admitted' : denial)
     },
   )
 })

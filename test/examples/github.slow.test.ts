@@ -132,12 +132,18 @@ describe.each(['public', 'private'] as const)('a %s repository', (visibility) =>
 
   test.each([
     ['another predicate', () => attested(sbom), 'spdx.dev'],
-    ['a third instance', () => attested({}, newInstance()), 'trusted'],
     ['neither log entry nor timestamp', () => attested(undated), 'no timestamp'],
     ["the other instance's log or timestamp", otherWitness, 'no trusted authority issued it'],
   ])('is rejected with %s', async (_, make, reason) => {
     const verify = await push([make()], registries.api)
     expect(await verify()).toEqual(verdict('rejected', reason))
+  })
+
+  // Only a public repository's attestation has an entry in a log, which no root lists then.
+  test('does not pass with a third instance', async () => {
+    const verify = await push([attested({}, newInstance())], registries.api)
+    const expected = visibility === 'public' ? 'inconclusive' : 'rejected'
+    expect(await verify()).toEqual(verdict(expected, 'trusted'))
   })
 
   test('is inconclusive while the registry fails to serve the bundle', async () => {

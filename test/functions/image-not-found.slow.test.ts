@@ -33,7 +33,8 @@ async function deny(
 ) {
   const options = {
     policy: scene.policy(),
-    cluster: { imageReview: undefined, ...scene.cluster },
+    cluster: scene.cluster ?? {},
+    hasImageReview: false,
     fetch,
   }
   const { post, logs } = await serveTenants(world, options)
@@ -99,11 +100,12 @@ describe.each<[string, Scene]>([
   })
 })
 
-test.each<[string, Scene]>([
-  ['pins', { policy: signed }],
-  ['does not pin', { policy: () => signed(UNPINNED) }],
-])('a missing tag hides no outage from a policy that %s', async (_, scene) => {
+// A validation ends with the error of its first image, while pinning reports all of them.
+test.each<[string, Scene, string[]]>([
+  ['pins', { policy: signed }, ['shop/api:2', 'shop/down:1']],
+  ['does not pin', { policy: () => signed(UNPINNED) }, ['shop/down:1', 'shop/api:2']],
+])('a denial that names an outage is one, from a policy that %s', async (_, scene, names) => {
   world.registry.failures.add({ kind: 'status', status: 503 }, { on: /down/ })
-  const { line } = await deny(scene, ['shop/api:2', 'shop/down:1'])
+  const { line } = await deny(scene, names)
   expect(line).toMatchObject({ cause: 'inconclusive' })
 })

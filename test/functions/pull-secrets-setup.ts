@@ -43,6 +43,7 @@ export interface TenantOptions {
   objects?: readonly JsonObject[]
   pullSecrets?: object
   cluster?: object
+  hasImageReview?: boolean
   registries?: object
   policy?: string
   env?: Record<string, string>
@@ -59,7 +60,7 @@ export interface TenantOptions {
  * registry's token service gives everybody a token, as Docker Hub's does.
  */
 export async function serveTenants(world: World, options: TenantOptions = {}) {
-  const { objects = [], refusal = 401, onCall } = options
+  const { objects = [], refusal = 401, onCall, hasImageReview = true } = options
   const api = await startClusterApi([account('a', 'default'), account('b', 'default'), ...objects])
   onTestFinished(() => api.close())
   const { host, url: origin } = world.registry
@@ -84,7 +85,7 @@ export async function serveTenants(world: World, options: TenantOptions = {}) {
     name,
     tokens: [hashOf(TOKEN)],
     bearer: [hashOf(BEARER)],
-    imageReview: true,
+    ...(hasImageReview && { imageReview: true }),
   })
   const login = {
     server: api.url,

@@ -97,7 +97,7 @@ describe('registries', () => {
     expect(registry.requests).toEqual([])
   })
 
-  test('each question is asked once, and the unsigned image is named', async () => {
+  test('only the second look repeats a question, and the unsigned image is named', async () => {
     const { scan, registry, write, pod } = await project()
     write(
       'many',
@@ -111,7 +111,11 @@ describe('registries', () => {
       },
     ])
     const urls = registry.requests.map(({ url }) => url)
-    expect(urls).toEqual([...new Set(urls)])
+    const repeated = urls.filter((url, at) => urls.indexOf(url) !== at)
+    expect(repeated.sort()).toEqual([
+      expect.stringMatching(/manifests\/sha256-\w+\.sig$/),
+      expect.stringContaining('/referrers/'),
+    ])
   })
 
   test.each([

@@ -98,7 +98,10 @@ describe('verify with the trusted root of a mirror', () => {
 
   test('refuses what its authorities vouch for where the policy means the public-good instance', async () => {
     const { code, out, err } = await verify('released', '{}', ...configured())
-    expect({ code, out }).toEqual({ code: 1, out: expect.stringContaining('rejected') })
+    expect({ code, out }).toEqual({
+      code: 1,
+      out: expect.stringContaining('SIGNATURE_LOG_UNKNOWN'),
+    })
     expect(err).toContain('the public-good instance that came with this package')
   })
 

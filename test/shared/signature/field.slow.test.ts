@@ -247,7 +247,6 @@ describe('a signature with a log entry', () => {
       },
       counts: 0,
     },
-    { name: 'is rejected if the entry is from an unknown log', rekor: 'unknown', counts: 0 },
   ])('$name, under the tag and in a bundle', async ({ change, rekor = 'v1', counts }) => {
     const changeBody = ({ spec }: Json) => {
       // Bundles of statements are logged in another form, which is not what is changed here.
@@ -261,6 +260,18 @@ describe('a signature with a log entry', () => {
       expect([layout, await count(image, { trust: { root } })]).toEqual([layout, counts])
     }
   })
+
+  test.each(['tag', 'message', 'oci11'] as const)(
+    'is inconclusive in the layout %s if the entry is from an unknown log',
+    async (layout) => {
+      const image = await stage.image()
+      await signImage(stage.target, image, [witnessed(k1, world, { rekor: 'unknown' })], layout)
+      expect(await stage.verify(image, await attestorOf({ trust: { root } }))).toMatchObject({
+        status: 'inconclusive',
+        error: { code: 'SIGNATURE_LOG_UNKNOWN' },
+      })
+    },
+  )
 })
 
 test('an image whose .sig tag holds an empty index is rejected', async () => {

@@ -172,7 +172,7 @@ describe('certificates, roots and subjects that expressions give', () => {
       attestor: byIdentity({ subject: SUBJECT }, annotation('root')),
       image: keyless,
       annotations: { root: OTHER_ROOT },
-      is: denied,
+      is: expect.stringMatching(/^Policy asked error: a transparency log/),
     },
     {
       name: 'an invalid trusted root is an error',

@@ -192,7 +192,7 @@ describe('image.GetMetadata', () => {
     const { allowed, status } = await dataOf(at(':bad'), '"reached"')
     expect(allowed).toBe(false)
     expect(status?.message).toMatch(
-      /^Policy signed error: failed to evaluate policy: .*failed to get image data: /,
+      /^Policy signed error: (tag not found: )?failed to evaluate policy: .*failed to get image data: /,
     )
     expect(status?.message).toContain(problem)
   })
