@@ -1,6 +1,6 @@
+import type { Config } from '#shared/deployment/config.ts'
 import { logError } from './adapters/log.ts'
 import { getFetch, type Platform } from './adapters/ports.ts'
-import type { Config } from './deployment/config.ts'
 import type { App } from './middleware/http.ts'
 
 /** The longest that a renewal takes, milliseconds. After it, one that a runtime has dropped is begun again. */

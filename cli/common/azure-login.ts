@@ -4,7 +4,7 @@ import { type AzureTokens, createAzureTokens } from '#functions/adapters/kms/azu
 import type { CloudPlatform } from '#functions/adapters/kms/cloud.ts'
 import { CredentialCache } from '#functions/adapters/login/cache.ts'
 import { getVariables } from '#functions/adapters/ports.ts'
-import type { AzureCloudName, AzureLogin } from '#functions/deployment/config.ts'
+import type { AzureCloudName, AzureLogin } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import { MAX_SECRET_BYTES, SIGNING_CALL_MS } from '#shared/limits/signing.ts'

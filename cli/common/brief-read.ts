@@ -1,5 +1,5 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import type { Io } from './io.ts'
 import { connectCluster } from './kubeconfig.ts'

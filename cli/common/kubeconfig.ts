@@ -1,7 +1,7 @@
 import type { RequestOptions } from 'node:https'
 import { createNodeFetch } from '#functions/adapters/http/fetch.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { KubeClient, type KubeTransport } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { FetchInit } from '#shared/ports.ts'
 import { type Access, type Context, readContext } from './kubeconfig/context.ts'
 import { type Credential, createLogin } from './kubeconfig/credentials.ts'

@@ -1,5 +1,5 @@
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import type { LoginName } from '#functions/deployment/logins.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import type { LoginName } from '#shared/deployment/logins.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import {
   type Account,

@@ -1,5 +1,5 @@
-import type { PinnedCloudKey } from '#functions/deployment/config.ts'
 import { toBase64 } from '#shared/bytes.ts'
+import type { PinnedCloudKey } from '#shared/deployment/config.ts'
 import { MAX_KEY_VERSIONS } from '#shared/limits/kms.ts'
 import type { CloudKey, CloudKeyPort } from '#shared/ports.ts'
 import { importCloudKey } from '#shared/signature/keys/kms-cloud.ts'

@@ -1,8 +1,8 @@
 import { createPinnedKms, getPlace } from '#functions/adapters/kms/keys.ts'
-import type { Config, PinnedCloudKey, PinnedKey } from '#functions/deployment/config.ts'
-import { createDeployment } from '#functions/deployment/create.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
 import { toBase64 } from '#shared/bytes.ts'
+import type { Config, PinnedCloudKey, PinnedKey } from '#shared/deployment/config.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import {
   AdmissionError,
   type Diagnostic,

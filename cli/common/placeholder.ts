@@ -1,5 +1,5 @@
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 
 /** Names that RFC 2606 reserves for examples, so that no endpoint can have them. */

@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 
 /** A note for each cluster whose functions have logins that a command lacks. */
 export function describeUnreadPullSecrets(clusters: readonly ClusterConfig[]): string[] {

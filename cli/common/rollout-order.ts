@@ -1,5 +1,5 @@
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
+import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { selectsByLabels } from '#shared/policy/url-hashes.ts'
 

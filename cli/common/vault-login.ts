@@ -1,6 +1,6 @@
 import type { VaultLogin } from '#functions/adapters/kms/vault/open.ts'
 import type { VariablePlatform } from '#functions/adapters/variables.ts'
-import type { VaultConfig } from '#functions/deployment/config.ts'
+import type { VaultConfig } from '#shared/deployment/config.ts'
 
 const OWN = { tokenEnv: 'VAULT_TOKEN' }
 

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
-import type { ClusterApi, ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { type LoginName, listLogins } from '#functions/deployment/logins.ts'
+import type { ClusterApi, ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { type LoginName, listLogins } from '#shared/deployment/logins.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { LoginDocument } from './schema/login.ts'
 

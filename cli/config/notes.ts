@@ -1,4 +1,4 @@
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { createRouteFinder, type MirrorRule, parsePrefix } from '#shared/registry/mirrors/rules.ts'
 

@@ -6,7 +6,7 @@ import type {
   PolicyBundleConfig,
   SecretsConfig,
   SinkConfig,
-} from '#functions/deployment/config.ts'
+} from '#shared/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { valueAt } from '#shared/json/fields.ts'
 import { isRecord } from '#shared/json.ts'

@@ -1,6 +1,6 @@
 import { resolveFrom } from '#cli/files/resolve.ts'
-import type { Config } from '#functions/deployment/config.ts'
-import { toImageReviewCluster } from '#functions/deployment/image-review-policies.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import { toImageReviewCluster } from '#shared/deployment/image-review-policies.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { parseConfig } from './parse.ts'

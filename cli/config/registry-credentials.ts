@@ -1,4 +1,4 @@
-import type { CredentialSource, SecretSource } from '#functions/deployment/config.ts'
+import type { CredentialSource, SecretSource } from '#shared/deployment/config.ts'
 import type { KnownRegistries } from '#shared/policy/document/credentials.ts'
 import type { ConfigDocument } from './schema/root.ts'
 

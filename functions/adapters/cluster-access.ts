@@ -1,7 +1,7 @@
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { createClusterClient } from '#shared/cluster/client.ts'
 import { createHttpClient } from '#shared/cluster/http.ts'
 import type { ClusterClient, ContextPorts } from '#shared/cluster/types.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { openLogin } from './cluster-login/open.ts'
 import { getFetch, type Platform } from './ports.ts'
 

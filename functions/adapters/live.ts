@@ -1,6 +1,6 @@
-import type { Config } from '#functions/deployment/config.ts'
 import { hashInPlaceWith } from '#shared/bytes.ts'
 import { Cache } from '#shared/cache.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { Live, OpenPullSecrets } from '#shared/engine/host-calls/types.ts'
 import { TAG_TTL_MS } from '#shared/limits/cache.ts'
 import type { CredentialsPort, KmsPort } from '#shared/ports.ts'

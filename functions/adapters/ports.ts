@@ -1,4 +1,4 @@
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type {
   FetchPort,

@@ -1,5 +1,5 @@
-import type { Config } from '#functions/deployment/config.ts'
-import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { type EnvVars, getFetch } from './ports.ts'
 

@@ -1,12 +1,7 @@
-import type {
-  ClusterApi,
-  ClusterConfig,
-  Config,
-  VaultConfig,
-} from '#functions/deployment/config.ts'
-import { type LoginName, listLogins } from '#functions/deployment/logins.ts'
 import type { LoginResult } from '#shared/admission/probe-logins.ts'
 import { hasRight, type Right } from '#shared/cluster/access-review.ts'
+import type { ClusterApi, ClusterConfig, Config, VaultConfig } from '#shared/deployment/config.ts'
+import { type LoginName, listLogins } from '#shared/deployment/logins.ts'
 import { type AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { withTimeout } from '#shared/timeout.ts'
 import { connectLogin } from './cluster-login/connect.ts'

@@ -1,5 +1,5 @@
-import type { Config } from '#functions/deployment/config.ts'
 import { type Bytes, fromBase64 } from '#shared/bytes.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort, LogPort } from '#shared/ports.ts'
 import type { RingSecret } from '#shared/seal/keyring.ts'

@@ -1,6 +1,6 @@
 import { logError } from '#functions/adapters/log.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { type PolicyEvent, policyEvents, type Reviewed } from '#shared/events/event.ts'
 import type { SinkSet } from './sinks.ts'
 

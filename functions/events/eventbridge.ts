@@ -1,6 +1,6 @@
 import type { Platform } from '#functions/adapters/ports.ts'
-import type { EventBridgeSinkConfig } from '#functions/deployment/config.ts'
 import { utf8 } from '#shared/bytes.ts'
+import type { EventBridgeSinkConfig } from '#shared/deployment/config.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import { EVENTBRIDGE_MAX_BYTES, EVENTBRIDGE_MAX_ENTRIES } from '#shared/limits/events.ts'
 import { DeliveryError, type Sink } from './delivery.ts'

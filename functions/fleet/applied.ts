@@ -1,6 +1,6 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import { getClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { JsonObject } from '#shared/json.ts'
 import type { Files } from '#shared/tools/fleet/status/functions.ts'
 import {

@@ -1,5 +1,5 @@
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { objectsAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'

@@ -1,5 +1,5 @@
-import { hashSettings } from '#functions/deployment/settings-hash.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'

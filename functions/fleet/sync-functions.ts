@@ -1,5 +1,5 @@
-import { hashSettings } from '#functions/deployment/settings-hash.ts'
 import { KubeStatusError } from '#shared/cluster/kube-client.ts'
+import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'

@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { JsonObject } from '#shared/json.ts'
 import { listUrls } from '#shared/tools/fleet/sync/installation.ts'

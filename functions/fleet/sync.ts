@@ -1,6 +1,6 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import { type Deployment, getClusterPolicies } from '#functions/deployment/deployment.ts'
 import type { KubeClient } from '#shared/cluster/kube-client.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import { type JsonObject, mapStrings } from '#shared/json.ts'
 import { wait } from '#shared/timeout.ts'

@@ -1,4 +1,4 @@
-import type { Endpoints } from '#functions/deployment/endpoints.ts'
+import type { Endpoints } from '#shared/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { WebhookTarget } from '#shared/tools/webhook/types.ts'
 

@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 
 const MINUTE_MS = 60_000
 

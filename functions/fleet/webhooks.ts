@@ -1,9 +1,9 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import {
   type Deployment,
   getClusterPolicies,
   getUrlPolicySet,
-} from '#functions/deployment/deployment.ts'
+} from '#shared/deployment/deployment.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from '#shared/tools/webhook/names.ts'

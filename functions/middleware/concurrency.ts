@@ -1,5 +1,5 @@
 import type { MiddlewareHandler } from 'hono'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { lazy } from '#shared/lazy.ts'
 import {

@@ -1,6 +1,3 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
-import { hashSettings } from '#functions/deployment/settings-hash.ts'
 import { formatProbeAnswer } from '#shared/admission/probe.ts'
 import {
   formatLoginResult,
@@ -9,6 +6,9 @@ import {
 } from '#shared/admission/probe-logins.ts'
 import { formatProbeReport, type ProbeReport } from '#shared/admission/probe-report.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { hashSettings } from '#shared/deployment/settings-hash.ts'
 import { stringAt } from '#shared/json/fields.ts'
 import type { HashPort } from '#shared/ports.ts'
 import manifest from '../../package.json' with { type: 'json' }

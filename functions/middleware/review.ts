@@ -1,14 +1,14 @@
 import type { Context, MiddlewareHandler } from 'hono'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import {
-  type ClusterPolicies,
-  type Deployment,
-  getClusterPolicies,
-} from '#functions/deployment/deployment.ts'
 import { isProbe } from '#shared/admission/probe.ts'
 import { errorDecision, type Phase, toReview } from '#shared/admission/response.ts'
 import { parseReview, peekUid, readUid } from '#shared/admission/review.ts'
 import type { AdmissionRequest, Decision } from '#shared/admission/types.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import {
+  type ClusterPolicies,
+  type Deployment,
+  getClusterPolicies,
+} from '#shared/deployment/deployment.ts'
 import { type EngineCall, type EngineDecision, getPinScope } from '#shared/engine/types.ts'
 import {
   type AdmissionError,

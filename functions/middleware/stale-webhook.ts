@@ -1,6 +1,6 @@
-import type { ClusterPolicies, Deployment } from '#functions/deployment/deployment.ts'
 import type { Decision } from '#shared/admission/types.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
+import type { ClusterPolicies, Deployment } from '#shared/deployment/deployment.ts'
 import type { EngineCall, EngineDecision, StaleWebhook } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { selectorKey } from '#shared/policy/selector.ts'

@@ -1,5 +1,5 @@
 import type { Platform } from '#functions/adapters/ports.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import { type Accepted, acceptPayload, isNewer } from './accept.ts'
 import { openBundle } from './envelope.ts'
 import { readInTime, unavailable } from './errors.ts'

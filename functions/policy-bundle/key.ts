@@ -1,7 +1,7 @@
 import { createPinnedKms, kmsKeysFrom } from '#functions/adapters/kms/keys.ts'
 import { createKms, type Platform } from '#functions/adapters/ports.ts'
-import type { Config, PolicyBundleConfig } from '#functions/deployment/config.ts'
 import type { Bytes } from '#shared/bytes.ts'
+import type { Config, PolicyBundleConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { importVerifyingKey, type VerifyingKey } from '#shared/signature/keys/key.ts'
 import { publicKeyFromPem } from '#shared/signature/keys/pem.ts'

@@ -1,4 +1,4 @@
-import type { PinnedCloudKey } from '#functions/deployment/config.ts'
+import type { PinnedCloudKey } from '#shared/deployment/config.ts'
 import { isRecord } from '#shared/json.ts'
 import {
   type CompiledPolicy,

@@ -1,10 +1,10 @@
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp, type Phases } from '#functions/app.ts'
-import type { Config } from '#functions/deployment/config.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { Reply } from '#functions/middleware/http.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import { toHex, utf8 } from '#shared/bytes.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import { isImagePolicy } from '#shared/policy/types.ts'
 import { preload } from './preload.ts'
 

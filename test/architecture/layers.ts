@@ -5,7 +5,7 @@
 export const LAYERS: Readonly<Record<string, string>> = {
   '.': 'shared < functions < cli',
   shared:
-    '* json limits yaml < http admission < cel < image schema < registry cluster < signature < seal < policy < engine < events < tools',
+    '* json limits yaml < http admission < cel < image schema < registry cluster < signature < seal < policy < engine < events < deployment < tools',
   'shared/cel': '* < regex < run < library < release < compile',
   'shared/policy': '* update < mutation < analysis < document < compile',
   'shared/engine': 'host-calls < * existing messages mutating',
@@ -13,7 +13,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/tools/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
   'shared/tools/scan': '* < read attribution images suppressions < cluster < judge < fix reports',
-  functions: 'deployment < adapters < events < middleware < policy-bundle fleet < * < runtimes',
+  functions: 'adapters < events < middleware < policy-bundle fleet < * < runtimes',
   cli: 'files crypto http < config < signing < emulators < pages module < common < commands < *',
 }
 

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createPayload, createSigner, signBundle } from '#cli/commands/bundle/write.ts'
 import { type KmsEmulator, startKms } from '#cli/emulators/kms/server.ts'
-import type { Config } from '#functions/deployment/config.ts'
-import { createDeployment } from '#functions/deployment/create.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import { type ObjectStore, startObjects } from '#test/fakes/object-store.ts'
 import { pod, review } from '#test/fakes/review.ts'
 import {

@@ -2,16 +2,16 @@ import type { DevCertificates } from '#cli/emulators/tls.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
 import { createApp, type Phases } from '#functions/app.ts'
-import {
-  type Deployment,
-  formatDeployment,
-  parseDeployment,
-} from '#functions/deployment/deployment.ts'
 import type { App } from '#functions/middleware/http.ts'
 import { createMutateApp } from '#functions/mutate.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
 import { createValidateApp } from '#functions/validate.ts'
 import type { Phase } from '#shared/admission/response.ts'
+import {
+  type Deployment,
+  formatDeployment,
+  parseDeployment,
+} from '#shared/deployment/deployment.ts'
 import { MAX_BODY_BYTES } from '#shared/limits/review.ts'
 import type { FetchPort } from '#shared/ports.ts'
 

@@ -7,7 +7,7 @@ import type { LoginWord } from '#cli/common/login-rbac.ts'
 import { CONTROLLER_FILE, readVariableFile, SECRETS_FILE } from '#cli/common/variable-files.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { writeWhole } from '#cli/files/write.ts'
-import type { Config, StoredVariable } from '#functions/deployment/config.ts'
+import type { Config, StoredVariable } from '#shared/deployment/config.ts'
 
 export const STORES = ['env-file', 'secrets-manager'] as const
 

@@ -2,7 +2,7 @@ import { type ConfigChange, editConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import type { ConfigDocument } from '#cli/config/schema/root.ts'
 import { parseYaml, type YamlFile } from '#cli/files/yaml.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 
 /** The cluster that `init` writes when it is given none, because a config needs one. */
 export const PLACEHOLDER = 'my-cluster'

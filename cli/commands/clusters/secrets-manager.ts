@@ -11,7 +11,7 @@ import type { Io } from '#cli/common/io.ts'
 import { getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { SECRETS_MANAGER } from '#functions/adapters/secrets/secrets-manager.ts'
-import type { StoredVariable } from '#functions/deployment/config.ts'
+import type { StoredVariable } from '#shared/deployment/config.ts'
 import { isRecord } from '#shared/json.ts'
 
 /** One call, milliseconds. The SDK has no limit of its own. */

@@ -8,9 +8,9 @@ import { type BundleName, bundleFunctions } from '#cli/common/build/functions.ts
 import { functionUrl } from '#cli/common/local/function-url.ts'
 import { type LambdaProcess, patchProcess } from '#cli/common/local/lambda-process.ts'
 import type { DevCertificates } from '#cli/emulators/tls.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
 import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
 import { startNodeServer } from '#functions/runtimes/node.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 
 /** The Lambda functions of a deployment, as `countersign build` writes them. */
 export interface BuiltFunctions {

@@ -1,7 +1,7 @@
 import { isPlaceholder } from '#cli/common/placeholder.ts'
 import type { ConfigChange } from '#cli/config/edit.ts'
-import type { Config } from '#functions/deployment/config.ts'
-import { type EndpointName, expandEndpoint } from '#functions/deployment/endpoints.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import { type EndpointName, expandEndpoint } from '#shared/deployment/endpoints.ts'
 
 type Endpoint = Config['endpoint']
 

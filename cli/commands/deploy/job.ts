@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Io } from '#cli/common/io.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { Tools } from './tools.ts'
 
 /** What a target needs in order to deploy a project once. */

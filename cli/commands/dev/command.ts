@@ -9,9 +9,6 @@ import { hashToken } from '#cli/common/token.ts'
 import { DiskWatch } from '#cli/common/watch.ts'
 import { createJsonLog } from '#functions/adapters/log.ts'
 import { createApp } from '#functions/app.ts'
-import type { Config } from '#functions/deployment/config.ts'
-import { createDeployment } from '#functions/deployment/create.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
 import {
   type App,
   type Bindings,
@@ -21,6 +18,9 @@ import {
 } from '#functions/middleware/http.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import {
   type CompiledPolicy,
   isImageScope,

@@ -1,5 +1,5 @@
 import type { MutateErrors } from '#cli/common/explanation.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { PolicyRecord, RecordedError } from '#shared/engine/messages/policy-record.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import {

@@ -1,5 +1,5 @@
 import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { isImageScope, isMutatingScope } from '#shared/policy/types.ts'
 import { findGaps, findNarrowingTerms, termText } from '#shared/tools/webhook/gaps.ts'

@@ -4,7 +4,7 @@ import { type Diagnosis, ok, skip, warn } from '#cli/common/webhooks/diagnosis.t
 import { createLive } from '#functions/adapters/live.ts'
 import { createKms } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
 import { createRouteFinder } from '#shared/registry/mirrors/rules.ts'

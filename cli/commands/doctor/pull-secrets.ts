@@ -4,7 +4,7 @@ import { serverPlatform } from '#cli/common/server-platform.ts'
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { PullSecretReader } from '#functions/adapters/pull-secrets/read.ts'
 import { readVariable, withSecrets } from '#functions/adapters/variables.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { withOwnListeners } from '#shared/timeout.ts'
 
 const CHECK = 'pull secrets'

@@ -4,7 +4,7 @@ import { findUnusableVariables } from '#cli/common/stored-variables.ts'
 import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { getVariables, listAdmissionVariables } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 
 /**
  * Reads the stored variables that this cluster depends on. It has the user's AWS credentials and

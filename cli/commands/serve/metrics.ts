@@ -1,8 +1,8 @@
 import type { Gauge } from 'prom-client'
 import { Metrics, type Samples } from '#cli/common/metrics/samples.ts'
-import type { Config } from '#functions/deployment/config.ts'
 import { hasUnknownLog } from '#functions/middleware/metrics.ts'
 import type { BundleState } from '#functions/policy-bundle/refresher.ts'
+import type { Config } from '#shared/deployment/config.ts'
 
 /** Seconds, from a sealed review to the longest timeout of a webhook. */
 const BUCKETS = [0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30]

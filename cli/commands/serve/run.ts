@@ -16,7 +16,7 @@ import {
   toSecret,
 } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic, toAdmissionError } from '#shared/errors.ts'
 import { WORKER_KILL_MS } from '#shared/limits/server.ts'
 import { policyKeys } from '#shared/policy/types.ts'

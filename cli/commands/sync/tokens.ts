@@ -8,10 +8,10 @@ import { readSavedTokens, saveToken } from '#cli/common/token-files.ts'
 import { readToken } from '#cli/common/webhooks/token.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
 import { checkToken } from '#functions/fleet/sync-token.ts'
 import type { SyncOptions } from '#functions/fleet/sync-types.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 
 export type Tokens = Pick<SyncOptions, 'token' | 'savedTokens'>
 

@@ -6,8 +6,8 @@ import { saveToken } from '#cli/common/token-files.ts'
 import { type ConfigChange, editConfig, saveConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { parseYaml, readYaml, type YamlFile } from '#cli/files/yaml.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { fieldAt, objectsAt, stringAt } from '#shared/json/fields.ts'
 import {
   findEntry,

@@ -9,7 +9,7 @@ import { getTokenFile, readSavedTokens, saveToken } from '#cli/common/token-file
 import { editConfig, saveConfig } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { parseYaml, readYaml } from '#cli/files/yaml.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/sync/installation.ts'
 import {

@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { formatCommand, type TokenOptions } from './entry.ts'
 
 // The steps that follow a change of tokens, in an order that never locks the cluster out.

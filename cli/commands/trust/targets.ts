@@ -8,8 +8,8 @@ import { checkMirror, normalizeMirror, PUBLIC_GOOD } from '#cli/config/trust/mir
 import { loadPublicGoodSeed, TRUSTED_ROOT } from '#cli/config/trust/seed.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
 import { readYaml } from '#cli/files/yaml.ts'
-import type { Config } from '#functions/deployment/config.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 

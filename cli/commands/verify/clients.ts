@@ -17,7 +17,7 @@ import {
   createRegistryCredentials,
 } from '#functions/adapters/registry-credentials/credentials.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'

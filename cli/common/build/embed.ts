@@ -1,5 +1,5 @@
 import { type Plugin, transform } from 'esbuild'
-import { type Deployment, formatDeployment } from '#functions/deployment/deployment.ts'
+import { type Deployment, formatDeployment } from '#shared/deployment/deployment.ts'
 
 /** What esbuild calls the module that holds the deployment. */
 export const DEPLOYMENT_MODULE = 'countersign:deployment'

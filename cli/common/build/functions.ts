@@ -1,8 +1,8 @@
 import path from 'node:path'
 import { type BuildOptions, build, type Metafile } from 'esbuild'
 import { packageRoot } from '#cli/common/package.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import { compileCached } from './cache.ts'
 import { DEPLOYMENT_MODULE, embedDeployment, PLACEHOLDER_PLUGIN } from './embed.ts'
 import {

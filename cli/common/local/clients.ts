@@ -20,8 +20,8 @@ import {
   type VariablePlatform,
   withSecrets,
 } from '#functions/adapters/variables.ts'
-import type { Config } from '#functions/deployment/config.ts'
 import type { HttpClient } from '#shared/cluster/types.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { Live } from '#shared/engine/host-calls/types.ts'
 import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
 import { type AddressOptions, createAddressPolicy } from '#shared/http/address.ts'

@@ -1,8 +1,8 @@
 import { hashToken } from '#cli/common/token.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { hashDeployment } from '#functions/deployment/create.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
 import { toBase64 } from '#shared/bytes.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { hashDeployment } from '#shared/deployment/create.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 
 /** The simulated functions open no port, so their token need not be secret. */
 export const LOCAL_TOKEN = 'token'

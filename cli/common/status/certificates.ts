@@ -1,8 +1,8 @@
 import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { checkTls, type TlsCheck } from '#cli/common/webhooks/tls-check.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { type ClusterStatus, note } from '#shared/tools/fleet/status/report.ts'
 
 /**

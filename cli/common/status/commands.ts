@@ -1,5 +1,5 @@
 import { quoteForShell } from '#cli/common/shell.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Commands } from '#shared/tools/fleet/status/webhooks.ts'
 
 /** The commands that advice names. They repeat the flags of this run, so that they can be pasted. */

@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto'
 import path from 'node:path'
 import { readText } from '#cli/files/read.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { toBase64, utf8 } from '#shared/bytes.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 
 const PEM = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----/g

@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '#functions/deployment/config.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, isMutatingKind, isValidatingKind } from '#shared/policy/types.ts'
 import { listPlatformNotes, PLATFORMS } from '#shared/tools/webhook/platforms.ts'

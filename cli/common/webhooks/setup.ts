@@ -2,16 +2,12 @@ import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts
 import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
-import {
-  type Endpoints,
-  expandEndpoint,
-  getClusterEndpoint,
-} from '#functions/deployment/endpoints.ts'
 import { resolveTarget } from '#functions/fleet/target.ts'
 import { selectPolicies, toWebhookOptions } from '#functions/fleet/webhooks.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { type Endpoints, expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
 import {

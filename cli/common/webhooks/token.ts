@@ -5,8 +5,8 @@ import { MAX_TOKEN_INPUT_BYTES, readSavedTokens } from '#cli/common/token-files.
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { readText } from '#cli/files/read.ts'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { describeUnlistedToken } from '#functions/fleet/sync-token.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isUrlToken } from '#shared/tools/webhook/url.ts'
 

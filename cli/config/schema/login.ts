@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { LOGIN_NAMES } from '#functions/deployment/logins.ts'
+import { LOGIN_NAMES } from '#shared/deployment/logins.ts'
 import { isRecord } from '#shared/json.ts'
 import { API_SERVER, AWS_REGION, ENV_NAME, either, file, type Issue, text } from './values.ts'
 

@@ -1,5 +1,5 @@
 import { SignatureV4 } from '@smithy/signature-v4'
-import type { EksCluster, EksLogin } from '#functions/deployment/config.ts'
+import type { EksCluster, EksLogin } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { sameCode } from '#shared/http/errors.ts'
 import { withTimeout } from '#shared/timeout.ts'

@@ -1,4 +1,4 @@
-import type { AzureCloudName, AzureLogin } from '#functions/deployment/config.ts'
+import type { AzureCloudName, AzureLogin } from '#shared/deployment/config.ts'
 
 /** One of Azure's clouds. Each has its own tenants, so its secrets and tokens stay within it. */
 export interface AzureCloud {

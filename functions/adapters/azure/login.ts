@@ -1,4 +1,4 @@
-import type { AzureLogin } from '#functions/deployment/config.ts'
+import type { AzureLogin } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { AwsPlatform } from '../aws/client.ts'
 import type { ExpiringCredential } from '../login/cache.ts'

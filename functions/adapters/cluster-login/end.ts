@@ -1,6 +1,6 @@
-import type { ClusterApi } from '#functions/deployment/config.ts'
 import { LOGIN_NOTICE_MS } from '#shared/admission/probe-logins.ts'
 import { fromBase64Url, fromUtf8 } from '#shared/bytes.ts'
+import type { ClusterApi } from '#shared/deployment/config.ts'
 
 /** The kubelet replaces a projected token after 80% of its life, or after a day. These leave it some time. */
 const OVERDUE = { share: 0.9, ms: 25 * 3_600_000 }

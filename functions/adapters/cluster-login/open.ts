@@ -1,4 +1,4 @@
-import type { ClusterApi } from '#functions/deployment/config.ts'
+import type { ClusterApi } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { discard } from '#shared/http/body.ts'
 import type { FetchPort } from '#shared/ports.ts'

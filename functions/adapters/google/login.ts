@@ -1,4 +1,4 @@
-import type { GoogleLogin } from '#functions/deployment/config.ts'
+import type { GoogleLogin } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialCache } from '../login/cache.ts'
 import { KMS_LOGIN_CODES, REGISTRY_LOGIN_CODES } from '../login/codes.ts'

@@ -1,4 +1,4 @@
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { CloudKey, CloudKeyPort } from '#shared/ports.ts'
 import type { Platform } from '../ports.ts'
 import type { AzurePlatform } from './azure/login.ts'

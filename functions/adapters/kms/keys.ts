@@ -1,5 +1,5 @@
-import type { Config, PinnedKeys } from '#functions/deployment/config.ts'
 import { fromBase64 } from '#shared/bytes.ts'
+import type { Config, PinnedKeys } from '#shared/deployment/config.ts'
 import type { KmsKey, KmsPort } from '#shared/ports.ts'
 import { createKmsKeys, type KmsKeys } from '#shared/signature/keys/kms.ts'
 import { createLazyVault, type Platform } from '../ports.ts'

@@ -1,5 +1,5 @@
-import type { PinnedCloudKey } from '#functions/deployment/config.ts'
 import { fromBase64 } from '#shared/bytes.ts'
+import type { PinnedCloudKey } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CloudKey, CloudKeyPort } from '#shared/ports.ts'
 import { getPinnedKeyId, nameCloudKey } from '#shared/signature/keys/kms-reference.ts'

@@ -1,5 +1,5 @@
-import type { Config } from '#functions/deployment/config.ts'
 import { sha256, toHex, utf8 } from '#shared/bytes.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { OpenPullSecrets } from '#shared/engine/host-calls/types.ts'
 import type { CredentialsPort } from '#shared/ports.ts'
 import type { Platform } from '../ports.ts'

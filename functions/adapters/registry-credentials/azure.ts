@@ -1,4 +1,4 @@
-import type { AzureLogin } from '#functions/deployment/config.ts'
+import type { AzureLogin } from '#shared/deployment/config.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 import { type EntraOptions, getEntraToken, readEntraClient } from '../azure/login.ts'
 import type { ExpiringCredential } from '../login/cache.ts'

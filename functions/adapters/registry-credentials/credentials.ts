@@ -1,4 +1,4 @@
-import type { Config, CredentialSource } from '#functions/deployment/config.ts'
+import type { Config, CredentialSource } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { CredentialsPort, RegistryCredential } from '#shared/ports.ts'
 import type { CredentialNames, CredentialProvider } from '#shared/registry/types.ts'

@@ -1,4 +1,4 @@
-import type { AzureCloudName } from '#functions/deployment/config.ts'
+import type { AzureCloudName } from '#shared/deployment/config.ts'
 
 /** Providers that issue credentials for the registries they operate. */
 export type CloudProvider = 'amazon' | 'azure' | 'google' | 'github'

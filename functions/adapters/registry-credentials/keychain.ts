@@ -1,4 +1,4 @@
-import type { CredentialSource } from '#functions/deployment/config.ts'
+import type { CredentialSource } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { RegistryCredential } from '#shared/ports.ts'
 import {

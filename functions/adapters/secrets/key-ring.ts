@@ -1,4 +1,4 @@
-import type { SecretName } from '#functions/deployment/config.ts'
+import type { SecretName } from '#shared/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { secretKeyRing } from '#shared/seal/keyring.ts'

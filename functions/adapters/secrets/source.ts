@@ -1,4 +1,4 @@
-import type { StoredVariable } from '#functions/deployment/config.ts'
+import type { StoredVariable } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { KIB } from '#shared/limits/units.ts'
 

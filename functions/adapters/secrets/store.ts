@@ -1,4 +1,4 @@
-import type { SecretsConfig, StoredVariable } from '#functions/deployment/config.ts'
+import type { SecretsConfig, StoredVariable } from '#shared/deployment/config.ts'
 import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { isCancelled, wait } from '#shared/timeout.ts'

@@ -1,5 +1,5 @@
-import type { Config, StoredVariable } from '#functions/deployment/config.ts'
 import { fromBase64 } from '#shared/bytes.ts'
+import type { Config, StoredVariable } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { parseDockerConfig } from '#shared/registry/credentials.ts'

@@ -1,14 +1,10 @@
 import { connectLogin } from '#functions/adapters/cluster-login/connect.ts'
 import { openLogin } from '#functions/adapters/cluster-login/open.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import type {
-  ClusterApi,
-  ClusterConfig,
-  KubernetesSinkConfig,
-} from '#functions/deployment/config.ts'
 import type { AdmissionRequest } from '#shared/admission/types.ts'
 import { Cache } from '#shared/cache.ts'
 import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
+import type { ClusterApi, ClusterConfig, KubernetesSinkConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { PolicyEvent } from '#shared/events/event.ts'
 import type { ReportApi } from '#shared/events/policy-report.ts'

@@ -1,5 +1,5 @@
 import { getFetch } from '#functions/adapters/ports.ts'
-import type { BundleSource, PolicyBundleConfig } from '#functions/deployment/config.ts'
+import type { BundleSource, PolicyBundleConfig } from '#shared/deployment/config.ts'
 import { discard, readResponseBody } from '#shared/http/body.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { asBundleError, refused, unavailable } from '../errors.ts'

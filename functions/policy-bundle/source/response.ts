@@ -1,6 +1,6 @@
 import type { Platform } from '#functions/adapters/ports.ts'
-import type { Config } from '#functions/deployment/config.ts'
 import type { Bytes } from '#shared/bytes.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import { unavailable } from '../errors.ts'
 

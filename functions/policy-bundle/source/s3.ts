@@ -1,7 +1,7 @@
 import { GetObjectCommand, S3Client } from '@aws-sdk/client-s3'
 import { type AwsService, getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
 import { describeAwsError, getStatus, loadCredentials } from '#functions/adapters/aws/errors.ts'
-import type { BundleSource } from '#functions/deployment/config.ts'
+import type { BundleSource } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_POLICY_BUNDLE_BYTES } from '#shared/limits/policy-bundle.ts'
 import { unavailable } from '../errors.ts'

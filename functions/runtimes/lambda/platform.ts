@@ -3,8 +3,8 @@ import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createJsonLog } from '#functions/adapters/log.ts'
 import { nodeNetwork } from '#functions/adapters/network-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import { parseDeployment } from '#functions/deployment/deployment.ts'
 import { STAGE_VARIABLE, withStage } from '#functions/middleware/metrics.ts'
+import { parseDeployment } from '#shared/deployment/deployment.ts'
 import { LAMBDA_MAX_BODY_BYTES } from '#shared/limits/review.ts'
 
 /** The deployment embedded in this function bundle. */

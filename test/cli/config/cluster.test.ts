@@ -7,7 +7,7 @@ import { readConfig } from '#cli/config/files.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { findMissingVariables } from '#functions/adapters/ports.ts'
-import { createDeployment } from '#functions/deployment/create.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { load, policyDocument } from '#test/shared/policy/documents.ts'
 

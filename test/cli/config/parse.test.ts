@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
-import { expandEndpoint, getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { scale } from '#test/runner/random.ts'
 import { hash, having, minimal } from './parse-setup.ts'

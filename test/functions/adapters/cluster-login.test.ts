@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { serverPlatform } from '#cli/common/server-platform.ts'
 import { connectLogin } from '#functions/adapters/cluster-login/connect.ts'
 import { openLogin } from '#functions/adapters/cluster-login/open.ts'
-import type { ClusterApi } from '#functions/deployment/config.ts'
+import type { ClusterApi } from '#shared/deployment/config.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 

@@ -3,7 +3,7 @@ import { afterEach } from 'vitest'
 import { parseConfig } from '#cli/config/parse.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import type { Platform } from '#functions/adapters/ports.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { type Received, startSink } from '#test/fakes/sink.ts'
 
 const NOW = Date.parse('2026-11-30T12:00:00Z')

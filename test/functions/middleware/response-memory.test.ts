@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { ClusterConfig } from '#functions/deployment/config.ts'
 import { InFlightReviews } from '#functions/middleware/concurrency.ts'
+import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { MIB } from '#shared/limits/units.ts'
 
 const CLUSTER = { name: 'a' } as ClusterConfig

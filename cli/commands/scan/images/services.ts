@@ -1,7 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { createProjectClients } from '#cli/common/local/clients.ts'
 import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployment.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
 import type { ImageServices } from '#shared/tools/scan/images/types.ts'

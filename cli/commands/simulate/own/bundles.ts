@@ -9,14 +9,14 @@ import { functionUrl } from '#cli/common/local/function-url.ts'
 import { patchProcess } from '#cli/common/local/lambda-process.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { overrideFetch } from '#functions/adapters/network-node.ts'
+import type { App } from '#functions/middleware/http.ts'
+import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
+import type { Phase } from '#shared/admission/response.ts'
 import {
   type Deployment,
   formatDeployment,
   parseDeployment,
-} from '#functions/deployment/deployment.ts'
-import type { App } from '#functions/middleware/http.ts'
-import type { LambdaHandler } from '#functions/runtimes/lambda/handler.ts'
-import type { Phase } from '#shared/admission/response.ts'
+} from '#shared/deployment/deployment.ts'
 import type { FetchPort } from '#shared/ports.ts'
 
 export type PhaseApps = Record<Phase, App> & { close(): void }

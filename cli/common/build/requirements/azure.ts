@@ -1,5 +1,5 @@
 import { getAzureCloud } from '#functions/adapters/azure/clouds.ts'
-import type { AzureLogin, Config } from '#functions/deployment/config.ts'
+import type { AzureLogin, Config } from '#shared/deployment/config.ts'
 import { sortDistinct } from './arns.ts'
 import { findBundleLogins } from './keys.ts'
 import type { Permission } from './types.ts'

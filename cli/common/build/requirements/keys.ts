@@ -1,5 +1,5 @@
 import { getPlace } from '#functions/adapters/kms/keys.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import type { KmsKey } from '#shared/ports.ts'
 import { resolveKmsKey } from '#shared/signature/keys/kms-reference.ts'

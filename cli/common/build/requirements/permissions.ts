@@ -1,6 +1,6 @@
 import { listKeyReferences } from '#cli/common/pin-keys.ts'
-import type { Config } from '#functions/deployment/config.ts'
-import { listLogins } from '#functions/deployment/logins.ts'
+import type { Config } from '#shared/deployment/config.ts'
+import { listLogins } from '#shared/deployment/logins.ts'
 import type { ReviewPhase } from '#shared/engine/types.ts'
 import { type CompiledPolicy, getDraft } from '#shared/policy/types.ts'
 import { asksAwsSigner } from '#shared/signature/notary/asks-aws-signer.ts'

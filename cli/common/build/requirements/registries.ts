@@ -1,5 +1,5 @@
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { formatArn, sortDistinct } from './arns.ts'
 import type { Permission, Purpose } from './types.ts'
 

@@ -1,4 +1,4 @@
-import type { Config, StoredVariable } from '#functions/deployment/config.ts'
+import type { Config, StoredVariable } from '#shared/deployment/config.ts'
 import { formatArn, OWN, sortDistinct } from './arns.ts'
 import type { Permission } from './types.ts'
 

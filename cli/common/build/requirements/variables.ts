@@ -1,5 +1,5 @@
 import { getVariables, isStored, listAdmissionVariables } from '#functions/adapters/ports.ts'
-import type { Config } from '#functions/deployment/config.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import { sortDistinct } from './arns.ts'
 import { findBundleLogins } from './keys.ts'
 import type { FunctionName } from './types.ts'

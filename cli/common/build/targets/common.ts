@@ -1,6 +1,6 @@
 import { listKeyReferences } from '#cli/common/pin-keys.ts'
 import { findEcrApi } from '#functions/adapters/registry-credentials/hosts.ts'
-import { listLogins } from '#functions/deployment/logins.ts'
+import { listLogins } from '#shared/deployment/logins.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { policyKey } from '#shared/policy/types.ts'
 import { partitionOf } from '#shared/signature/keys/kms-reference.ts'

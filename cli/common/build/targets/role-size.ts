@@ -1,4 +1,4 @@
-import type { Deployment } from '#functions/deployment/deployment.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { OWN } from '../requirements/arns.ts'
 import { describeRequirements } from '../requirements/describe.ts'

@@ -1,6 +1,6 @@
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import type { Deployment } from '#functions/deployment/deployment.ts'
-import { getClusterEndpoint } from '#functions/deployment/endpoints.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import type { Deployment } from '#shared/deployment/deployment.ts'
+import { getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 
 /** What is built, and the whole config, by which errors are placed: `--cluster` changes indexes. */
 export interface Selection {

@@ -1,6 +1,6 @@
 import { getCaKey } from '#cli/config/logins.ts'
-import type { ClusterConfig, Config } from '#functions/deployment/config.ts'
-import type { LoginName } from '#functions/deployment/logins.ts'
+import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import type { LoginName } from '#shared/deployment/logins.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import { listVariables } from '../requirements/variables.ts'
 import { listClusters, type Selection } from './selection.ts'

@@ -1,5 +1,5 @@
-import type { AzureLogin } from '#functions/deployment/config.ts'
 import { fromBase64Url, toBase64Url } from '#shared/bytes.ts'
+import type { AzureLogin } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '#shared/json.ts'

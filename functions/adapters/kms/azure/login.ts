@@ -1,4 +1,4 @@
-import type { AzureCloudName, AzureLogin } from '#functions/deployment/config.ts'
+import type { AzureCloudName, AzureLogin } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { AZURE_CLOUDS } from '../../azure/clouds.ts'
 import { getEntraToken, readEntraClient } from '../../azure/login.ts'

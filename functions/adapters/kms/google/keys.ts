@@ -1,5 +1,5 @@
-import type { GoogleKms } from '#functions/deployment/config.ts'
 import { type Bytes, fromBase64, toBase64, utf8 } from '#shared/bytes.ts'
+import type { GoogleKms } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { isRecord } from '#shared/json.ts'
 import { SIGNING_CALL_MS } from '#shared/limits/signing.ts'

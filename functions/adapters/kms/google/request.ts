@@ -1,5 +1,5 @@
-import type { GoogleKms } from '#functions/deployment/config.ts'
 import { fromUtf8 } from '#shared/bytes.ts'
+import type { GoogleKms } from '#shared/deployment/config.ts'
 import { readStart } from '#shared/http/body.ts'
 import { describeNetworkCode } from '#shared/http/errors.ts'
 import { isRecord } from '#shared/json.ts'

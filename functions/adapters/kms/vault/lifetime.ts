@@ -1,5 +1,5 @@
-import type { VaultConfig } from '#functions/deployment/config.ts'
 import { LOGIN_NOTICE_MS } from '#shared/admission/probe-logins.ts'
+import type { VaultConfig } from '#shared/deployment/config.ts'
 import { getOwn, type JsonObject } from '#shared/json.ts'
 import { type ConnectedPlatform, useStoredToken } from './open.ts'
 import { callVault, VaultResponseError } from './request.ts'

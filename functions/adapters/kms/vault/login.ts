@@ -1,4 +1,4 @@
-import type { VaultConfig, VaultRole } from '#functions/deployment/config.ts'
+import type { VaultConfig, VaultRole } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { getOwn, type JsonObject } from '#shared/json.ts'
 import type { FetchPort } from '#shared/ports.ts'

@@ -1,4 +1,4 @@
-import type { VaultConfig } from '#functions/deployment/config.ts'
+import type { VaultConfig } from '#shared/deployment/config.ts'
 import type { FetchPort, VaultPort } from '#shared/ports.ts'
 import { resendAfterRotation } from '../../secrets/resend.ts'
 import { readVariable, type VariablePlatform } from '../../variables.ts'

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { logInToGoogle } from '#functions/adapters/google/login.ts'
 import { CredentialCache } from '#functions/adapters/login/cache.ts'
 import { readSecret } from '#functions/adapters/variables.ts'
-import type { GoogleLogin } from '#functions/deployment/config.ts'
+import type { GoogleLogin } from '#shared/deployment/config.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import {

@@ -1,7 +1,7 @@
 import type { InjectedFailure } from '#cli/emulators/registry/failures.ts'
 import { type CloudPlatform, createCloudKeys } from '#functions/adapters/kms/cloud.ts'
-import type { AzureLogin } from '#functions/deployment/config.ts'
 import { utf8 } from '#shared/bytes.ts'
+import type { AzureLogin } from '#shared/deployment/config.ts'
 import type { AzureKey } from '#shared/ports.ts'
 import { AZURE_ENTRY, ENV, START, startInternet } from '../registry-credentials/setup.ts'
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createLazyVault } from '#functions/adapters/ports.ts'
-import type { Config } from '#functions/deployment/config.ts'
 import { createVaultRenewal } from '#functions/vault-renewal.ts'
+import type { Config } from '#shared/deployment/config.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
 

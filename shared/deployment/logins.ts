@@ -1,4 +1,4 @@
-import type { ReviewPhase } from '#shared/engine/types.ts'
+import type { ReviewPhase } from '../engine/types.ts'
 import type { ClusterApi, ClusterConfig } from './config.ts'
 
 /** The keys of a cluster that each hold a login to its API server. */

@@ -1,6 +1,6 @@
-import { toHex, utf8 } from '#shared/bytes.ts'
-import { canonicalJson } from '#shared/json.ts'
-import type { HashPort } from '#shared/ports.ts'
+import { toHex, utf8 } from '../bytes.ts'
+import { canonicalJson } from '../json.ts'
+import type { HashPort } from '../ports.ts'
 import type { ClusterConfig, Config } from './config.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { createDeployment } from '#functions/deployment/create.ts'
-import { formatDeployment, parseDeployment } from '#functions/deployment/deployment.ts'
+import { createDeployment } from '#shared/deployment/create.ts'
+import { formatDeployment, parseDeployment } from '#shared/deployment/deployment.ts'
 import { SigstoreWorld } from '#test/fakes/sigstore.ts'
 import {
   compiledPolicy,

@@ -1,6 +1,6 @@
-import type { Diagnostic } from '#shared/errors.ts'
-import { reviewNeeds } from '#shared/policy/analysis/review-needs.ts'
-import { type CompiledPolicy, isImagePolicy, policyKey } from '#shared/policy/types.ts'
+import type { Diagnostic } from '../errors.ts'
+import { reviewNeeds } from '../policy/analysis/review-needs.ts'
+import { type CompiledPolicy, isImagePolicy, policyKey } from '../policy/types.ts'
 import type { ClusterConfig } from './config.ts'
 
 type Lists = Pick<ClusterConfig, 'policies' | 'exceptions' | 'imageReview'>

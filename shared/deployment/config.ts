@@ -1,10 +1,10 @@
-import type { PlatformName } from '#shared/cluster/types.ts'
-import type { ReviewPhase } from '#shared/engine/types.ts'
-import type { EventStatus } from '#shared/events/event.ts'
-import type { ExceptionOptions, LabelSelector } from '#shared/policy/types.ts'
-import type { CloudPublicKey, KmsKey, KmsPublicKey } from '#shared/ports.ts'
-import type { MirrorRule } from '#shared/registry/mirrors/rules.ts'
-import type { RevocationMode } from '#shared/signature/revocation/types.ts'
+import type { PlatformName } from '../cluster/types.ts'
+import type { ReviewPhase } from '../engine/types.ts'
+import type { EventStatus } from '../events/event.ts'
+import type { ExceptionOptions, LabelSelector } from '../policy/types.ts'
+import type { CloudPublicKey, KmsKey, KmsPublicKey } from '../ports.ts'
+import type { MirrorRule } from '../registry/mirrors/rules.ts'
+import type { RevocationMode } from '../signature/revocation/types.ts'
 
 /** The validated `countersign.yaml`. It only names secrets, so function bundles can embed it. */
 export interface Config {

@@ -1,9 +1,9 @@
-import { toHex, utf8 } from '#shared/bytes.ts'
-import type { EngineCall } from '#shared/engine/types.ts'
-import { type JsonValue, parseJson, stringifyJson } from '#shared/json.ts'
-import { type CompiledPolicy, type PolicyKind, policyId, policyKey } from '#shared/policy/types.ts'
-import type { HashPort } from '#shared/ports.ts'
-import type { AttestorDraft } from '#shared/signature/types.ts'
+import { toHex, utf8 } from '../bytes.ts'
+import type { EngineCall } from '../engine/types.ts'
+import { type JsonValue, parseJson, stringifyJson } from '../json.ts'
+import { type CompiledPolicy, type PolicyKind, policyId, policyKey } from '../policy/types.ts'
+import type { HashPort } from '../ports.ts'
+import type { AttestorDraft } from '../signature/types.ts'
 import type { ClusterConfig, Config } from './config.ts'
 
 /** What a function bundle embeds: the validated config and the compiled policies, as plain JSON. */
