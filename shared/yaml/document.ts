@@ -83,12 +83,12 @@ function withoutLoneSurrogates(text: string): string {
 }
 
 function parseJsonPart(text: string, repeats: Repeats): ParsedPart {
-  const mended = withoutLoneSurrogates(text)
+  const fixed = withoutLoneSurrogates(text)
   try {
     const allowsDuplicates = repeats === 'none' ? false : 'equal'
-    const value = parseJson(mended, { maxValues: MAX_DOCUMENT_VALUES, allowsDuplicates })
+    const value = parseJson(fixed, { maxValues: MAX_DOCUMENT_VALUES, allowsDuplicates })
     let root: SourceNode | undefined
-    return { text, value, getRoot: () => (root ??= parseJsonNodes(mended, value)), comments: [] }
+    return { text, value, getRoot: () => (root ??= parseJsonNodes(fixed, value)), comments: [] }
   } catch (thrown) {
     if (!(thrown instanceof AdmissionError)) throw thrown
     if (!(thrown instanceof JsonSyntaxError))

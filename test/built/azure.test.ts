@@ -84,9 +84,9 @@ test.each(Object.entries(PLATFORMS))(
       return allowed ? 'admitted' : status.message
     }
 
-    const mend = failures.add({ kind: 'status', status: 429 }, { on: /\/keys\// })
+    const fix = failures.add({ kind: 'status', status: 429 }, { on: /\/keys\// })
     expect(await admit('signed:1')).toMatch(/Azure key release in shop.vault.azure.net.*throttles/)
-    mend()
+    fix()
     expect(await admit('signed:1')).toBe('admitted')
     expect(await admit('rsa:1')).toBe('admitted')
     expect(await admit('app:v1')).toContain('not signed')

@@ -80,9 +80,9 @@ test.each(Object.entries(PLATFORMS))(
       return saidIn(await (await fetch(url, { method: 'POST', headers, body })).text())
     }
 
-    const mend = google.failures.add({ kind: 'status', status: 429 }, { on: /keyRings/ })
+    const fix = google.failures.add({ kind: 'status', status: 429 }, { on: /keyRings/ })
     expect(await admit(latest.image)).toMatch(/Google Cloud key .*Cloud KMS throttles/)
-    mend()
+    fix()
     expect(await admit(latest.image)).toBe('admitted')
     expect(await admit(older.image)).toBe('admitted')
     expect(await admit(disabled.image)).toContain('not signed')

@@ -193,7 +193,7 @@ describeCluster('audit', () => {
   })
 
   test(
-    'roles that may list no workloads are named, and the command in the message mends them',
+    'roles that may list no workloads are named, and the command in the message fixes them',
     FULL_ONLY,
     async () => {
       const us = new Namespace('default', other, stage.functions)
@@ -224,9 +224,9 @@ describeCluster('audit', () => {
       const [, command] = gap?.message.split('`') ?? []
       const kubeconfig = path.join(second.folder, '.kube/config')
       succeeded(await stage.project.shell(`export KUBECONFIG=${kubeconfig}\n${command}`))
-      const mended = await audit('countersign audit')
-      expect(mended.report.clusters[0]?.unlisted).toBeUndefined()
-      expect(mended.found[0]).toContain('CronJob monthly fail 0')
+      const fixed = await audit('countersign audit')
+      expect(fixed.report.clusters[0]?.unlisted).toBeUndefined()
+      expect(fixed.found[0]).toContain('CronJob monthly fail 0')
     },
   )
 
@@ -282,7 +282,7 @@ describeCluster('audit', () => {
         await changeTemplates()
       })
 
-      const mended = new Set<string>()
+      const fixed = new Set<string>()
       await vi.waitFor(async () => {
         await startPods()
         const next = listPolicies('Deny').map((each) => stringify(each))
@@ -297,7 +297,7 @@ describeCluster('audit', () => {
             template,
           } of findings) {
             if (type !== 'fail' && type !== 'cannot-restart') continue
-            mended.add(name)
+            fixed.add(name)
             if (policy === 'signed') {
               unsigned.add(`${image?.image.replace(/[:@][^/]*$/, '')}@${image?.digest}`)
             } else if (template === undefined || template.kind === 'Job') exempt.add(name)
@@ -325,7 +325,7 @@ describeCluster('audit', () => {
       }, 60_000)
       await ns.atRest()
       expect(listDenials()).toEqual([])
-      expect([...mended].sort()).toEqual(names)
+      expect([...fixed].sort()).toEqual(names)
       const labels = { app: 'other', team: 'a' }
       expect(await ns.refusal('create -f -', pod(images.unsigned.tag, { labels }))).toContain(
         DENIED,

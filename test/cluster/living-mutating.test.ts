@@ -261,7 +261,7 @@ describeCluster('objects under MutatingPolicies', () => {
       expect(await ns.list('ReplicaSet')).toHaveLength(1)
     })
 
-    test('another order of the webhooks is drift, which a sync mends', async () => {
+    test('another order of the webhooks is drift, which a sync fixes', async () => {
       const read = async (): Promise<object[]> =>
         JSON.parse(await stage.plane.api('GET', CONFIGURATION)).webhooks
       const webhooks = await read()

@@ -58,8 +58,8 @@ interface Break {
   code: number
   problems: string[]
   row?: Partial<ClusterStatus>
-  /** The command in the first problem's advice mends it. */
-  isMended?: true
+  /** The command in the first problem's advice fixes it. */
+  isFixed?: true
 }
 
 const BREAKS: Break[] = [
@@ -69,14 +69,14 @@ const BREAKS: Break[] = [
     code: 1,
     problems: ['fail webhooks-missing'],
     row: { webhooks: 'missing', dryRun: 'failed' },
-    isMended: true,
+    isFixed: true,
   },
   {
     name: 'a deleted mutating configuration',
     change: () => fleet.one.send('DELETE', MUTATING),
     code: 1,
     problems: ['fail webhooks-missing'],
-    isMended: true,
+    isFixed: true,
   },
   {
     name: 'a selector that was changed by hand',
@@ -84,7 +84,7 @@ const BREAKS: Break[] = [
     code: 1,
     problems: ['fail webhooks-drifted'],
     row: { webhooks: 'drifted' },
-    isMended: true,
+    isFixed: true,
   },
   {
     name: 'a webhook that was set to fail open',
@@ -99,7 +99,7 @@ const BREAKS: Break[] = [
     code: 1,
     problems: ['fail paused'],
     row: { webhooks: 'paused' },
-    isMended: true,
+    isFixed: true,
   },
   {
     name: 'a namespace under break-glass',
@@ -107,7 +107,7 @@ const BREAKS: Break[] = [
     code: 1,
     problems: ['fail break-glass'],
     row: { breakGlass: ['kube-public'] },
-    isMended: true,
+    isFixed: true,
   },
   {
     name: 'a revoked token',
@@ -280,7 +280,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
       const expected = { code: row.code, problems: row.problems, ...row.row }
       // An API server needs a moment to see a change of its webhooks.
       await fleet.functions.while(row.outage ?? {}, () => expect.poll(look).toMatchObject(expected))
-      if (!row.isMended) return
+      if (!row.isFixed) return
       const command = /run `(.*?)`/.exec(advice!)![1]!
       // The contexts of this kubeconfig have only the rights of a sync.
       succeeded(

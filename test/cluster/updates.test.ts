@@ -96,7 +96,7 @@ describeCluster('updates', () => {
       expect(await ns.refusal(...WAYS[way]!(image()))).toContain(DENIED)
     })
 
-    test('a Pod is mended with a signed image, and cannot go back', async () => {
+    test('a Pod is fixed with a signed image, and cannot go back', async () => {
       await old(pod(images.unsigned.tag))
       await ns.kubectl(`set image pod/web app=${images.signed.tag}`)
       expect(await ns.refusal(`set image pod/web app=${images.unsigned.tag}`)).toContain(DENIED)

@@ -164,7 +164,7 @@ export async function serveBlockList(scene: Scene) {
   })
   return {
     frontEnd,
-    mend: () => faults.splice(0),
+    fix: () => faults.splice(0),
     /** Sends a Pod through both phases: `admitted`, `blocked`, or the message of an error. */
     async admit(image: string): Promise<string> {
       const pod = podWith([image], { name: 'web', namespace: 'a' })

@@ -98,9 +98,9 @@ describe('a blocked image is an error, which is not remembered,', () => {
     ],
   ])('%s', async (_, mark, fault, habits = {}) => {
     const list = mark === 'notary' ? undefined : LIST
-    const { admit, mend } = await serveBlockList({ mark, list, habits, faults: [fault] })
+    const { admit, fix } = await serveBlockList({ mark, list, habits, faults: [fault] })
     expect(await admit(images[mark].pinned)).toEqual(ERROR)
-    mend()
+    fix()
     expect(await admit(images[mark].pinned)).toBe('blocked')
   })
 })
@@ -210,11 +210,11 @@ test.each(drawCases(anyWorkingScene, 20))(
 test.each(drawCases(anyScene, 20))(
   'no fault of a registry admits a blocked image: case %#',
   async (scene) => {
-    const { admit, mend, frontEnd } = await serveBlockList(scene)
+    const { admit, fix, frontEnd } = await serveBlockList(scene)
     const image = images[scene.mark][scene.name]
     const about = fc.stringify(scene)
     expect(await admit(image), about).not.toBe('admitted')
-    mend()
+    fix()
     const afterwards = await admit(image)
     expect(afterwards, about).not.toBe('admitted')
     if (scene.login !== 'nobody' && scene.login !== "the team's pull secret")

@@ -115,10 +115,10 @@ class Loader {
       this.#warnings.push(...lookalikes.map((each) => ({ ...each, code: 'POLICY_NOTE' as const })))
       return
     }
-    const mended = new Loader(this.#options)
-    await mended.#documents(name, meant)
+    const fixed = new Loader(this.#options)
+    await fixed.#documents(name, meant)
     this.#errors.length = before
-    for (const error of [...lookalikes, ...mended.#errors]) this.#errors.push(error)
+    for (const error of [...lookalikes, ...fixed.#errors]) this.#errors.push(error)
   }
 
   async #documents(name: string, text: string): Promise<void> {

@@ -140,7 +140,7 @@ beforeAll(async () => {
   await push('named/debug', [ours])
   await push('team/api', [theirs])
   await push('local/api', [ours, keylessSigner(sigstore), localSigner(expired.keys.privateKey)])
-  await push('scans/mended', [], [0, 3])
+  await push('scans/fixed', [], [0, 3])
   await push('scans/broken', [], [3, 0])
   await push('scans/none', [ours])
 })
@@ -161,7 +161,7 @@ describe('verify asks what admission asks', () => {
     { image: 'shop/api', verdict: 'verified', asked: ['shop/ours'] },
     { image: 'shop/wrong', verdict: 'rejected', asked: ['shop/ours'] },
     { image: 'team/api', verdict: 'verified', asked: ['team/theirs'] },
-    { image: 'scans/mended', verdict: 'verified', asked: ['scans/ours/scan'] },
+    { image: 'scans/fixed', verdict: 'verified', asked: ['scans/ours/scan'] },
     { image: 'scans/broken', verdict: 'rejected', asked: ['scans/ours/scan'] },
     { image: 'scans/none', verdict: 'rejected', asked: ['scans/ours/scan'] },
   ])('$image is $verdict by $asked', async ({ image, verdict, asked }) => {

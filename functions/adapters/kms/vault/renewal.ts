@@ -17,7 +17,7 @@ const MAX_INTERVAL_MS = 3_600_000
 /** The wait after a failure starts at the first and doubles up to the second, milliseconds. */
 const RETRY_MS = { first: 1000, last: 60_000 }
 
-/** The wait after Vault has refused the token, milliseconds: only a person can mend that. */
+/** The wait after Vault has refused the token, milliseconds: only a person can fix that. */
 const REFUSED_RETRY_MS = 300_000
 
 /** A token is renewed when it has used this share of its time, so that two outages fit into the rest. */

@@ -77,7 +77,7 @@ export interface Problem {
   level: 'fail' | 'unknown' | 'note'
   type: ProblemType
   message: string
-  /** What mends it, with the command. */
+  /** What fixes it, with the command. */
   fix?: string | undefined
 }
 

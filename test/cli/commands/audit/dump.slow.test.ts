@@ -242,9 +242,9 @@ describe('a tag that has changed', () => {
     ])
     remove()
     for (const status of [403, 404]) {
-      const mend = world.registry.failures.add({ kind: 'status', status }, { on })
+      const fix = world.registry.failures.add({ kind: 'status', status }, { on })
       expect((await audit([signedPod('web')])).found).toEqual(['web unknown'])
-      mend()
+      fix()
     }
   })
 

@@ -37,7 +37,7 @@ const JOBS = {
   ],
 }
 const teamOfJobs = requireTeam('team', ['jobs'], { spec: { matchConstraints: JOBS } })
-const mend = rewriting(unsigned.tagged, signed.tagged)
+const fix = rewriting(unsigned.tagged, signed.tagged)
 const spoil = rewriting(signed.tagged, unsigned.tagged)
 const verifyOnly = policyText(world.keys, {
   spec: `  matchImageReferences: [{glob: '${signed.reference}*'}]`,
@@ -49,16 +49,11 @@ const broken = (spec = {}) =>
 const onServices = applying('services', 'Object{}', {}, { resources: ['services'] })
 
 test.each<[string, object[], Setup, (string | number)[]]>([
-  [
-    'the next Pod is verified under its new name',
-    idle(unsigned),
-    { policies: [verify, mend] },
-    [0],
-  ],
+  ['the next Pod is verified under its new name', idle(unsigned), { policies: [verify, fix] }, [0]],
   [
     'a running Pod is judged as it runs',
     running(unsigned),
-    { policies: [verify, mend] },
+    { policies: [verify, fix] },
     ['web fail', 1],
   ],
   [

@@ -152,12 +152,12 @@ test.each<{ at: string; failure: InjectedFailure; says: RegExp; tries?: number }
 ])('a failure of $at is $says, and is not remembered', async ({ at, failure, says, tries = 1 }) => {
   const { keyVault, get, failures, sent } = await start()
   const { version } = keyVault.addVersion('release')
-  const mend = failures.add(failure, { on: new RegExp(at) })
+  const fix = failures.add(failure, { on: new RegExp(at) })
   const result = await get()
   expect(result).toMatch(says)
   expect(result).toContain(`Azure key release in ${VAULT}`)
   expect(sent.filter(({ to }) => !to.startsWith('login.') || at === 'login.')).toHaveLength(tries)
-  mend()
+  fix()
   expect(await get()).toBe(version)
 })
 

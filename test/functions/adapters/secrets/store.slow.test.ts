@@ -236,9 +236,9 @@ describe('a half-written version', () => {
     aws.values.set('/app/c', '')
     for (const _ of [1, 2]) expect(await read('C')).toMatch(/^SECRET_UNAVAILABLE: .* it is empty/)
     expect(logged).toMatchObject([{ level: 'error', event: 'secret-unavailable' }])
-    aws.values.set('/app/c', 'mended')
+    aws.values.set('/app/c', 'fixed')
     clock.now = MIN_READ_INTERVAL_MS
-    expect([await read('C'), aws.reads.length]).toEqual(['mended', 2])
+    expect([await read('C'), aws.reads.length]).toEqual(['fixed', 2])
   })
 })
 
@@ -261,9 +261,9 @@ test.each<[string, () => unknown]>([
   clock.now = MAX_AGE_MS
   expect(await read('A')).toMatch(/^SECRET_UNAVAILABLE: variable A /)
   aws.failure = undefined
-  aws.values.set('tokens', { a: 'mended' })
+  aws.values.set('tokens', { a: 'fixed' })
   clock.now += MIN_READ_INTERVAL_MS
-  expect(await read('A')).toBe('mended')
+  expect(await read('A')).toBe('fixed')
 })
 
 describe('a variable cannot be read', () => {

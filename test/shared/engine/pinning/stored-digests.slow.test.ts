@@ -61,12 +61,12 @@ describe('a digest that is written back', () => {
     'makes one call to a registry that fails with %j, and does not open the circuit breaker',
     async (error) => {
       const engine = await world.engine([policy()], { now: Date.now })
-      const mend = world.registry.failures.add(error)
+      const fix = world.registry.failures.add(error)
       // The check of the tag gives up after a second, but not before its call has arrived.
       holdTimers((ms) => (ms === 1000 ? world.registry.requests.length === 0 : isTimeout(ms)))
       expect(await reapply(signed, engine)).toEqual([])
       expect(world.registry.requests).toHaveLength(1)
-      mend()
+      fix()
       expect((await write(engine, workload('Pod', signed.tagged))).said).toBe('admitted')
     },
   )

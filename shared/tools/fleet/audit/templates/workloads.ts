@@ -74,7 +74,7 @@ function attribute(
   return { ...attributed, type: isIdle ? 'fail' : 'cannot-restart', message }
 }
 
-/** True if mending the known finding is the next step for the other one too. */
+/** True if fixing the known finding is the next step for the other one too. */
 function covers(known: AuditFinding, finding: PodFinding): boolean {
   const identify = ({ type, policy, policyKind, exceptions }: PodFinding) =>
     JSON.stringify([type === 'cannot-restart' ? 'fail' : type, policy, policyKind, exceptions])

@@ -100,7 +100,7 @@ function fieldsOf({ objects }: ScanReport) {
     .flatMap(({ fields }) => fields.map(({ path, place }) => `${formatField(path)}:${place.line}`))
 }
 
-test('a finding has the fields of the template, and --fix mends them all', async () => {
+test('a finding has the fields of the template, and --fix fixes them all', async () => {
   const variables = [{ name: 'isReadOnly', expression: READ_ONLY }]
   const policies = [checking([NO_HOST, 'variables.isReadOnly'], { variables })]
   const text = yamlOf(deployment(HOST))
