@@ -16,7 +16,7 @@ const BUNDLED = ['commander', 'ignore', 'picocolors', 'yaml', 'zod']
 const CORE = ['#cli/commands/scan/command.ts', '#cli/commands/scan/run.ts']
 
 /** Likewise what a project adds to that, for all but the parts that a scan without one may load. */
-const PROJECT = '#cli/commands/scan/images/configured.ts'
+const PROJECT = '#cli/commands/scan/project/configured.ts'
 const WITHOUT_PROJECT =
   /^(shared.(cel|schema|yaml|tools.(apiserver|scan))|cli.commands.scan)\b(?!.images)/
 

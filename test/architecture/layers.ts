@@ -12,7 +12,7 @@ export const LAYERS: Readonly<Record<string, string>> = {
   'shared/tools': '* < apiserver < webhook reports < scan fleet',
   'shared/tools/apiserver':
     '* < kinds < merge < expressions < policies webhooks < configuration < server < answers < input < display',
-  'shared/tools/scan': '* < read attribution images suppressions < cluster < judge < fix reports',
+  'shared/tools/scan': '* < read attribution kyverno suppressions < cluster < judge < fix reports',
   functions: 'adapters < events < middleware < policy-bundle fleet < * < runtimes',
   cli: 'files crypto http < config < signing < emulators < pages module < common < commands < *',
 }

@@ -1,6 +1,6 @@
 import { canonicalJson, type JsonValue, stringifyJson } from '#shared/json.ts'
 import { isRule } from '#shared/tools/scan/cluster/kinds.ts'
-import type { ImageJudge } from '#shared/tools/scan/ports.ts'
+import type { KyvernoJudge } from '#shared/tools/scan/ports.ts'
 import { policy, scanned } from '#test/shared/tools/scan/scanned.ts'
 import { type SuiteResult, Tally } from './cel.ts'
 import { masked, namespaceOf } from './kinds.ts'
@@ -25,7 +25,7 @@ export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
     'defaults.json',
   )) {
     let shown: JsonValue = null
-    const witness: ImageJudge = {
+    const witness: KyvernoJudge = {
       policies: [],
       errors: [],
       notices: [],
@@ -40,7 +40,7 @@ export async function runScanDefaults(casesDir: string): Promise<SuiteResult> {
       isApplied ? jsonList([manifest, BYSTANDER]) : stringifyJson(manifest),
       jsonList([policy('anything', 'true'), ...namespaceOf(manifest, given), ...given]),
       { user, isComplete: true, hasControllers: false },
-      { images: async () => witness },
+      { kyverno: async () => witness },
     )
     const answer = { allowed: refused === undefined, warnings, ...refused }
     const object = (value: JsonValue) => (refused || isApplied ? '' : canonicalJson(value))

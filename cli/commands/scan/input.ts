@@ -9,7 +9,7 @@ import type { ScanFile } from '#shared/tools/scan/input.ts'
 import { listSources } from '#shared/tools/scan/rendered.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
 import type { GatheredInput, ScanJob } from './job.ts'
-import type { OpenedImages } from './options.ts'
+import type { ScanProject } from './options.ts'
 import { renderSources } from './render/sources.ts'
 import { parseValuesOption } from './sources/charts.ts'
 import { IGNORE_FILE } from './sources/exclusions.ts'
@@ -18,7 +18,7 @@ import { SourceGatherer } from './sources/gather.ts'
 /** Reads all that a scan needs. Throws `CONFIG_INVALID` if an output would replace any of it. */
 export async function readScanInput(
   job: ScanJob,
-  project: OpenedImages,
+  project: ScanProject,
   watch: DiskWatch | undefined,
 ): Promise<GatheredInput> {
   const { io, paths, flags, settings } = job

@@ -8,8 +8,8 @@ import type { ScanNotice } from '#shared/tools/scan/report.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
 import { parseChartHosts } from './render/remote/hosts.ts'
 
-/** The options of `scan` that concern image policies. */
-export interface ScanImageOptions {
+/** The options of `scan` that name a project and its registries. */
+export interface ScanProjectOptions {
   images?: boolean | undefined
   registry?: string | undefined
   config?: string | undefined
@@ -18,9 +18,9 @@ export interface ScanImageOptions {
 }
 
 /** What a project and the registries add to a scan. */
-export interface OpenedImages {
-  images: ScanPorts['images']
-  /** The project's policy folder. The scan hands its image policies to `images`. */
+export interface ScanProject {
+  kyverno: ScanPorts['kyverno']
+  /** The project's policy folder. The scan hands its Kyverno policies to `kyverno`. */
   policies: ScanFile[]
   /** The config has `ignoreOtherKinds`, so that folder may hold policies of other systems. */
   isMixed?: boolean

@@ -8,7 +8,7 @@ import type { ScanPorts } from '#shared/tools/scan/ports.ts'
 import type { ScanReport } from '#shared/tools/scan/report.ts'
 import { readScanInput } from './input.ts'
 import { createJob, type GatheredInput, type ScanDelivery, type ScanJob } from './job.ts'
-import type { OpenedImages, ScanFlags, ScanImageOptions } from './options.ts'
+import type { ScanFlags, ScanProject, ScanProjectOptions } from './options.ts'
 import { deliver } from './output/deliver.ts'
 import { createProgressReporter } from './output/progress.ts'
 
@@ -30,11 +30,11 @@ export async function runScan(
 
 async function scanOnce(job: ScanJob, watch?: DiskWatch): Promise<ExitCode> {
   const { io, flags } = job
-  const project = await openImages(io, flags)
+  const project = await openProject(io, flags)
   try {
     const input = await readScanInput(job, project, watch)
     await limitInlining(input.files)
-    const outcome = await getOutcome(job, input, (each) => judge(job, each, project.images))
+    const outcome = await getOutcome(job, input, (each) => judge(job, each, project.kyverno))
     refuseInterrupted(io.signal)
     const exitCode = await deliver(job, outcome)
     refuseInterrupted(io.signal)
@@ -61,25 +61,25 @@ async function getOutcome(
 async function judge(
   { io, flags }: ScanJob,
   input: ScanInput,
-  images: ScanPorts['images'],
+  kyverno: ScanPorts['kyverno'],
 ): Promise<ScanReport> {
   const progress = createProgressReporter(io, input.files.length, flags.quiet === true)
   try {
-    return await io.killable(() => scanFiles(input, { now: Date.now(), images, progress }))
+    return await io.killable(() => scanFiles(input, { now: Date.now(), kyverno, progress }))
   } finally {
     io.status?.('')
   }
 }
 
 /** Finds the project, if any. Throws `CONFIG_INVALID`, and `POLICY_INVALID` for an unreadable folder. */
-async function openImages(io: Io, options: ScanImageOptions): Promise<OpenedImages> {
+async function openProject(io: Io, options: ScanProjectOptions): Promise<ScanProject> {
   // Under --watch, a config can be made after the start.
   const config = options.config ?? (options.project ? findConfigIn('.')?.file : undefined)
   if (config === undefined && !options.images && options.registry === undefined) {
-    return { images: undefined, policies: [], paths: [], notices: [], close: () => undefined }
+    return { kyverno: undefined, policies: [], paths: [], notices: [], close: () => undefined }
   }
-  const { loadConfiguredImages } = await import('./images/configured.ts')
-  return loadConfiguredImages(io, { ...options, config })
+  const { loadScanProject } = await import('./project/configured.ts')
+  return loadScanProject(io, { ...options, config })
 }
 
 /**

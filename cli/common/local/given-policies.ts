@@ -4,7 +4,7 @@ import { parseConfig } from '#cli/config/parse.ts'
 import { getPolicyOptions, STAND_IN } from '#cli/config/policy-settings.ts'
 import { loadTrust } from '#cli/config/trust/store.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
-import { imagePolicyKey, isException } from '#shared/tools/apiserver/input/image-policies.ts'
+import { isException, kyvernoPolicyKey } from '#shared/tools/apiserver/input/kyverno-policies.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import { readKmsSettings } from './clients.ts'
 
@@ -28,7 +28,7 @@ export function withGrants(
   const keysOf = (ofExceptions: boolean) =>
     given
       .filter((each) => isException(each) === ofExceptions)
-      .map((each) => imagePolicyKey(each, namespace))
+      .map((each) => kyvernoPolicyKey(each, namespace))
   const { policies, exceptions } = cluster
   return {
     ...cluster,

@@ -42,7 +42,7 @@ export interface ScanMutation {
 }
 
 /** Countersign's own webhooks. */
-export interface ImageJudge {
+export interface KyvernoJudge {
   policies: readonly ScanPolicy[]
   errors: readonly InputError[]
   notices: readonly ScanNotice[]
@@ -71,12 +71,12 @@ export interface ScanPorts {
    * `namespace` is for those that name none. Returns undefined if there is no policy. The default
    * calls no registry.
    */
-  images?:
+  kyverno?:
     | ((
         documents: readonly InputObject[],
         namespace?: string,
         choice?: PolicyChoice,
-      ) => Promise<ImageJudge | undefined>)
+      ) => Promise<KyvernoJudge | undefined>)
     | undefined
   /** Awaited between objects, so it can let other work run, or end the scan by throwing. */
   progress?: ((done: { objects: number; files: number }) => void | Promise<void>) | undefined

@@ -1,4 +1,5 @@
 import path from 'node:path'
+import { createRecordedFetch } from '#cli/commands/scan/project/recorded.ts'
 import { getCacheFolder } from '#cli/common/cache-folder.ts'
 import { DigestCache } from '#cli/common/digest-cache.ts'
 import { readDockerCredentials } from '#cli/common/docker-config.ts'
@@ -15,8 +16,7 @@ import { parseJsonObject } from '#shared/registry/json-object.ts'
 import { readDescriptors } from '#shared/registry/manifest.ts'
 import { toRepository } from '#shared/registry/resolve.ts'
 import type { Descriptor, RegistrySession } from '#shared/registry/types.ts'
-import { createRecordedFetch } from '../images/recorded.ts'
-import type { ScanImageOptions } from '../options.ts'
+import type { ScanProjectOptions } from '../options.ts'
 import { unpackLayers } from './layers.ts'
 
 /** The timeout of one request, in milliseconds: enough for the largest layer on a slow link. */
@@ -31,7 +31,7 @@ const LOOPBACK = /^(localhost|127\.0\.0\.1)(:\d+)?$/
 export async function pullLibrary(
   io: Io,
   text: string,
-  { registry, images }: Pick<ScanImageOptions, 'registry' | 'images'>,
+  { registry, images }: Pick<ScanProjectOptions, 'registry' | 'images'>,
 ): Promise<LibraryContents> {
   if (!namesRegistry(text)) throw badInput('a reference starts with the host of its registry')
   const reference = parseReference(text)

@@ -19,10 +19,10 @@ import { AdmissionError } from '#shared/errors.ts'
 import { MAX_LIBRARY_BYTES } from '#shared/limits/scan.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
-import type { ScanImageOptions } from '../options.ts'
+import type { ScanProjectOptions } from '../options.ts'
 import { PassedOver } from '../sources/omissions.ts'
 
-type Options = Pick<ScanImageOptions, 'registry' | 'images'> & { verbose?: boolean | undefined }
+type Options = Pick<ScanProjectOptions, 'registry' | 'images'> & { verbose?: boolean | undefined }
 
 /** Loads the files of every `--library`. Throws `CONFIG_INVALID` if one cannot be loaded. */
 export async function loadLibraries(

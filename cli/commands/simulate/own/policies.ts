@@ -4,7 +4,7 @@ import { isDefinition } from '#shared/policy/compile/definitions.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { type CompiledPolicy, POLICY_SCOPES, toClusterScope } from '#shared/policy/types.ts'
 import { getIdentity } from '#shared/tools/apiserver/input/cluster.ts'
-import { compileImagePolicies } from '#shared/tools/apiserver/input/image-policies.ts'
+import { compileKyvernoPolicies } from '#shared/tools/apiserver/input/kyverno-policies.ts'
 import { isImagePolicy, readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
@@ -31,7 +31,7 @@ export async function compileTogether(
   const own = objects.filter(isImagePolicy)
   const definitions = objects.map(({ object }) => object).filter(isDefinition)
   const byIdentity = new Map([...own, ...given].map((each) => [getIdentity(each.object), each]))
-  const { policies, errors } = await compileImagePolicies([...byIdentity.values()], {
+  const { policies, errors } = await compileKyvernoPolicies([...byIdentity.values()], {
     ...options,
     definitions,
   })

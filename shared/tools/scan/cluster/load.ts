@@ -12,7 +12,7 @@ import { toPlural } from '../../plural.ts'
 import { describePolicy } from '../describe.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import type { ScanInput } from '../input.ts'
-import type { ImageJudge, PolicyChoice, ScanPorts } from '../ports.ts'
+import type { KyvernoJudge, PolicyChoice, ScanPorts } from '../ports.ts'
 import { type FluxSubstitution, findSubstitution } from '../read/flux.ts'
 import { fillPlaceholders } from '../read/placeholders.ts'
 import type { ScanPolicy } from '../report.ts'
@@ -46,7 +46,7 @@ export interface ScanCluster {
   stored: readonly JsonObject[]
   assumedKinds: AssumedKinds
   flux: FluxSubstitution | undefined
-  images: ImageJudge | undefined
+  kyverno: KyvernoJudge | undefined
   exceptions: readonly InputObject[]
   /** The policies that are evaluated. */
   policies: readonly ScanPolicy[]
@@ -74,13 +74,13 @@ export async function loadCluster(
   )
   const admissionPolicies = given.filter(isPolicy).map(describePolicy)
   const takenNames = admissionPolicies.map(({ name }) => name)
-  const images = await getImageJudge(documents, ports, namespace, {
+  const kyverno = await getKyvernoJudge(documents, ports, namespace, {
     takenNames,
     isChosen: (policy) => isChosen(policy, input),
     isSkipped: (policy) => isNamed(policy, input.skip ?? []),
   })
-  diagnostics.take(images ?? {})
-  const knownPolicies = [...admissionPolicies, ...(images?.policies ?? [])]
+  diagnostics.take(kyverno ?? {})
+  const knownPolicies = [...admissionPolicies, ...(kyverno?.policies ?? [])]
   const chosen = new Map(
     choosePolicies(knownPolicies, input, diagnostics).map((each) => [each.name, each]),
   )
@@ -105,7 +105,7 @@ export async function loadCluster(
   reportCaveats(given, chain.cluster.minor, diagnostics)
   const applied = applyPolicies({ usable: entries, given }, chain.cluster, diagnostics)
   const judging = new Set(
-    [...applied.map(({ policy }) => policy), ...(images?.policies ?? [])].map(({ name }) => name),
+    [...applied.map(({ policy }) => policy), ...(kyverno?.policies ?? [])].map(({ name }) => name),
   )
   const libraryFiles = new Set(input.libraries?.map(({ name }) => name))
   const fromLibraries = knownPolicies.filter(({ place }) => libraryFiles.has(place?.file ?? ''))
@@ -117,7 +117,7 @@ export async function loadCluster(
     stored: given
       .filter(({ from }) => from === 'policies')
       .map(({ object }) => placed(object, namespace)),
-    images,
+    kyverno,
     exceptions: documents.filter((each) => getKind(each) === 'PolicyException'),
     policies: [...chosen.values()].filter(({ name }) => judging.has(name)),
     knownPolicies,
@@ -165,16 +165,16 @@ function isSkippedKind(each: GivenObject, input: ScanInput, diagnostics: ScanDia
   return true
 }
 
-async function getImageJudge(
+async function getKyvernoJudge(
   documents: readonly InputObject[],
-  { images, now }: ScanPorts,
+  { kyverno, now }: ScanPorts,
   namespace: string | undefined,
   choice: PolicyChoice,
 ) {
-  if (images !== undefined) return images(documents, namespace, choice)
+  if (kyverno !== undefined) return kyverno(documents, namespace, choice)
   if (documents.length === 0) return undefined
-  const { createOfflineImages } = await import('../images/offline.ts')
-  return createOfflineImages(documents, now, namespace, choice)
+  const { createOfflineJudge } = await import('../kyverno/offline.ts')
+  return createOfflineJudge(documents, now, namespace, choice)
 }
 
 function isPolicy(input: InputObject): boolean {

@@ -40,7 +40,7 @@ export class Applies {
     const known = this.#open.get(name)
     if (known !== undefined) return known
     for (const other of this.#open.keys()) if (other !== '') this.#open.delete(other)
-    const { views, images, policies, flux } = this.#cluster
+    const { views, kyverno, policies, flux } = this.#cluster
     const view = await views.get(name)
     const { cluster } = view.chain
     const ledger = new QuotaLedger(() => cluster, this.#stored)
@@ -49,12 +49,12 @@ export class Applies {
       ledger,
       this.#settings.now,
       this.#diagnostics,
-      images?.mutate,
+      kyverno?.mutate,
     )
     const apply = {
       catalog: cluster.catalog,
       server,
-      judge: new ManifestJudge({ ...view, images, policies, flux }, server, this.#settings),
+      judge: new ManifestJudge({ ...view, kyverno, policies, flux }, server, this.#settings),
       charges: new ManifestCharges(ledger, this.#stored),
     }
     this.#open.set(name, apply)

@@ -20,7 +20,7 @@ export interface JudgedManifest extends Followed {
   asked: JudgedRequest | undefined
 }
 
-type JudgedCluster = ClusterView & Pick<ScanCluster, 'images' | 'policies' | 'flux'>
+type JudgedCluster = ClusterView & Pick<ScanCluster, 'kyverno' | 'policies' | 'flux'>
 
 export interface JudgeSettings {
   now: number
@@ -131,7 +131,7 @@ export class ManifestJudge {
     for (const finding of served.findings) hear(finding)
     for (const each of served.mutations) if (asks(each.policy)) hear(each)
     if (seen === undefined) return undefined
-    const { chain, images, flux } = this.#cluster
+    const { chain, kyverno, flux } = this.#cluster
     const context = createTrackingContext(
       withCatalog(chain.cluster, served.assumed),
       this.#settings.now,
@@ -139,8 +139,8 @@ export class ManifestJudge {
     const watch: JudgedRequest['watch'] = (request, markUnknown) =>
       withWatches(request, served, { cluster: chain.cluster, markUnknown })
     const { judgements = [], pinned } =
-      (images &&
-        (await images.judge({ request: seen, context, isUserKnown, isOldKnown, asks, watch }))) ??
+      (kyverno &&
+        (await kyverno.judge({ request: seen, context, isUserKnown, isOldKnown, asks, watch }))) ??
       {}
     const request = pinned ? { ...seen, object: pinned } : seen
     const guarded = withWatches(request, served, context)

@@ -64,7 +64,7 @@ export async function scanFiles(input: ScanInput, ports: ScanPorts): Promise<Sca
     if (apply.server.ledger.hasQuota(requests.likely.sent.namespace)) await judgeWaiting()
     const submitted = await submit(found.manifest, requests, apply)
     waiting.push(submitted)
-    if (!cluster.images || submitted.close || waiting.length === OBJECTS_AT_ONCE)
+    if (!cluster.kyverno || submitted.close || waiting.length === OBJECTS_AT_ONCE)
       await judgeWaiting()
   }
   await judgeWaiting()
@@ -212,7 +212,7 @@ function buildReport(
 ): ScanReport {
   const result = tally.result()
   const hasPolicies = cluster.policies.length > 0
-  if (cluster.knownPolicies.length === 0 && !cluster.images?.errors.length)
+  if (cluster.knownPolicies.length === 0 && !cluster.kyverno?.errors.length)
     diagnostics.addError(
       'no policies were found: give them with --policies or --library, put them among the files, or start with --library builtin:baseline ("countersign library" lists the built-in ones)',
     )

@@ -24,8 +24,8 @@ import type { ClusterView } from '../cluster/views.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
 import { formatField } from '../names.ts'
 import type {
-  ImageJudge,
   JudgedRequest,
+  KyvernoJudge,
   PolicyJudgement,
   ScanMutation,
   UnplacedFinding,
@@ -79,7 +79,7 @@ export class ScanServer {
   readonly #chain: AdmissionChain
   readonly #now: number
   readonly #diagnostics: ScanDiagnostics
-  readonly #mutate: ImageJudge['mutate']
+  readonly #mutate: KyvernoJudge['mutate']
   readonly #answer = createScriptedClient({})
   /** The apply's Services that hold node ports, by storage key. */
   readonly #services = new Map<string, JsonObject>()
@@ -89,7 +89,7 @@ export class ScanServer {
     ledger: QuotaLedger,
     now: number,
     diagnostics: ScanDiagnostics,
-    mutate?: ImageJudge['mutate'],
+    mutate?: KyvernoJudge['mutate'],
   ) {
     this.#mutate = mutate
     this.ledger = ledger

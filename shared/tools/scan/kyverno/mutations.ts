@@ -11,7 +11,7 @@ import type { CompiledPolicy } from '../../../policy/types.ts'
 import { describeUnmetCondition, UNKNOWN_OLD_OBJECT } from '../report.ts'
 import type { Examination } from './checks.ts'
 import { falseCondition, getOutcome } from './examine.ts'
-import type { ImageOutcome } from './types.ts'
+import type { PolicyOutcome } from './types.ts'
 import { describeMissingNamespace, type Watched } from './unknown.ts'
 
 const CHECK = 'mutations'
@@ -19,8 +19,8 @@ const CHECK = 'mutations'
 /** Runs the MutatingPolicies of one webhook in the engine, and notes what each had to guess. */
 export async function examineMutations(
   exam: Examination,
-): Promise<{ object: JsonObject; outcomes: Map<CompiledPolicy, ImageOutcome> }> {
-  const outcomes = new Map<CompiledPolicy, ImageOutcome>()
+): Promise<{ object: JsonObject; outcomes: Map<CompiledPolicy, PolicyOutcome> }> {
+  const outcomes = new Map<CompiledPolicy, PolicyOutcome>()
   const { object, findings } = await mutateObject(exam.view, exam, async (prepared, before) => {
     const { outcome, ...result } = await examinePolicy(prepared, before, exam)
     if (outcome) outcomes.set(prepared.policy, outcome)
@@ -38,7 +38,7 @@ async function examinePolicy(
   prepared: PreparedPolicy,
   object: JsonObject,
   exam: Examination,
-): Promise<Mutated & { outcome?: ImageOutcome }> {
+): Promise<Mutated & { outcome?: PolicyOutcome }> {
   const views: RequestView[] = []
   function watch(plain: RequestView): RequestView {
     const view = withWatches(plain, exam)
@@ -92,7 +92,7 @@ function findUnknownReason(
     : undefined
 }
 
-function toOutcome(found: Finding, { view }: Examination): ImageOutcome {
+function toOutcome(found: Finding, { view }: Examination): PolicyOutcome {
   const { status, message, fault, failedOpen, excuse, unverified } = found
   if (unverified) return getOutcome('tolerated', unverified, CHECK)
   if (status === 'fail' && found.stage === 'namespaceSelector')

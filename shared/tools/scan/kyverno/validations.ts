@@ -10,13 +10,13 @@ import {
 } from '../attribution/fields.ts'
 import type { FailingField } from '../report.ts'
 import {
-  type AppliedImagePolicy,
   type Examination,
   evaluateChecks,
   getValidationMessage,
+  type MatchedPolicy,
   toChecks,
 } from './checks.ts'
-import type { ImageCheck } from './types.ts'
+import type { PolicyCheck } from './types.ts'
 
 const attributed = new WeakMap<PreparedPolicy, AttributedPolicy>()
 
@@ -25,17 +25,17 @@ const attributed = new WeakMap<PreparedPolicy, AttributedPolicy>()
  * so that one run shows all that has to change, and a suppressed finding hides no other.
  */
 export async function checkValidations(
-  applied: AppliedImagePolicy,
+  applied: MatchedPolicy,
   exam: Examination,
   kind: ServedKind,
-): Promise<ImageCheck[]> {
+): Promise<PolicyCheck[]> {
   const whole = await evaluateChecks(applied, exam)
   const { status, validationIndex } = whole.value
   const isCertain = whole.unknownReasons.length === 0
   if (status === 'pass' && !whole.unknownReasons.some(({ isGuess }) => isGuess)) return []
   const { prepared } = applied
   const first = isCertain ? (validationIndex ?? prepared.validations.length) : 0
-  const checks: ImageCheck[] = []
+  const checks: PolicyCheck[] = []
   for (const [index, validation] of prepared.validations.entries()) {
     if (index < first) continue
     const alone = () => ({ ...prepared, validations: [validation], auditAnnotations: [] })
@@ -58,7 +58,7 @@ export async function checkValidations(
 }
 
 async function findFields(
-  { prepared, exemption }: AppliedImagePolicy,
+  { prepared, exemption }: MatchedPolicy,
   validation: PreparedPolicy['validations'][number],
   { view, callCache }: Examination,
   kind: ServedKind,

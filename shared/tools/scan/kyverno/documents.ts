@@ -2,14 +2,14 @@ import { fieldAt, objectAt, objectsAt, stringAt, withFields } from '../../../jso
 import { canonicalJson } from '../../../json.ts'
 import { type CompiledPolicy, policyKey, policyKeys } from '../../../policy/types.ts'
 import {
-  compileImagePolicies,
-  imagePolicyKey,
+  compileKyvernoPolicies,
   isException,
-} from '../../apiserver/input/image-policies.ts'
+  kyvernoPolicyKey,
+} from '../../apiserver/input/kyverno-policies.ts'
 import { isImagePolicy } from '../../apiserver/input/objects.ts'
 import type { InputError, InputObject } from '../../apiserver/source.ts'
 import type { ScanNotice } from '../report.ts'
-import type { ImageSettings } from './types.ts'
+import type { KyvernoSettings } from './types.ts'
 
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
 
@@ -29,7 +29,7 @@ interface LoadedDocuments {
 export async function loadDocuments(
   documents: readonly InputObject[],
   isOwnKind: (kind: string) => boolean,
-  { load, now, cluster }: ImageSettings,
+  { load, now, cluster }: KyvernoSettings,
 ): Promise<LoadedDocuments> {
   const errors: InputError[] = []
   const distinct = (inputs: InputObject[]) =>
@@ -37,7 +37,7 @@ export async function loadDocuments(
   const written = distinct(documents.filter(({ object }) => isOwnKind(stringAt(object, 'kind'))))
   const exceptions = distinct(documents.filter((each) => exemptsKinds(each, isOwnKind)))
   const inputs = [...written.values(), ...exceptions.values()]
-  const compiled = await compileImagePolicies(inputs, { ...load, now, jsonMode: true })
+  const compiled = await compileKyvernoPolicies(inputs, { ...load, now, jsonMode: true })
   const policies = compiled.policies.filter(
     (each) => cluster?.policies?.includes(policyKey(each)) ?? true,
   )
@@ -74,7 +74,7 @@ function withoutDuplicates(
   const byKey = new Map<string, InputObject>()
   const contested = new Set<string>()
   for (const input of inputs) {
-    const key = imagePolicyKey(input, namespace)
+    const key = kyvernoPolicyKey(input, namespace)
     const first = byKey.get(key)
     if (first === undefined) byKey.set(key, input)
     else if (getContent(first) !== getContent(input)) {

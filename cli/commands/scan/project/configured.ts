@@ -1,4 +1,5 @@
 import path from 'node:path'
+import type { ScanProject, ScanProjectOptions } from '#cli/commands/scan/options.ts'
 import { findCluster } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
 import { createBareConfig, withGrants } from '#cli/common/local/given-policies.ts'
@@ -11,18 +12,14 @@ import { getName } from '#shared/json/fields.ts'
 import { findMissingOptIn } from '#shared/policy/document/kinds.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
-import { imagePolicyKey, isException } from '#shared/tools/apiserver/input/image-policies.ts'
+import { isException, kyvernoPolicyKey } from '#shared/tools/apiserver/input/kyverno-policies.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import { getKind } from '#shared/tools/scan/cluster/kinds.ts'
-import { createImageJudge } from '#shared/tools/scan/images/judge.ts'
+import { createKyvernoJudge } from '#shared/tools/scan/kyverno/judge.ts'
 import type { ScanNotice } from '#shared/tools/scan/report.ts'
-import type { OpenedImages, ScanImageOptions } from '../options.ts'
 
 /** Loads the Kyverno policies of a scan that has a config, registries or both. */
-export async function loadConfiguredImages(
-  io: Io,
-  options: ScanImageOptions,
-): Promise<OpenedImages> {
+export async function loadScanProject(io: Io, options: ScanProjectOptions): Promise<ScanProject> {
   const project = options.config === undefined ? undefined : await readOwnFiles(options.config)
   const { config, policyOptions } = project ?? (await createBareConfig(io.env))
   const named = (project && options.cluster) ?? config.clusters[0]?.name ?? ''
@@ -43,7 +40,7 @@ export async function loadConfiguredImages(
   const load =
     project || options.images ? policyOptions : { ...STAND_IN_SETTINGS, ...policyOptions }
   return {
-    async images(given, namespace = 'default', choice) {
+    async kyverno(given, namespace = 'default', choice) {
       const isOwn = ({ locate }: InputObject) => ownFiles.has(locate?.('kind').file ?? '')
       // The config decides only about its own folder. What the command line names is evaluated.
       const ignored = given.filter((each) => findMissingOptIn(getKind(each), load) && isOwn(each))
@@ -52,7 +49,7 @@ export async function loadConfiguredImages(
       if (project === undefined && documents.every(isException)) return undefined
       const ownNames = new Set(own.map((each) => nameIn(each, namespace)))
       const added = documents.filter((each) => !ownNames.has(nameIn(each, namespace)))
-      const judge = await createImageJudge(documents, {
+      const judge = await createKyvernoJudge(documents, {
         load: {
           ...load,
           defaultNamespace: namespace,
@@ -90,7 +87,7 @@ function describeIgnored(input: InputObject, load: LoadOptions): ScanNotice {
 }
 
 function nameIn(input: InputObject, namespace: string): string {
-  return `${input.object.kind} ${imagePolicyKey(input, namespace)}`
+  return `${input.object.kind} ${kyvernoPolicyKey(input, namespace)}`
 }
 
 /** A misspelled name in the config would otherwise disable a policy silently. */
@@ -100,7 +97,7 @@ function findAbsentPolicies(
   namespace: string,
 ): InputError[] {
   const keys = new Set(
-    documents.filter((each) => !isException(each)).map((each) => imagePolicyKey(each, namespace)),
+    documents.filter((each) => !isException(each)).map((each) => kyvernoPolicyKey(each, namespace)),
   )
   return policies
     .filter((key) => !keys.has(key))

@@ -22,26 +22,26 @@ import type { Examination } from './checks.ts'
 import { examineWithTemplates, listMatching } from './custom-workloads.ts'
 import { examine, getOutcome } from './examine.ts'
 import { notPinned, pinRequest } from './pinning.ts'
-import type { ImageOutcome, ImageSettings, ScanRun } from './types.ts'
+import type { KyvernoSettings, PolicyOutcome, ScanRun } from './types.ts'
 import { NO_REGISTRY, ScanCallCache } from './unknown.ts'
-import { getReach, type ImageWebhook, toAdmissionRequest } from './webhooks.ts'
+import { getReach, type ScanWebhook, toAdmissionRequest } from './webhooks.ts'
 
 /** What all requests of a scan share. */
-export interface ImageDeployment {
-  settings: ImageSettings
-  webhooks: readonly ImageWebhook[]
+export interface ScanDeployment {
+  settings: KyvernoSettings
+  webhooks: readonly ScanWebhook[]
   select: InstanceState['select']
 }
 
 export interface RequestOutcomes {
-  outcomes: { policy: CompiledPolicy; outcome: ImageOutcome; request: AdmissionRequest }[]
+  outcomes: { policy: CompiledPolicy; outcome: PolicyOutcome; request: AdmissionRequest }[]
   pinned?: JsonObject
 }
 
 /** Runs a request through mutate and validate. Policies that do not match give no outcome. */
 export async function admitImages(
   asked: JudgedRequest,
-  deployment: ImageDeployment,
+  deployment: ScanDeployment,
 ): Promise<RequestOutcomes> {
   const called = calledWebhooks(asked, deployment.webhooks)
   // An update keeps its digests even under policies that match only CREATE.
@@ -82,7 +82,7 @@ export async function admitImages(
 }
 
 /** Examines the policies that a digest does not satisfy unless it is written. */
-async function examineStored(exam: Examination): Promise<Map<CompiledPolicy, ImageOutcome>> {
+async function examineStored(exam: Examination): Promise<Map<CompiledPolicy, PolicyOutcome>> {
   const selected = await exam.instance.select(exam.view.request, exam.call)
   const keeping = await selectKeepingTags(selected, exam.view, exam)
   const demanding = selectDemandingDigests(selected, keeping).map(({ policy }) => policy)
@@ -99,7 +99,7 @@ export function convert(
   attributes: RequestAttributes,
   { context }: JudgedRequest,
 ) {
-  const guesses: ImageOutcome[] = []
+  const guesses: PolicyOutcome[] = []
   const assume = (text: string) =>
     guesses.push(getOutcome('unknown', `it would have to assume that ${text}`, 'matchConstraints'))
   const request = toAdmissionRequest(
@@ -112,7 +112,7 @@ export function convert(
 /** The webhooks whose rules match, each with the version that it gets. */
 export function calledWebhooks(
   { request, context, asks }: JudgedRequest,
-  webhooks: readonly ImageWebhook[],
+  webhooks: readonly ScanWebhook[],
 ) {
   return webhooks.flatMap(({ route, keys, criteria, bootstrap }) => {
     if (!keys.some((key) => asks(key))) return []
@@ -130,8 +130,8 @@ const NO_DEADLINE = new AbortController().signal
 /** Starts calls of an engine whose cluster is the request's. */
 export function getEngine(
   asked: JudgedRequest,
-  { settings, select }: ImageDeployment,
-): (route: ImageWebhook['route']) => ScanRun {
+  { settings, select }: ScanDeployment,
+): (route: ScanWebhook['route']) => ScanRun {
   const { services, now, cluster } = settings
   const client = { session: () => createLookups(asked.context.cluster) }
   const ports = createInstanceState({

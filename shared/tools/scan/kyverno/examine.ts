@@ -13,21 +13,21 @@ import { type CompiledPolicy, isImagePolicy } from '../../../policy/types.ts'
 import { bringsImages } from '../../../policy/update/new-images.ts'
 import { describeUnmetCondition } from '../report.ts'
 import {
-  type AppliedImagePolicy,
   type Examination,
   evaluateChecks,
   findUnknownDigests,
+  type MatchedPolicy,
   runAllChecks,
   toChecks,
   toUnknownChecks,
 } from './checks.ts'
-import type { ImageCheck, ImageOutcome } from './types.ts'
+import type { PolicyCheck, PolicyOutcome } from './types.ts'
 import { describeMissingNamespace, type UnknownReason, type Watched } from './unknown.ts'
 
 const REQUIRED = 'validationConfigurations.required'
 
 /** A policy after the one evaluation that a cluster gives it. */
-interface Evaluated extends AppliedImagePolicy {
+interface Evaluated extends MatchedPolicy {
   result: Watched<Finding>
 }
 
@@ -35,7 +35,7 @@ interface Evaluated extends AppliedImagePolicy {
 type OpenEvidence = Map<PreparedPolicy, readonly UnknownReason[]>
 
 /** The steps of the validate phase, with an outcome for each policy whose constraints match. */
-export async function examine(exam: Examination): Promise<Map<CompiledPolicy, ImageOutcome>> {
+export async function examine(exam: Examination): Promise<Map<CompiledPolicy, PolicyOutcome>> {
   const { view, instance, call } = exam
   const selected = await instance.select(view.request, call)
   const isNew = await bringsImages(selected, view)
@@ -46,7 +46,7 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
   const skipped = isNew
     ? `${why}, so its Pods are checked instead`
     : 'the update adds no image and changes nothing that the policy reads'
-  const outcomes = new Map<CompiledPolicy, ImageOutcome>(
+  const outcomes = new Map<CompiledPolicy, PolicyOutcome>(
     selected.map(({ policy }) => [policy, { skipped }]),
   )
   const open: OpenEvidence = new Map()
@@ -90,7 +90,7 @@ export async function examine(exam: Examination): Promise<Map<CompiledPolicy, Im
 }
 
 /** A policy whose images are all exempt has verified nothing, which is no pass. */
-function skipExempt({ images, exempted }: Finding): ImageOutcome | undefined {
+function skipExempt({ images, exempted }: Finding): PolicyOutcome | undefined {
   if (images.length > 0 || !exempted?.size) return undefined
   const names = [...new Set(exempted.values())].join(', ')
   return { skipped: `every image is exempt by PolicyException ${names}`, leftOutBy: 'exception' }
@@ -100,9 +100,9 @@ function requiredChecks(
   finding: Finding,
   open: OpenEvidence,
   { view, callCache }: Examination,
-): ImageCheck[] {
+): PolicyCheck[] {
   if (finding.status !== 'pass') return []
-  return finding.images.flatMap((image): ImageCheck[] => {
+  return finding.images.flatMap((image): PolicyCheck[] => {
     const [found] = requireEvidence([{ ...finding, images: [image] }], view, callCache)
     if (found?.status !== 'fail') return []
     const [unknownReason] = [...open].flatMap(([prepared, unknownReasons]) => {
@@ -118,9 +118,9 @@ function requiredChecks(
 
 async function getChecks(
   policy: Evaluated,
-  required: ImageCheck[],
+  required: PolicyCheck[],
   exam: Examination,
-): Promise<ImageCheck[]> {
+): Promise<PolicyCheck[]> {
   const { value: finding } = policy.result
   const whole = toChecks(
     finding.stage === 'auditAnnotations' ? 'auditAnnotations' : 'validations',
@@ -145,10 +145,10 @@ async function getChecks(
 
 /** An update without a new image is not denied for a policy that the stored object fails too. */
 async function excuse(
-  checks: ImageCheck[],
+  checks: PolicyCheck[],
   { result }: Evaluated,
   exam: Examination,
-): Promise<ImageCheck[]> {
+): Promise<PolicyCheck[]> {
   if (checks.every(isUnknown)) return checks
   const { view, callCache, resolver, call, instance } = exam
   const options = { callCache, resolver, now: instance.options.now, enabled: call.exceptions }
@@ -167,7 +167,7 @@ async function excuse(
   })
 }
 
-function isUnknown({ status }: ImageCheck): boolean {
+function isUnknown({ status }: PolicyCheck): boolean {
   return status === 'unknown'
 }
 
@@ -178,7 +178,7 @@ function isUnknown({ status }: ImageCheck): boolean {
 export async function matchPolicy(
   prepared: PreparedPolicy,
   exam: Examination,
-): Promise<AppliedImagePolicy | ImageOutcome> {
+): Promise<MatchedPolicy | PolicyOutcome> {
   const { view, callCache } = exam
   const { value: applied, unknownReasons } = await callCache.watch(() =>
     applyPolicies([prepared], view, exam),
@@ -212,7 +212,7 @@ export async function matchPolicy(
   return { checks: [{ check: 'matchConditions', status, message, fault, images: [] }] }
 }
 
-export function findUndecidedSelector(namespace: string | undefined): ImageOutcome {
+export function findUndecidedSelector(namespace: string | undefined): PolicyOutcome {
   return getOutcome(
     'unknown',
     describeMissingNamespace(namespace),
@@ -221,10 +221,10 @@ export function findUndecidedSelector(namespace: string | undefined): ImageOutco
 }
 
 export function getOutcome(
-  status: ImageCheck['status'],
+  status: PolicyCheck['status'],
   message: string,
   check = 'matchConditions',
-): ImageOutcome {
+): PolicyOutcome {
   return { checks: [{ check, status, message, images: [] }] }
 }
 

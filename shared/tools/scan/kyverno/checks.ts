@@ -10,7 +10,7 @@ import { isNewImage } from '../../../policy/update/new-images.ts'
 import { withOneImage } from './fields.ts'
 import type { PinnedRequest } from './pinning.ts'
 import { findImagesRead, getSource, mayCompareDigests } from './sources.ts'
-import type { ImageCheck, ScanRun } from './types.ts'
+import type { PolicyCheck, ScanRun } from './types.ts'
 import { isAboutImage, type ScanCallCache, type UnknownReason, type Watched } from './unknown.ts'
 
 /**
@@ -26,14 +26,14 @@ export interface Examination extends ScanRun, Pick<PinnedRequest, 'missing'> {
 }
 
 /** A policy that matches, with its exceptions for single images. */
-export interface AppliedImagePolicy {
+export interface MatchedPolicy {
   prepared: PreparedPolicy
   exemption: PartialExemption | undefined
 }
 
 /** Evaluates one policy with the engine. */
 export function evaluateChecks(
-  { prepared, exemption }: AppliedImagePolicy,
+  { prepared, exemption }: MatchedPolicy,
   { view, callCache, resolver }: Examination,
 ): Promise<Watched<Finding>> {
   const exemptions = new Map(exemption && [[prepared, exemption]])
@@ -45,7 +45,10 @@ export function evaluateChecks(
 }
 
 /** Converts an evaluation to checks. There are none if it certainly passed. */
-export function toChecks(check: string, { value, unknownReasons }: Watched<Finding>): ImageCheck[] {
+export function toChecks(
+  check: string,
+  { value, unknownReasons }: Watched<Finding>,
+): PolicyCheck[] {
   const open =
     value.status === 'error' ? unknownReasons : unknownReasons.filter(({ isGuess }) => isGuess)
   if (open.length > 0) return toUnknownChecks(check, open)
@@ -69,7 +72,7 @@ export function getValidationMessage(
 export function toUnknownChecks(
   check: string,
   unknownReasons: readonly UnknownReason[],
-): ImageCheck[] {
+): PolicyCheck[] {
   return [...new Set(unknownReasons.map(({ message }) => message))].map((message) => {
     const images = unknownReasons.flatMap((each) => (each.message === message && each.image) || [])
     return { check, status: 'unknown', message, images: [...new Set(images)] }
@@ -89,9 +92,9 @@ export function findUnknownDigests(
 
 /** The engine stops at the first check that does not pass, so this gives it one at a time. */
 export async function runAllChecks(
-  applied: AppliedImagePolicy,
+  applied: MatchedPolicy,
   exam: Examination,
-): Promise<ImageCheck[]> {
+): Promise<PolicyCheck[]> {
   const bare = { ...applied.prepared, validations: [], auditAnnotations: [] }
   const start = await evaluateChecks({ ...applied, prepared: bare }, exam)
   if (start.value.status === 'error' || start.unknownReasons.length > 0)
@@ -132,7 +135,7 @@ function imagesWithErrors({ calls }: Watched<Finding>): string[] {
     .map(({ call }) => String(call.args[0]))
 }
 
-function unpinned({ prepared, images }: Finding, { view, missing }: Examination): ImageCheck[] {
+function unpinned({ prepared, images }: Finding, { view, missing }: Examination): PolicyCheck[] {
   return images
     .filter((image) => hasDigest(view, image) === false && isNewImage(prepared, view, image))
     .map((image) => ({
@@ -144,11 +147,11 @@ function unpinned({ prepared, images }: Finding, { view, missing }: Examination)
 }
 
 async function validationChecks(
-  alone: AppliedImagePolicy,
+  alone: MatchedPolicy,
   result: Watched<Finding>,
   index: number,
   exam: Examination,
-): Promise<ImageCheck[]> {
+): Promise<PolicyCheck[]> {
   const check = `validations[${index}]`
   const checks = toChecks(check, result)
   const [failed] = checks
@@ -177,7 +180,7 @@ async function validationChecks(
 
 /** Finds the images that fail the validation on their own. If there are none, returns all. */
 async function findFailingImages(
-  alone: AppliedImagePolicy,
+  alone: MatchedPolicy,
   result: Watched<Finding>,
   images: readonly string[],
   exam: Examination,

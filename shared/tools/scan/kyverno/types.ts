@@ -21,34 +21,34 @@ export interface JudgedCluster {
 }
 
 /** Registries, key services and HTTP services, real or recorded. */
-export interface ImageServices {
+export interface ScanServices {
   live: Live
   http?: HttpClient | undefined
   /** A new deadline for the calls about one object. */
   deadline(): AbortSignal
 }
 
-export interface ImageSettings {
+export interface KyvernoSettings {
   load: LoadOptions
   /** Epoch milliseconds. */
   now: number
   cluster?: JudgedCluster | undefined
   choice?: PolicyChoice | undefined
   /** Without services, no call is made. */
-  services?: ImageServices | undefined
+  services?: ScanServices | undefined
 }
 
 /** The engine as one webhook runs it for one request. */
 export interface ScanRun extends EngineRun {
   asked: JudgedRequest
-  settings: ImageSettings
+  settings: KyvernoSettings
 }
 
 /** Images that have a placeholder digest, and why the real one is unknown. */
 export type UnresolvedImages = ReadonlyMap<string, string>
 
 /** The result of one check that did not pass. */
-export interface ImageCheck extends Faulted {
+export interface PolicyCheck extends Faulted {
   /** A path in the policy's spec. */
   check: string
   /** `tolerated`: reported, but never denied. */
@@ -60,6 +60,6 @@ export interface ImageCheck extends Faulted {
 }
 
 /** A policy's outcome for a request. It passed if `checks` is empty. */
-export type ImageOutcome =
+export type PolicyOutcome =
   | ({ skipped: string } & Pick<SkippedPolicy, 'condition' | 'leftOutBy'>)
-  | { checks: readonly ImageCheck[] }
+  | { checks: readonly PolicyCheck[] }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
-import { createImageJudge } from '#shared/tools/scan/images/judge.ts'
 import type { ScanInput } from '#shared/tools/scan/input.ts'
+import { createKyvernoJudge } from '#shared/tools/scan/kyverno/judge.ts'
 import { formatField } from '#shared/tools/scan/names.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
 import { POD_RULE, policyDocument } from '#test/shared/policy/documents.ts'
@@ -390,13 +390,13 @@ describe('tags that the cluster leaves as written', () => {
     'are $verdict in $cluster for a policy that demands digests of $rule.resources',
     async (row) => {
       const { cluster, rule, verdict } = row
-      const images: ScanPorts['images'] = (documents) =>
-        createImageJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
+      const kyverno: ScanPorts['kyverno'] = (documents) =>
+        createKyvernoJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
       const { objects } = await scanned(
         yamlOf(DEPLOYMENT),
         [pinning, demanding(rule)],
         {},
-        { images },
+        { kyverno },
       )
       const own = objects[0]!.findings.filter(({ policy }) => policy === 'p')
       expect([...new Set(own.map((each) => each.verdict))]).toEqual([verdict])
@@ -410,13 +410,13 @@ test.each([
   [{ platform: 'rancher', webhooks: { safeSelectors: false } }, 'cattle-system', 'fail'],
   [{ webhooks: { safeSelectors: false } }, 'kube-system', 'fail'],
 ] as const)('in the cluster %j, a Pod in %s is a %s', async (cluster, namespace, verdict) => {
-  const images: ScanPorts['images'] = (documents) =>
-    createImageJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
+  const kyverno: ScanPorts['kyverno'] = (documents) =>
+    createKyvernoJudge(documents, { load: STAND_IN_SETTINGS, now: 0, cluster })
   const { objects } = await scanned(
     yamlOf(pod(GOOD)),
     [checking('false')],
     { namespace },
-    { images },
+    { kyverno },
   )
   expect(objects[0]?.verdict).toBe(verdict)
 })

@@ -3,9 +3,9 @@ import { atTemplate, readCustomWorkload, refuse } from '../../../engine/custom-w
 import type { EngineRun } from '../../../engine/instance.ts'
 import type { CompiledPolicy } from '../../../policy/types.ts'
 import type { Examination } from './checks.ts'
-import type { ImageCheck, ImageOutcome } from './types.ts'
+import type { PolicyCheck, PolicyOutcome } from './types.ts'
 
-type Outcomes = Iterable<readonly [CompiledPolicy, ImageOutcome]>
+type Outcomes = Iterable<readonly [CompiledPolicy, PolicyOutcome]>
 
 /** The policies whose constraints match, with those whose autogen names a custom workload. */
 export async function listMatching(
@@ -26,7 +26,7 @@ export async function examineWithTemplates(
   const workload = await readCustomWorkload(view.request, exam)
   if (workload === undefined) return own
   const { policies, call, pods, refusal } = workload
-  const outcomes = new Map<CompiledPolicy, ImageOutcome>(own)
+  const outcomes = new Map<CompiledPolicy, PolicyOutcome>(own)
   const refused = refusal === undefined ? [] : await refuse(policies, view, exam, refusal)
   for (const { prepared, message } of refused) {
     const status = view.namespace.state.status === 'unknown' ? 'unknown' : 'failed'
@@ -47,6 +47,6 @@ export async function examineWithTemplates(
 }
 
 /** A check's fields are left out, since their paths are those of the Pod, not of the workload. */
-function placeCheck({ check, status, message, images }: ImageCheck, path: string): ImageCheck {
+function placeCheck({ check, status, message, images }: PolicyCheck, path: string): PolicyCheck {
   return { check, status, message: atTemplate(message, path), images }
 }

@@ -12,11 +12,11 @@ import {
   calledWebhooks,
   convert,
   getEngine,
-  type ImageDeployment,
   type RequestOutcomes,
+  type ScanDeployment,
 } from './request.ts'
 import { ScanCallCache } from './unknown.ts'
-import { getReach, type ImageWebhook } from './webhooks.ts'
+import { getReach, type ScanWebhook } from './webhooks.ts'
 
 type MutationOutcomes = Omit<ScanMutation, 'judgements'> & Pick<RequestOutcomes, 'outcomes'>
 
@@ -26,7 +26,7 @@ type MutationOutcomes = Omit<ScanMutation, 'judgements'> & Pick<RequestOutcomes,
  */
 export async function admitMutating(
   asked: JudgedRequest,
-  deployment: ImageDeployment,
+  deployment: ScanDeployment,
   reinvocation: Reinvocation,
 ): Promise<MutationOutcomes> {
   const outcomes: RequestOutcomes['outcomes'] = []
@@ -58,9 +58,9 @@ export async function admitMutating(
 }
 
 async function callWebhook(
-  { route, resource }: { route: ImageWebhook['route']; resource: ServedResource },
+  { route, resource }: { route: ScanWebhook['route']; resource: ServedResource },
   asked: JudgedRequest,
-  deployment: ImageDeployment,
+  deployment: ScanDeployment,
 ): Promise<MutationOutcomes> {
   const { object, resource: requested } = asked.request
   // Without the stored object, the update may change anything.

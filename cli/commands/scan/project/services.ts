@@ -1,11 +1,11 @@
+import type { ScanProjectOptions } from '#cli/commands/scan/options.ts'
 import type { Io } from '#cli/common/io.ts'
 import { createProjectClients } from '#cli/common/local/clients.ts'
 import { getLocalVariables, toLocalDeployment } from '#cli/common/local/deployment.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { deduplicateCalls } from '#shared/engine/host-calls/deduplicate.ts'
 import type { Attestor, Verifier } from '#shared/signature/types.ts'
-import type { ImageServices } from '#shared/tools/scan/images/types.ts'
-import type { ScanImageOptions } from '../options.ts'
+import type { ScanServices } from '#shared/tools/scan/kyverno/types.ts'
 import { createRecordedFetch } from './recorded.ts'
 
 /** The deadline for one object's calls, in milliseconds: two webhooks at the longest timeout. */
@@ -13,7 +13,7 @@ const OBJECT_DEADLINE_MS = 60_000
 
 interface OpenServices {
   /** Each scan resolves its tags anew. */
-  forScan(): ImageServices
+  forScan(): ScanServices
   notes: readonly string[]
   close(): void
 }
@@ -21,7 +21,7 @@ interface OpenServices {
 /** The clients for `--verify-images` and `--registry`. Throws `CONFIG_INVALID`. */
 export async function openServices(
   io: Io,
-  options: ScanImageOptions,
+  options: ScanProjectOptions,
   config: Config,
   cluster: ClusterConfig,
 ): Promise<OpenServices> {

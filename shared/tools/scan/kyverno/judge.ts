@@ -9,16 +9,16 @@ import {
   policyKey,
   policyKeys,
 } from '../../../policy/types.ts'
-import { imagePolicyKey } from '../../apiserver/input/image-policies.ts'
+import { kyvernoPolicyKey } from '../../apiserver/input/kyverno-policies.ts'
 import type { InputObject, InputPlace } from '../../apiserver/source.ts'
 import { describePolicy } from '../describe.ts'
-import type { ImageJudge, JudgedRequest, PolicyJudgement } from '../ports.ts'
+import type { JudgedRequest, KyvernoJudge, PolicyJudgement } from '../ports.ts'
 import type { ScanFinding, ScanPolicy } from '../report.ts'
 import { loadDocuments } from './documents.ts'
 import { findImageFields } from './fields.ts'
 import { withoutStandIns } from './pinning.ts'
-import { admitImages, type ImageDeployment, type RequestOutcomes } from './request.ts'
-import type { ImageCheck, ImageSettings } from './types.ts'
+import { admitImages, type RequestOutcomes, type ScanDeployment } from './request.ts'
+import type { KyvernoSettings, PolicyCheck } from './types.ts'
 import { getWebhooks } from './webhooks.ts'
 
 const JSON_MODE =
@@ -36,10 +36,10 @@ interface PolicyFamily {
 type LoadedFamily = Awaited<ReturnType<typeof loadFamily>>
 
 /** Evaluates requests as the functions would if deployed with these policies and exceptions. */
-export async function createImageJudge(
+export async function createKyvernoJudge(
   documents: readonly InputObject[],
-  settings: ImageSettings,
-): Promise<ImageJudge> {
+  settings: KyvernoSettings,
+): Promise<KyvernoJudge> {
   const { choice } = settings
   const families: LoadedFamily[] = []
   async function add(family: PolicyFamily): Promise<LoadedFamily> {
@@ -88,7 +88,7 @@ export async function createImageJudge(
 /** The engine asks for the image policies too, to see whether they match a rewritten image. */
 function withImagePolicies(mutating: LoadedFamily, images: LoadedFamily): LoadedFamily {
   const granted = new Set(images.deployment.webhooks.flatMap(({ keys }) => keys))
-  const select: ImageDeployment['select'] = (request, call) =>
+  const select: ScanDeployment['select'] = (request, call) =>
     isImageScope(call.scope)
       ? images.deployment.select(request, { ...call, granted })
       : mutating.deployment.select(request, call)
@@ -97,14 +97,14 @@ function withImagePolicies(mutating: LoadedFamily, images: LoadedFamily): Loaded
 
 async function loadFamily(
   documents: readonly InputObject[],
-  settings: ImageSettings,
+  settings: KyvernoSettings,
   { isOwnKind, prefix, isLeftOut }: PolicyFamily,
   taken: ReadonlySet<string>,
 ) {
   const getName = (key: string) => (taken.has(key) ? `${prefix}${key}` : key)
   const describe = (input: InputObject): ScanPolicy => ({
     ...describePolicy(input),
-    name: getName(imagePolicyKey(input, settings.load.defaultNamespace)),
+    name: getName(kyvernoPolicyKey(input, settings.load.defaultNamespace)),
   })
   const leftOut = new Map<string, ScanPolicy>()
   const chosen = documents.filter((input) => {
@@ -130,8 +130,8 @@ async function loadFamily(
 
 function createJudge(
   { deployment, reporters, getName }: LoadedFamily,
-  admit: (asked: JudgedRequest, deployment: ImageDeployment) => Promise<RequestOutcomes>,
-): ImageJudge['judge'] {
+  admit: (asked: JudgedRequest, deployment: ScanDeployment) => Promise<RequestOutcomes>,
+): KyvernoJudge['judge'] {
   return async (asked) => {
     const due = reporters.filter(({ name }) => asked.asks(name))
     if (due.length === 0) return { judgements: [] }
@@ -144,7 +144,7 @@ function createJudge(
 async function createMutator({
   deployment,
   reporters,
-}: LoadedFamily): Promise<ImageJudge['mutate']> {
+}: LoadedFamily): Promise<KyvernoJudge['mutate']> {
   const { admitMutating } = await import('./mutating.ts')
   return async (asked, reinvocation) => {
     const { outcomes, ...mutation } = await admitMutating(asked, deployment, reinvocation)
@@ -170,7 +170,10 @@ interface ReportedPolicy {
 }
 
 /** Turns one policy's outcomes into judgements. What thousands of objects share is made once. */
-function createReporter({ key, name, input, isDeployed }: ReportedPolicy, settings: ImageSettings) {
+function createReporter(
+  { key, name, input, isDeployed }: ReportedPolicy,
+  settings: KyvernoSettings,
+) {
   const policy = name
   const passed: PolicyJudgement[] = [{ verdict: 'pass', policy }]
   const unmatched: PolicyJudgement[] = [
@@ -204,9 +207,9 @@ function createReporter({ key, name, input, isDeployed }: ReportedPolicy, settin
 }
 
 function getVerdict(
-  status: ImageCheck['status'],
+  status: PolicyCheck['status'],
   { validationActions }: CompiledPolicy,
-  { cluster }: ImageSettings,
+  { cluster }: KyvernoSettings,
 ): ScanFinding['verdict'] {
   if (status === 'unknown') return 'unknown'
   return status === 'failed' && validationActions.includes('Deny') && cluster?.mode !== 'audit'

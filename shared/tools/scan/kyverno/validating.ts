@@ -10,13 +10,13 @@ import {
   calledWebhooks,
   convert,
   getEngine,
-  type ImageDeployment,
   type RequestOutcomes,
+  type ScanDeployment,
 } from './request.ts'
-import type { ImageOutcome } from './types.ts'
+import type { PolicyOutcome } from './types.ts'
 import { ScanCallCache } from './unknown.ts'
 import { checkValidations } from './validations.ts'
-import { getReach, type ImageWebhook } from './webhooks.ts'
+import { getReach, type ScanWebhook } from './webhooks.ts'
 
 const UNCHANGED = {
   skipped:
@@ -26,7 +26,7 @@ const UNCHANGED = {
 /** Runs a request through the ValidatingPolicies. Those that do not match give no outcome. */
 export async function admitValidating(
   asked: JudgedRequest,
-  deployment: ImageDeployment,
+  deployment: ScanDeployment,
 ): Promise<RequestOutcomes> {
   const outcomes: RequestOutcomes['outcomes'] = []
   const calls = mergeCalls(asked, deployment.webhooks)
@@ -53,13 +53,13 @@ export async function admitValidating(
 }
 
 interface MergedCall {
-  scope: ImageWebhook['route']['scope']
+  scope: ScanWebhook['route']['scope']
   resource: ServedResource
   granted: Set<string>
 }
 
 /** These policies do not affect each other, so webhooks that get the same request share one call. */
-function mergeCalls(asked: JudgedRequest, webhooks: readonly ImageWebhook[]): MergedCall[] {
+function mergeCalls(asked: JudgedRequest, webhooks: readonly ScanWebhook[]): MergedCall[] {
   const calls: MergedCall[] = []
   for (const { route, resource } of calledWebhooks(asked, webhooks)) {
     const { scope, granted = [] } = route
@@ -75,11 +75,11 @@ function mergeCalls(asked: JudgedRequest, webhooks: readonly ImageWebhook[]): Me
 async function examine(
   exam: Examination,
   resource: ServedResource,
-): Promise<[CompiledPolicy, ImageOutcome][]> {
+): Promise<[CompiledPolicy, PolicyOutcome][]> {
   const { view, instance, call, asked } = exam
   const selected = await instance.select(view.request, call)
   const concerned = await withoutExcused(selected, view, exam)
-  const outcomes: [CompiledPolicy, ImageOutcome][] = []
+  const outcomes: [CompiledPolicy, PolicyOutcome][] = []
   for (const prepared of selected) {
     const isConcerned = concerned === selected || concerned.includes(prepared)
     const match = isConcerned ? await matchPolicy(prepared, exam) : UNCHANGED

@@ -21,10 +21,10 @@ import { groupPolicySources, mutates } from '../../webhook/sources.ts'
 import type { WebhookOptions } from '../../webhook/types.ts'
 import type { JudgedRequest } from '../ports.ts'
 import { findUndecidedSelector } from './examine.ts'
-import type { ImageOutcome, JudgedCluster } from './types.ts'
+import type { JudgedCluster, PolicyOutcome } from './types.ts'
 
 /** One generated webhook. Only policies that share one can give each other evidence for `required`. */
-export interface ImageWebhook {
+export interface ScanWebhook {
   route: Pick<EngineCall, 'scope' | 'granted'>
   keys: readonly string[]
   /** Its MutatingPolicies say `IfNeeded`. */
@@ -38,7 +38,7 @@ export interface ImageWebhook {
 export async function getWebhooks(
   policies: readonly CompiledPolicy[],
   cluster: JudgedCluster = {},
-): Promise<ImageWebhook[]> {
+): Promise<ScanWebhook[]> {
   const options: WebhookOptions = { ...cluster.webhooks, target: { kind: 'url', base: '' } }
   const environment = webhookEnvironment(undefined, await loadRegex())
   const { sources } = groupPolicySources(policies)
@@ -78,7 +78,7 @@ export function getReach(
   request: AdmissionRequest,
   { context }: JudgedRequest,
   { platform, webhooks = {} }: JudgedCluster = {},
-): ImageOutcome | 'called' {
+): PolicyOutcome | 'called' {
   if (request.resource.group === ADMISSION_GROUP)
     return { skipped: 'webhooks are never called for admission configurations' }
   if (!matchesObject(webhooks.objectSelector, request))

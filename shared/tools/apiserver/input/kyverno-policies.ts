@@ -11,14 +11,14 @@ export function isException({ object }: InputObject): boolean {
 }
 
 /** How a config names a policy or an exception: `name` or `namespace/name`. */
-export function imagePolicyKey({ object }: InputObject, namespace = 'default'): string {
+export function kyvernoPolicyKey({ object }: InputObject, namespace = 'default'): string {
   const kind = stringAt(object, 'kind')
   if (isPolicyKind(kind) && !isNamespacedScope(POLICY_SCOPES[kind])) return getName(object)
   return `${stringAt(object, 'metadata', 'namespace') || namespace}/${getName(object)}`
 }
 
-/** Compiles image policies and exceptions that are read already. Those with errors are left out. */
-export async function compileImagePolicies(
+/** Compiles Kyverno policies and exceptions that are read already. Those with errors are left out. */
+export async function compileKyvernoPolicies(
   inputs: readonly InputObject[],
   options: LoadOptions,
 ): Promise<{ policies: CompiledPolicy[]; errors: InputError[] }> {
