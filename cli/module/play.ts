@@ -1,8 +1,8 @@
 import { toSimulationData } from '#shared/tools/apiserver/display/data.ts'
 import {
-  isImagePolicy,
+  isKyvernoDocument,
   readObjects,
-  resemblesImagePolicy,
+  resemblesKyvernoDocument,
 } from '#shared/tools/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import { simulate } from '#shared/tools/apiserver/input/simulate.ts'
@@ -28,34 +28,34 @@ export async function play(
   checkpoint?: () => Promise<void>,
 ): Promise<SimulationReport> {
   const { answers, settings } = given
-  const { input, imageFiles, errors } = readInputs(given)
+  const { input, policyFiles, errors } = readInputs(given)
   if (errors.length > 0) return buildReport([], errors)
 
   const others = answers.get('*') ?? unanswered
   const definitions = [...input.cluster, ...input.manifests]
     .map(({ object }) => object)
     .filter(({ kind }) => kind === 'CustomResourceDefinition')
-  const images =
-    imageFiles[0] &&
+  const own =
+    policyFiles[0] &&
     (await (
-      await import('./images.ts')
-    ).createImageWebhooks(imageFiles, { ...settings, definitions }, others))
-  if (images?.errors.length) return buildReport([], images.errors)
-  const cluster = [...input.cluster, ...(images?.configurations ?? [])]
+      await import('./engine-webhooks.ts')
+    ).createEngineWebhooks(policyFiles, { ...settings, definitions }, others))
+  if (own?.errors.length) return buildReport([], own.errors)
+  const cluster = [...input.cluster, ...(own?.configurations ?? [])]
   checkWebhookNames(answers.keys(), [...cluster, ...input.old, ...input.manifests])
 
   // An answer for `*` must not disable the Kyverno policies.
   const answer: WebhookClient = async (call) => {
     await checkpoint?.()
-    return (answers.get(call.webhook) ?? images?.answer ?? others)(call)
+    return (answers.get(call.webhook) ?? own?.answer ?? others)(call)
   }
   const onRequest = () => {
-    images?.startRequest()
+    own?.startRequest()
     return checkpoint?.()
   }
   const ports = { answer, startedAt: Date.now(), random: Math.random }
   const played = await simulate({ ...settings, ...input, cluster, onRequest }, ports)
-  return buildReport(played.simulations, played.errors, images?.notes())
+  return buildReport(played.simulations, played.errors, own?.notes())
 }
 
 function readInputs(given: SimulateArguments) {
@@ -67,18 +67,18 @@ function readInputs(given: SimulateArguments) {
   const errors = [given, ...files].flatMap((each) => each.errors)
   if (errors.length === 0 && input.manifests.length === 0)
     errors.push({ message: 'the manifests contain no object to submit' })
-  for (const { locate } of old.flatMap(({ objects }) => objects.filter(isImagePolicy)))
+  for (const { locate } of old.flatMap(({ objects }) => objects.filter(isKyvernoDocument)))
     errors.push({ message: 'a Kyverno policy belongs in the option with', place: locate?.('kind') })
   return {
     input,
     errors,
-    imageFiles: files.filter(({ objects }) => objects.some(resemblesImagePolicy)),
+    policyFiles: files.filter(({ objects }) => objects.some(resemblesKyvernoDocument)),
   }
 }
 
 /** The objects that an API server knows about. */
 function served(files: readonly { objects: InputObject[] }[]): InputObject[] {
-  return files.flatMap(({ objects }) => objects).filter((each) => !isImagePolicy(each))
+  return files.flatMap(({ objects }) => objects).filter((each) => !isKyvernoDocument(each))
 }
 
 function buildReport(

@@ -4,7 +4,7 @@ import { PathReader } from '#cli/common/path-reader.ts'
 import type { TextFile } from '#cli/files/read.ts'
 import { getName, stringAt } from '#shared/json/fields.ts'
 import { CONFIGURING_GROUPS } from '#shared/tools/apiserver/api-version.ts'
-import { isImagePolicy, readObjects } from '#shared/tools/apiserver/input/objects.ts'
+import { isKyvernoDocument, readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
 import { HIDDEN } from './mask.ts'
 import type { SimulateOptions } from './options.ts'
@@ -81,7 +81,9 @@ function findUnsubmitted(objects: readonly InputObject[]): InputObject[] {
 function configuresAdmission(input: InputObject): boolean {
   const [group = ''] = stringAt(input.object, 'apiVersion').split('/')
   return (
-    CONFIGURING_GROUPS.includes(group) || input.object.kind === 'Namespace' || isImagePolicy(input)
+    CONFIGURING_GROUPS.includes(group) ||
+    input.object.kind === 'Namespace' ||
+    isKyvernoDocument(input)
   )
 }
 

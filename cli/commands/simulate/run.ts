@@ -25,7 +25,7 @@ import { findHooks, parseOwnRoute } from './hooks.ts'
 import { createWebhookNetwork, type WebhookNetwork } from './network.ts'
 import type { SimulateOptions, SimulateSession } from './options.ts'
 import { startFunctions } from './own/functions.ts'
-import { withoutImagePolicies, withPolicyPlaces } from './own/policies.ts'
+import { withoutKyvernoDocuments, withPolicyPlaces } from './own/policies.ts'
 import { readProject, type SimulatedProject } from './own/project.ts'
 import { formatRecording } from './record.ts'
 import { redact } from './redact.ts'
@@ -61,7 +61,7 @@ async function play(session: SimulateSession) {
   const version = options.kubernetes ?? project?.cluster.kubernetes
   const minor = parseMinor(version)
   for (const note of getVersionNotes(version)) notes.add(note)
-  const { manifests, old, cluster: held } = withoutImagePolicies(given)
+  const { manifests, old, cluster: held } = withoutKyvernoDocuments(given)
   const cluster = [...held, ...(project?.configurations ?? [])]
   const hooks = findHooks([...cluster, ...old, ...manifests])
   const scripts = await readScripts(io, options, hooks)

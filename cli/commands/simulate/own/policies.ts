@@ -5,16 +5,16 @@ import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { type CompiledPolicy, POLICY_SCOPES, toClusterScope } from '#shared/policy/types.ts'
 import { getIdentity } from '#shared/tools/apiserver/input/cluster.ts'
 import { compileKyvernoPolicies } from '#shared/tools/apiserver/input/kyverno-policies.ts'
-import { isImagePolicy, readObjects } from '#shared/tools/apiserver/input/objects.ts'
+import { isKyvernoDocument, readObjects } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { GivenObjects } from '../files.ts'
 
 /** Throws `CONFIG_INVALID` if nothing is left to submit. */
-export function withoutImagePolicies({ manifests, old, cluster }: GivenObjects): GivenObjects {
-  if (manifests.every(isImagePolicy))
+export function withoutKyvernoDocuments({ manifests, old, cluster }: GivenObjects): GivenObjects {
+  if (manifests.every(isKyvernoDocument))
     throw badInput('-f has only policies: add an object to try them on')
-  const others = (objects: InputObject[]) => objects.filter((each) => !isImagePolicy(each))
+  const others = (objects: InputObject[]) => objects.filter((each) => !isKyvernoDocument(each))
   return { manifests: others(manifests), old: others(old), cluster: others(cluster) }
 }
 
@@ -28,7 +28,7 @@ export async function compileTogether(
   options: LoadOptions,
 ): Promise<readonly CompiledPolicy[]> {
   const objects = files.flatMap(({ file, text }) => readObjects(file, text).objects)
-  const own = objects.filter(isImagePolicy)
+  const own = objects.filter(isKyvernoDocument)
   const definitions = objects.map(({ object }) => object).filter(isDefinition)
   const byIdentity = new Map([...own, ...given].map((each) => [getIdentity(each.object), each]))
   const { policies, errors } = await compileKyvernoPolicies([...byIdentity.values()], {

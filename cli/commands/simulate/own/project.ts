@@ -13,7 +13,7 @@ import type { Deployment } from '#shared/deployment/deployment.ts'
 import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import { objectAt } from '#shared/json/fields.ts'
 import { parseJson } from '#shared/json.ts'
-import { isImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
+import { isKyvernoDocument } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import { parseMinor } from '#shared/tools/webhook/version.ts'
 import { findHooks } from '../hooks.ts'
@@ -39,7 +39,7 @@ export async function readProject(
   session: SimulateSession,
 ): Promise<SimulatedProject | undefined> {
   const { options, notes } = session
-  const given = objects.filter(isImagePolicy)
+  const given = objects.filter(isKyvernoDocument)
   const source = options.bundles ?? options.config
   if (source === undefined && given.length === 0) return undefined
   const deployment = await (source === undefined

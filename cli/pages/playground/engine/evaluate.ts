@@ -12,8 +12,8 @@ import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import type { KeyedError, PlaygroundResult } from '../outcome.ts'
 import type { PaneName, PlaygroundState } from '../state.ts'
-import { createImageClient, isImageCall, loadImagePolicies } from './image-policies.ts'
 import { readOptions } from './options.ts'
+import { createEngineClient, isEngineCall, loadKyvernoPolicies } from './policies.ts'
 
 const unscripted: WebhookClient = async () => ({
   by: 'nobody',
@@ -34,14 +34,14 @@ export async function evaluateState(
   if (unreadable.length > 0) return { simulations: [], errors: unreadable, notes: [] }
 
   const files = [{ name: 'cluster', text: state.cluster ?? '' }]
-  const images = await loadImagePolicies(files, given.objects, request.options)
-  if (images.errors.length > 0) return { simulations: [], errors: images.errors, notes: [] }
+  const loaded = await loadKyvernoPolicies(files, given.objects, request.options)
+  if (loaded.errors.length > 0) return { simulations: [], errors: loaded.errors, notes: [] }
 
   const scripted = createScriptedClient(answers.scripts, unscripted)
-  const ours = createImageClient(images.policies, now)
+  const ours = createEngineClient(loaded.policies, now)
   // An answer for `*` must not switch the Kyverno policies off.
   const answer: WebhookClient = (call) =>
-    isImageCall(call) && !Object.hasOwn(answers.scripts, call.webhook)
+    isEngineCall(call) && !Object.hasOwn(answers.scripts, call.webhook)
       ? ours.answer(call)
       : scripted(call)
   let catalog: Catalog | undefined
@@ -50,7 +50,7 @@ export async function evaluateState(
       ...request.options,
       manifests: manifests.objects,
       old: old.objects,
-      cluster: images.cluster,
+      cluster: loaded.cluster,
       onRequest(cluster) {
         catalog = cluster.catalog
         ours.startRequest()
@@ -62,10 +62,10 @@ export async function evaluateState(
     simulations,
     errors,
     notes: [
-      ...images.notes,
+      ...loaded.notes,
       ...ours.notes(),
       ...findUndecodedFields([...given.objects, ...old.objects], catalog),
-      ...findUnusedAnswers(answers.places, [...images.cluster, ...manifests.objects]),
+      ...findUnusedAnswers(answers.places, [...loaded.cluster, ...manifests.objects]),
     ],
     refusedFields: [
       ...findUndecodedFields(manifests.objects, catalog),

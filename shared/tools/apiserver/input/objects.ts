@@ -37,8 +37,8 @@ export function splitFieldPath(field: string, root: JsonValue): Path {
   })
 }
 
-/** True for an image policy or an exception. Our functions hold these, not the API server. */
-export function isImagePolicy({ object }: InputObject): boolean {
+/** True for a Kyverno policy of any kind, or an exception. Our functions hold these, not the API server. */
+export function isKyvernoDocument({ object }: InputObject): boolean {
   const kind = stringAt(object, 'kind')
   return (
     stringAt(object, 'apiVersion').startsWith(`${POLICY_GROUP}/`) &&
@@ -46,7 +46,7 @@ export function isImagePolicy({ object }: InputObject): boolean {
   )
 }
 
-/** As `isImagePolicy`, but also with a misspelt kind or group, which the policy loader refuses. */
-export function resemblesImagePolicy({ object }: InputObject): boolean {
+/** As `isKyvernoDocument`, but also with a misspelt kind or group, which the policy loader refuses. */
+export function resemblesKyvernoDocument({ object }: InputObject): boolean {
   return isTypo(stringAt(object, 'kind'), stringAt(object, 'apiVersion').split('/')[0])
 }

@@ -4,7 +4,7 @@ import { stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
 import { parseGroupVersion } from '../../apiserver/api-version.ts'
 import type { Catalog } from '../../apiserver/catalog.ts'
-import { resemblesImagePolicy } from '../../apiserver/input/objects.ts'
+import { resemblesKyvernoDocument } from '../../apiserver/input/objects.ts'
 
 /** The groups that Kubernetes serves only on request, or no longer, and that the catalog lacks. */
 const OTHER_BUILT_IN_GROUPS =
@@ -32,7 +32,7 @@ export function mayBeCustom(object: JsonObject, { knownKinds }: Catalog): boolea
   const { group, kind } = getGroupVersionKind(object)
   if (!CUSTOM_API_VERSION.test(stringAt(object, 'apiVersion')) || !KIND_NAME.test(kind))
     return false
-  if (OTHER_BUILT_IN_GROUPS.test(group) || resemblesImagePolicy({ object })) return false
+  if (OTHER_BUILT_IN_GROUPS.test(group) || resemblesKyvernoDocument({ object })) return false
   return !knownKinds.some(({ gvk, custom }) => {
     if (gvk.group === group) return !custom || isSameWord(gvk.kind, kind)
     return !custom && isSameWord(gvk.kind, kind) && resemblesGroup(group, gvk.group)

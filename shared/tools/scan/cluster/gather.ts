@@ -1,6 +1,6 @@
 import { fieldAt, getName, objectAt, stringAt } from '../../../json/fields.ts'
 import { type JsonObject, stringifyJson } from '../../../json.ts'
-import { isImagePolicy } from '../../apiserver/input/objects.ts'
+import { isKyvernoDocument } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import { isUnsupportedPolicy } from '../../apiserver/unsupported-policies.ts'
 import type { ScanDiagnostics } from '../diagnostics.ts'
@@ -55,7 +55,7 @@ function readByPolicies(
 ): Iterable<GivenObject> {
   const rules = known.filter(isAdmissionRule)
   const roles = getText(rules).includes('authorizer') ? RBAC_KINDS : []
-  const lookups = getText(known.filter(isImagePolicy)).match(LOOKUP) ?? []
+  const lookups = getText(known.filter(isKyvernoDocument)).match(LOOKUP) ?? []
   const hasLookups = lookups.length > 0
   const kinds = new Set([...roles, ...getParamKinds(rules).map(({ kind }) => kind)])
   if (kinds.size === 0 && !hasLookups) return []

@@ -1,7 +1,7 @@
 import { stringAt } from '../../../json/fields.ts'
 import { POLICY_SCOPES } from '../../../policy/types.ts'
 import { ADMISSION_GROUP, parseGroupVersion } from '../../apiserver/api-version.ts'
-import { isImagePolicy } from '../../apiserver/input/objects.ts'
+import { isKyvernoDocument } from '../../apiserver/input/objects.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 
 export const POLICY = 'ValidatingAdmissionPolicy'
@@ -53,7 +53,7 @@ export function isAdmissionRule(input: InputObject): boolean {
 
 /** True for the policies, bindings and exceptions that a scan applies rather than checks. */
 export function isRule(input: InputObject): boolean {
-  return isAdmissionRule(input) || isImagePolicy(input)
+  return isAdmissionRule(input) || isKyvernoDocument(input)
 }
 
 /** `names` are written `Kind` or `Kind.group`, in any case. */

@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../json.ts'
 import { isMutatingKind, isValidatingKind } from '../../../policy/types.ts'
 import { parseGroupVersion } from '../../apiserver/api-version.ts'
 import { placed } from '../../apiserver/input/cluster.ts'
-import { isImagePolicy } from '../../apiserver/input/objects.ts'
+import { isKyvernoDocument } from '../../apiserver/input/objects.ts'
 import { loadUsable } from '../../apiserver/server/load.ts'
 import type { InputObject } from '../../apiserver/source.ts'
 import type { AdmissionChain } from '../../apiserver/types.ts'
@@ -70,7 +70,7 @@ export async function loadCluster(
   const given = withoutPlaceholders(gatherCluster(input, diagnostics), flux, input)
   checkKinds(given, input, diagnostics)
   const documents = given.filter(
-    (each) => isImagePolicy(each) && !isSkippedKind(each, input, diagnostics),
+    (each) => isKyvernoDocument(each) && !isSkippedKind(each, input, diagnostics),
   )
   const admissionPolicies = given.filter(isPolicy).map(describePolicy)
   const takenNames = admissionPolicies.map(({ name }) => name)
@@ -206,7 +206,7 @@ function isWebhook(input: InputObject): boolean {
 }
 
 function isHeld(each: GivenObject, { skipKinds }: ScanInput): boolean {
-  if (isImagePolicy(each) || isWebhook(each)) return false
+  if (isKyvernoDocument(each) || isWebhook(each)) return false
   if (isAdmissionRule(each)) return true
   if (each.from !== 'files' && isUnsupportedPolicy(each)) return false
   if (isCustomGroup(getGroup(each)) && isOfKinds(each, skipKinds)) return false

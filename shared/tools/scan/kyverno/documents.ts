@@ -6,7 +6,7 @@ import {
   isException,
   kyvernoPolicyKey,
 } from '../../apiserver/input/kyverno-policies.ts'
-import { isImagePolicy } from '../../apiserver/input/objects.ts'
+import { isKyvernoDocument } from '../../apiserver/input/objects.ts'
 import type { InputError, InputObject } from '../../apiserver/source.ts'
 import type { ScanNotice } from '../report.ts'
 import type { KyvernoSettings } from './types.ts'
@@ -59,7 +59,7 @@ function noteIfSwitchedOff(key: string, { object, locate }: InputObject): ScanNo
 function exemptsKinds(input: InputObject, isOwnKind: (kind: string) => boolean): boolean {
   return (
     isException(input) &&
-    isImagePolicy(input) &&
+    isKyvernoDocument(input) &&
     stringAt(input.object, 'spec', 'evaluationMode') !== 'JSON' &&
     objectsAt(input.object, 'spec', 'policyRefs').some((ref) => isOwnKind(stringAt(ref, 'kind')))
   )

@@ -2,7 +2,7 @@ import { getName, objectAt, stringAt, withMetadata } from '#shared/json/fields.t
 import type { JsonObject } from '#shared/json.ts'
 import { isPolicyKind } from '#shared/policy/document/kinds.ts'
 import { isNamespacedScope, POLICY_SCOPES } from '#shared/policy/types.ts'
-import { isImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
+import { isKyvernoDocument } from '#shared/tools/apiserver/input/objects.ts'
 import type { Rendering, ScanFile, ScanManifest } from '#shared/tools/scan/input.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import type { Install } from './install.ts'
@@ -61,7 +61,7 @@ function toInstalled(object: JsonObject, { namespace, metadata = {} }: Install):
   if (SHARED_KINDS.includes(kind)) return object
   const placed = stringAt(object, 'metadata', 'namespace') || namespace
   // Kyverno's policies are shared too, and their loader refuses a namespace on a cluster-wide one.
-  if (isImagePolicy({ object })) {
+  if (isKyvernoDocument({ object })) {
     const isClusterWide = isPolicyKind(kind) && !isNamespacedScope(POLICY_SCOPES[kind])
     return withMetadata(object, { namespace: isClusterWide ? undefined : placed })
   }

@@ -1,10 +1,10 @@
 import {
-  createImageClient,
-  isImageCall,
-  loadImagePolicies,
+  createEngineClient,
+  isEngineCall,
+  loadKyvernoPolicies,
   type PolicyContext,
-} from '#cli/pages/playground/engine/image-policies.ts'
-import { resemblesImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
+} from '#cli/pages/playground/engine/policies.ts'
+import { resemblesKyvernoDocument } from '#shared/tools/apiserver/input/objects.ts'
 import type { InputObject } from '#shared/tools/apiserver/source.ts'
 import type { WebhookClient } from '#shared/tools/apiserver/webhook-client.ts'
 import type { ScanFile } from '#shared/tools/scan/input.ts'
@@ -12,16 +12,16 @@ import type { ScanFile } from '#shared/tools/scan/input.ts'
 const OFFLINE = 'a policy needs a registry or a cluster; countersign simulate runs it in full'
 
 /** Countersign's webhooks for the Kyverno policies of some files. Other calls go to `otherwise`. */
-export async function createImageWebhooks(
+export async function createEngineWebhooks(
   files: readonly (ScanFile & { objects: InputObject[] })[],
   settings: PolicyContext,
   otherwise: WebhookClient,
 ) {
-  const documents = files.flatMap(({ objects }) => objects.filter(resemblesImagePolicy))
-  const { policies, cluster, errors, notes } = await loadImagePolicies(files, documents, settings)
-  const engine = createImageClient(policies, Date.now(), OFFLINE)
+  const documents = files.flatMap(({ objects }) => objects.filter(resemblesKyvernoDocument))
+  const { policies, cluster, errors, notes } = await loadKyvernoPolicies(files, documents, settings)
+  const engine = createEngineClient(policies, Date.now(), OFFLINE)
   const answer: WebhookClient = async (call) =>
-    isImageCall(call) ? { ...(await engine.answer(call)), by: 'Countersign' } : otherwise(call)
+    isEngineCall(call) ? { ...(await engine.answer(call)), by: 'Countersign' } : otherwise(call)
   return {
     configurations: cluster,
     errors,

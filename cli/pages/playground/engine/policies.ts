@@ -8,7 +8,10 @@ import { loadPolicies } from '#shared/policy/compile/load.ts'
 import type { LoadOptions } from '#shared/policy/document/options.ts'
 import { STAND_IN_SETTINGS } from '#shared/policy/document/stand-in.ts'
 import type { CompiledPolicy, PolicyError } from '#shared/policy/types.ts'
-import { isImagePolicy, resemblesImagePolicy } from '#shared/tools/apiserver/input/objects.ts'
+import {
+  isKyvernoDocument,
+  resemblesKyvernoDocument,
+} from '#shared/tools/apiserver/input/objects.ts'
 import type { SimulationInput } from '#shared/tools/apiserver/input/options.ts'
 import { TYPES_MINOR } from '#shared/tools/apiserver/kinds/load.ts'
 import type { InputError, InputObject } from '#shared/tools/apiserver/source.ts'
@@ -21,7 +24,7 @@ const BASE_URL = 'https://countersign.invalid'
 export type PolicyContext = Pick<SimulationInput, 'minor' | 'namespace'> &
   Pick<LoadOptions, 'definitions'>
 
-interface ImagePolicies {
+interface KyvernoPolicies {
   policies: readonly CompiledPolicy[]
   /** The given objects, with webhook configurations in place of Kyverno policies and exceptions. */
   cluster: readonly InputObject[]
@@ -30,12 +33,12 @@ interface ImagePolicies {
 }
 
 /** Compiles the Kyverno policies among the `objects` of some files, as `countersign webhooks` does. */
-export async function loadImagePolicies(
+export async function loadKyvernoPolicies(
   files: readonly { name: string; text: string }[],
   objects: readonly InputObject[],
   { minor = TYPES_MINOR, namespace = 'default', definitions = [] }: PolicyContext,
-): Promise<ImagePolicies> {
-  if (!objects.some(resemblesImagePolicy))
+): Promise<KyvernoPolicies> {
+  if (!objects.some(resemblesKyvernoDocument))
     return { policies: [], cluster: objects, errors: [], notes: [] }
   const options = {
     ...STAND_IN_SETTINGS,
@@ -53,7 +56,7 @@ export async function loadImagePolicies(
   )
   return {
     policies,
-    cluster: [...objects.filter((each) => !isImagePolicy(each)), ...configurations],
+    cluster: [...objects.filter((each) => !isKyvernoDocument(each)), ...configurations],
     errors: [
       ...errors.map(placed),
       ...generated.errors.map(({ path, message }) => ({ message: `${path}: ${message}` })),
@@ -63,8 +66,8 @@ export async function loadImagePolicies(
   }
 }
 
-/** True for a call to a webhook that `loadImagePolicies` made. */
-export function isImageCall({ url }: HookCall): boolean {
+/** True for a call to a webhook that `loadKyvernoPolicies` made. */
+export function isEngineCall({ url }: HookCall): boolean {
   return url.startsWith(`${BASE_URL}/`)
 }
 
@@ -79,18 +82,18 @@ const BY = 'Countersign in this page'
 const OFFLINE =
   'A policy needs a registry or a cluster, which this page cannot reach. countersign simulate runs it in full.'
 
-interface ImageWebhookClient {
+interface EngineClient {
   answer: WebhookClient
   startRequest(): void
   notes(): InputError[]
 }
 
 /** Responds with Countersign's engine, unless a policy needs a registry or a cluster. */
-export function createImageClient(
+export function createEngineClient(
   policies: readonly CompiledPolicy[],
   now: number,
   offlineNote = OFFLINE,
-): ImageWebhookClient {
+): EngineClient {
   const notes = new Set<string>()
   // Validate would refuse the tags that mutate could not pin, which a cluster would not see.
   let isUnpinned = false
