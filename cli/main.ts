@@ -8,8 +8,8 @@ import picocolors from 'picocolors'
 import { hasProxy } from '#functions/adapters/http/has-proxy.ts'
 import { getCacheFolder } from './common/cache-folder.ts'
 import type { Io } from './common/io.ts'
+import { escapeForTerminal } from './common/output/terminal.ts'
 import { isInputSent } from './common/sent-input.ts'
-import { escapeForTerminal } from './common/terminal.ts'
 import { run } from './program.ts'
 
 /** The entry of the `countersign` executable: it hands the process's streams and signals to the commands. */
@@ -88,7 +88,7 @@ function showStatus(line: string): void {
 }
 
 const ask: Io['ask'] = async (...question) => {
-  const { prompt } = await import('./common/prompt.ts')
+  const { prompt } = await import('./common/output/prompt.ts')
   return prompt({ input: process.stdin, output: process.stderr, signal: stop.signal }, ...question)
 }
 

@@ -3,7 +3,7 @@ import { listCandidates } from './commands/completion/candidates.ts'
 import { COMMAND_GROUPS } from './commands.ts'
 import { resolveConfigOption } from './common/config-option.ts'
 import type { Cli, ExitCode, Io } from './common/io.ts'
-import { printError } from './common/output.ts'
+import { printError } from './common/output/print.ts'
 import { packageVersion } from './common/package.ts'
 import { addFormerSpellings } from './common/renamed-option.ts'
 

@@ -6,7 +6,7 @@ import type { Config } from '#shared/deployment/config.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
 import { loadDeployment, onStderr } from './deployment.ts'
 import type { Io } from './io.ts'
-import { kubernetesYaml } from './kubernetes-yaml.ts'
+import { kubernetesYaml } from './output/kubernetes-yaml.ts'
 
 /** The chart mounts the policies in this folder, beside the config. */
 const POLICY_FOLDER = 'policies'

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { hashToken } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { countersign } from '#test/cli/harness.ts'
 import { serveMoto } from '#test/clients/parts/moto.ts'

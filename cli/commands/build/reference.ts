@@ -1,11 +1,11 @@
 import { generateKeyPairSync, randomBytes, randomUUID } from 'node:crypto'
+import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import {
   POLICY_FILE,
   POLICY_TEXT,
   REVIEWED_POLICY,
   toReviewPolicy,
 } from '#cli/common/sample-policies/demo.ts'
-import { hashToken, newToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'

@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
-import { openSigningKeys } from '#cli/common/cloud-keys.ts'
+import { openSigningKeys } from '#cli/common/logins/cloud-keys.ts'
 import { readText } from '#cli/files/read.ts'
 import { openCloudSigner } from '#cli/signing/cloud.ts'
 import { kmsSigner, localSigner } from '#cli/signing/keys.ts'

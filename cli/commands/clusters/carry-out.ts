@@ -1,7 +1,7 @@
-import { confirm } from '#cli/common/confirm.ts'
 import { CommandError, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Format, Io } from '#cli/common/io.ts'
-import { joinField, print } from '#cli/common/output.ts'
+import { confirm } from '#cli/common/output/confirm.ts'
+import { joinField, print } from '#cli/common/output/print.ts'
 import { AdmissionError } from '#shared/errors.ts'
 
 export interface CommonFlags {

@@ -5,9 +5,9 @@ import {
   ResourceNotFoundException,
   type SecretsManagerClient,
 } from '@aws-sdk/client-secrets-manager'
-import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import { badInput, CommandError } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { parseSecretJson } from '#cli/common/logins/credential-helpers.ts'
 import { getAwsClient, getRegion } from '#functions/adapters/aws/client.ts'
 import { nodeFetch } from '#functions/adapters/network-node.ts'
 import { SECRETS_MANAGER } from '#functions/adapters/secrets/secrets-manager.ts'

@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { formatOption, print } from '#cli/common/output.ts'
+import { formatOption, print } from '#cli/common/output/print.ts'
 import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'
 import { startEnvironment } from './environment.ts'

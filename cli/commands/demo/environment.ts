@@ -1,3 +1,4 @@
+import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import {
   createPolicyFiles,
   MIRROR,
@@ -5,7 +6,6 @@ import {
   RELEASE_KEY,
   REVIEWED_POLICY,
 } from '#cli/common/sample-policies/demo.ts'
-import { hashToken, newToken } from '#cli/common/token.ts'
 import { parseConfig } from '#cli/config/parse.ts'
 import { toDiagnostic } from '#cli/config/policy-files.ts'
 import type { OtherWebhook } from '#cli/emulators/apiserver/server.ts'

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { newToken } from '#cli/common/token.ts'
+import { newToken } from '#cli/common/logins/token.ts'
 import { createDevCertificates, type DevCertificates } from '#cli/emulators/tls.ts'
 import { writeWhole } from '#cli/files/write.ts'
 

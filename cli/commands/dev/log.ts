@@ -1,6 +1,6 @@
 import { MutateErrors } from '#cli/common/explanation.ts'
 import type { Io } from '#cli/common/io.ts'
-import { escapeOutput } from '#cli/common/terminal.ts'
+import { escapeOutput } from '#cli/common/output/terminal.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { printable } from '#shared/text.ts'

@@ -1,5 +1,5 @@
 import { MutateErrors } from '#cli/common/explanation.ts'
-import { hashToken, newToken } from '#cli/common/token.ts'
+import { hashToken, newToken } from '#cli/common/logins/token.ts'
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { checkTls } from '#cli/common/webhooks/tls-check.ts'
 import { TOKEN_VARIABLE } from '#cli/common/webhooks/token.ts'

@@ -5,7 +5,7 @@ import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
-import { formatOption, print } from '#cli/common/output.ts'
+import { formatOption, print } from '#cli/common/output/print.ts'
 import { tryControllerLogin } from '#cli/common/status/controller-login.ts'
 import { getCaFile, readCaBundle } from '#cli/common/webhooks/ca.ts'
 import type { Diagnosis, DiagnosisStatus } from '#cli/common/webhooks/diagnosis.ts'

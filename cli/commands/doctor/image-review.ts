@@ -1,5 +1,5 @@
 import { askForExplanation, readExplanation } from '#cli/common/explanation.ts'
-import { newToken } from '#cli/common/token.ts'
+import { newToken } from '#cli/common/logins/token.ts'
 import { type Diagnosis, fail } from '#cli/common/webhooks/diagnosis.ts'
 import { AUDIT_POLICY_SET } from '#functions/middleware/review.ts'
 import { toAdmissionError } from '#shared/errors.ts'

@@ -1,6 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
+import { findUnusableVariables } from '#cli/common/logins/stored-variables.ts'
 import { serverPlatform } from '#cli/common/server-platform.ts'
-import { findUnusableVariables } from '#cli/common/stored-variables.ts'
 import { type Diagnosis, fail, ok, warn } from '#cli/common/webhooks/diagnosis.ts'
 import { getVariables, listAdmissionVariables } from '#functions/adapters/ports.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'

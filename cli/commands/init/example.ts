@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import type { ExitCode, Io } from '#cli/common/io.ts'
-import { print } from '#cli/common/output.ts'
+import { print } from '#cli/common/output/print.ts'
 import { packageRoot } from '#cli/common/package.ts'
 import { README_FILE } from './files.ts'
 import type { InitOptions } from './options.ts'

@@ -1,4 +1,4 @@
-import { joinField } from '#cli/common/output.ts'
+import { joinField } from '#cli/common/output/print.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { type ConfigFiles, readConfig, readPolicySettings } from '#cli/config/files.ts'
 import { toDiagnostic as locatePolicyError, readPolicyFolder } from '#cli/config/policy-files.ts'

@@ -1,4 +1,4 @@
-import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { UNFINISHED_MIGRATION } from '#shared/policy/compile/notes.ts'

@@ -1,4 +1,4 @@
-import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
 import { textAt } from '#shared/json/fields.ts'
 import type { MigratedAttestor, PolicyPlan } from './plan.ts'

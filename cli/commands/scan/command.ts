@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { createChainFlags, repeatable } from '#cli/common/flags.ts'
 import type { Cli } from '#cli/common/io.ts'
-import { outputFileOption } from '#cli/common/output-file.ts'
+import { outputFileOption } from '#cli/common/output/file.ts'
 import { RenamedOption } from '#cli/common/renamed-option.ts'
 import { REPORT_FORMATS } from '#shared/tools/scan/reports/formats.ts'
 import type { ScanFlags } from './options.ts'

@@ -1,5 +1,5 @@
 import type { ExitCode } from '#cli/common/io.ts'
-import { printError } from '#cli/common/output.ts'
+import { printError } from '#cli/common/output/print.ts'
 import { DiskWatch } from '#cli/common/watch.ts'
 import { CONFIG_NAMES } from '#cli/config/default-path.ts'
 import { AdmissionError } from '#shared/errors.ts'

@@ -1,6 +1,6 @@
-import { openSigningKeys } from '#cli/common/cloud-keys.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { openSigningKeys } from '#cli/common/logins/cloud-keys.ts'
 import { openCloudSigner } from '#cli/signing/cloud.ts'
 import { type KeySigner, kmsSigner, localSigner } from '#cli/signing/keys.ts'
 import { AdmissionError } from '#shared/errors.ts'

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { repeatable } from '#cli/common/flags.ts'
 import type { Format } from '#cli/common/io.ts'
-import { formatOption } from '#cli/common/output.ts'
+import { formatOption } from '#cli/common/output/print.ts'
 import { plainHttpOption } from '#cli/common/plain-http.ts'
 
 /** The options that select the Sigstore services. */

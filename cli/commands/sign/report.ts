@@ -1,6 +1,6 @@
 import { plainHttpHint } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { print } from '#cli/common/output.ts'
+import { print } from '#cli/common/output/print.ts'
 import type { AdmissionError } from '#shared/errors.ts'
 import type { Claim } from './claim.ts'
 import { formatPinned, type NamedImage, type SigningSubject } from './images.ts'

@@ -1,7 +1,7 @@
-import { loadDockerCredentials, oncePerHost } from '#cli/common/credential-helpers.ts'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import { refuseStdinTwice } from '#cli/common/input.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
+import { loadDockerCredentials, oncePerHost } from '#cli/common/logins/credential-helpers.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { readYaml } from '#cli/files/yaml.ts'
 import { OCI_EMPTY } from '#cli/signing/attach.ts'

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { createChainFlags, repeatable } from '#cli/common/flags.ts'
 import type { Cli } from '#cli/common/io.ts'
-import { formatOption } from '#cli/common/output.ts'
+import { formatOption } from '#cli/common/output/print.ts'
 import type { SimulateOptions } from './options.ts'
 
 /** `countersign simulate`: the API server's admission chain, without an API server. */

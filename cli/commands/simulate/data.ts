@@ -1,5 +1,5 @@
-import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
-import { escapeForTerminal } from '#cli/common/terminal.ts'
+import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
+import { escapeForTerminal } from '#cli/common/output/terminal.ts'
 import { JsonDouble, stringifyJson } from '#shared/json.ts'
 import { mapScalars } from '#shared/tools/apiserver/display/data.ts'
 

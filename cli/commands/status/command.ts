@@ -5,7 +5,7 @@ import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import { parseTimeout } from '#cli/common/flags.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
 import { KUBECONFIG_OPTION } from '#cli/common/kubeconfig.ts'
-import { formatOption, print } from '#cli/common/output.ts'
+import { formatOption, print } from '#cli/common/output/print.ts'
 import { readFleetStatus, STATUS_TIMEOUT_MS } from '#cli/common/status/fleet.ts'
 import { renderText } from './text.ts'
 

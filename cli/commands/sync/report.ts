@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import type { SyncResult } from '#functions/fleet/sync-types.ts'
 import { canonicalJson, type JsonObject } from '#shared/json.ts'
 import type { Change } from '#shared/tools/fleet/sync/plan.ts'

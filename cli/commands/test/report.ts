@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { listErrors } from '#cli/common/output.ts'
+import { listErrors } from '#cli/common/output/print.ts'
 import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import { withLineEnds } from '#shared/tools/reports/chunks.ts'
 import { type JunitCase, writeJunit } from '#shared/tools/reports/junit.ts'

@@ -1,4 +1,4 @@
-import { joinField } from '#cli/common/output.ts'
+import { joinField } from '#cli/common/output/print.ts'
 import {
   type ExpectedResult,
   OTHER_FLAGS,

@@ -1,6 +1,6 @@
 import { isAlias, isMap, isNode, isSeq, type Node, visit } from 'yaml'
 import type { Format } from '#cli/common/io.ts'
-import { quoteForShell } from '#cli/common/shell.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 import { findConfigIn } from '#cli/config/default-path.ts'
 import type { ConfigChange } from '#cli/config/edit.ts'
 import type { YamlFile } from '#cli/files/yaml.ts'

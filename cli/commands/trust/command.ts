@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { configOption } from '#cli/common/config-option.ts'
 import { CommandError } from '#cli/common/errors.ts'
 import type { Cli, ExitCode, Format, Io } from '#cli/common/io.ts'
-import { formatOption, print } from '#cli/common/output.ts'
+import { formatOption, print } from '#cli/common/output/print.ts'
 import {
   diffAuthorities,
   listAuthorities,

@@ -1,4 +1,4 @@
-import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
 import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
 import { getClusterNotePath } from '#cli/common/webhooks/setup.ts'

@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { listErrors } from '#cli/common/output.ts'
+import { listErrors } from '#cli/common/output/print.ts'
 import type { ImagePolicyWebhookSetup } from '#cli/common/webhooks/image-review.ts'
 import type { ClusterSetup } from '#cli/common/webhooks/setup.ts'
 import { counted } from '#shared/tools/apiserver/display/numbers.ts'

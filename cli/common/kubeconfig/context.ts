@@ -3,9 +3,9 @@ import { homedir } from 'node:os'
 import path from 'node:path'
 import { parse } from 'yaml'
 import * as z from 'zod'
+import { parseSecretJson } from '#cli/common/logins/credential-helpers.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
-import { parseSecretJson } from '../credential-helpers.ts'
 import type { Io } from '../io.ts'
 
 /** Which context to use, and where to find it. */

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { text } from 'node:stream/consumers'
 import * as z from 'zod'
+import { parseSecretJson } from '#cli/common/logins/credential-helpers.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
-import { parseSecretJson } from '../credential-helpers.ts'
 import {
   type Access,
   type Context,

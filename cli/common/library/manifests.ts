@@ -1,4 +1,4 @@
-import { kubernetesYaml } from '#cli/common/kubernetes-yaml.ts'
+import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import type { LabelSelector } from '#shared/policy/types.ts'
 import { SAFE_NAMESPACES } from '#shared/tools/webhook/selectors.ts'
 import type { Control, ControlCheck, ControlParam } from './control.ts'

@@ -1,4 +1,4 @@
-import { hashToken } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/logins/token.ts'
 import { toBase64 } from '#shared/bytes.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import { hashDeployment } from '#shared/deployment/create.ts'

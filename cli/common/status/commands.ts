@@ -1,4 +1,4 @@
-import { quoteForShell } from '#cli/common/shell.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Commands } from '#shared/tools/fleet/status/webhooks.ts'
 

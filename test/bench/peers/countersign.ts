@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { parseAllDocuments, stringify } from 'yaml'
-import { newToken } from '#cli/common/token.ts'
+import { newToken } from '#cli/common/logins/token.ts'
 import { signedPolicy, trusting } from '#test/cluster/parts/policies.ts'
 import { freePort } from '#test/cluster/parts/ports.ts'
 import { succeeded } from '#test/cluster/parts/workspace.ts'

@@ -3,7 +3,12 @@ import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from '
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { linkToken, readSavedTokens, removeTokens, saveToken } from '#cli/common/token-files.ts'
+import {
+  linkToken,
+  readSavedTokens,
+  removeTokens,
+  saveToken,
+} from '#cli/common/logins/token-files.ts'
 import { countersign } from '../harness.ts'
 
 let folder: string

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { listErrors, printError } from '#cli/common/output.ts'
+import { listErrors, printError } from '#cli/common/output/print.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { countersign, recorder } from '../harness.ts'
 

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { hashToken } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/logins/token.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { CONFIG, POLICY, PROJECT, SECOND, saved } from './saved-project.ts'
 

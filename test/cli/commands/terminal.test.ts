@@ -1,6 +1,6 @@
 import picocolors from 'picocolors'
 import { describe, expect, test } from 'vitest'
-import { escapeForTerminal } from '#cli/common/terminal.ts'
+import { escapeForTerminal } from '#cli/common/output/terminal.ts'
 
 describe('escapeForTerminal', () => {
   test('leaves text, lines and colours of ours as they are', () => {

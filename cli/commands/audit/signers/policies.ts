@@ -1,4 +1,4 @@
-import { oneLineYaml } from '#cli/common/kubernetes-yaml.ts'
+import { oneLineYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { WORKLOAD_MATCH } from '#cli/common/sample-policies/init.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { printable } from '#shared/text.ts'

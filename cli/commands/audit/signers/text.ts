@@ -1,5 +1,5 @@
 import type { Io } from '#cli/common/io.ts'
-import { oneLineYaml } from '#cli/common/kubernetes-yaml.ts'
+import { oneLineYaml } from '#cli/common/output/kubernetes-yaml.ts'
 import { printable } from '#shared/text.ts'
 import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
 import { type DraftAttestor, toDraftAttestor } from '#shared/tools/fleet/signers/policies.ts'

@@ -1,6 +1,11 @@
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { createLoginRbac, getAccountName, LOGINS, type LoginWord } from '#cli/common/login-rbac.ts'
+import {
+  createLoginRbac,
+  getAccountName,
+  LOGINS,
+  type LoginWord,
+} from '#cli/common/logins/login-rbac.ts'
 import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
 import { KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'

@@ -1,4 +1,4 @@
-import { getTokenFile } from '#cli/common/token-files.ts'
+import { getTokenFile } from '#cli/common/logins/token-files.ts'
 import { API_SERVER, getRejection } from '#cli/config/schema/values.ts'
 import { matchesLabels, NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
 import { findPluginNamespaces } from '#shared/tools/fleet/recognize.ts'

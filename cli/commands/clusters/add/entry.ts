@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { LOGINS, type LoginWord } from '#cli/common/login-rbac.ts'
+import { LOGINS, type LoginWord } from '#cli/common/logins/login-rbac.ts'
 import type { ConfigChange } from '#cli/config/edit.ts'
 import { checkConfig } from '#cli/config/files.ts'
 import { listVariables } from '#cli/config/schema/controller.ts'

@@ -1,7 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { type Context, readContext } from '#cli/common/kubeconfig/context.ts'
 import { createTransport } from '#cli/common/kubeconfig.ts'
-import { hashToken } from '#cli/common/token.ts'
+import { hashToken } from '#cli/common/logins/token.ts'
 import { hasRight } from '#shared/cluster/access-review.ts'
 import { KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
 import type { PlatformName } from '#shared/cluster/types.ts'

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { badInput } from '#cli/common/errors.ts'
-import { LOGINS, type LoginWord } from '#cli/common/login-rbac.ts'
+import { LOGINS, type LoginWord } from '#cli/common/logins/login-rbac.ts'
 import { listReportApis } from '#shared/events/report-store.ts'
 import type { Plan } from '../carry-out.ts'
 import type { Entry } from '../entries.ts'

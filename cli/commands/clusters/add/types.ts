@@ -1,4 +1,4 @@
-import type { LoginWord } from '#cli/common/login-rbac.ts'
+import type { LoginWord } from '#cli/common/logins/login-rbac.ts'
 import type { CommonFlags } from '../carry-out.ts'
 import type { Store } from '../credentials.ts'
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { badInput, refuseInterrupted } from '#cli/common/errors.ts'
 import type { ExitCode, Io } from '#cli/common/io.ts'
-import { printError } from '#cli/common/output.ts'
+import { printError } from '#cli/common/output/print.ts'
 import { packageVersion } from '#cli/common/package.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { isStream, statIfThere } from '#cli/files/paths.ts'

@@ -3,7 +3,7 @@ import type { ScanProject, ScanProjectOptions } from '#cli/commands/scan/options
 import { findCluster } from '#cli/common/deployment.ts'
 import type { Io } from '#cli/common/io.ts'
 import { createBareConfig, withGrants } from '#cli/common/local/given-policies.ts'
-import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
+import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { readConfig } from '#cli/config/files.ts'
 import { readPolicyFolder } from '#cli/config/policy-files.ts'
 import { resolveFrom } from '#cli/files/resolve.ts'

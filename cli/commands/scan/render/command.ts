@@ -1,4 +1,4 @@
-import { quoteForShell } from '#cli/common/shell.ts'
+import { quoteForShell } from '#cli/common/output/shell.ts'
 import { isRule, RULE_AND_POLICY_KINDS } from '#shared/tools/scan/cluster/kinds.ts'
 import { listManifests } from '#shared/tools/scan/read/manifests.ts'
 import type { ScanFlags } from '../options.ts'

@@ -1,4 +1,4 @@
-import { parseSecretJson } from '#cli/common/credential-helpers.ts'
+import { parseSecretJson } from '#cli/common/logins/credential-helpers.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { createAddressPolicy } from '#shared/http/address.ts'

@@ -1,6 +1,6 @@
-import { parseSecretJson } from '#cli/common/credential-helpers.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import { parseSecretJson } from '#cli/common/logins/credential-helpers.ts'
 import { fieldAt } from '#shared/json/fields.ts'
 import type { IdentityOptions } from '../options.ts'
 import { readSecret } from '../secrets.ts'

@@ -9,7 +9,7 @@ import {
   toLocalDeployment,
 } from '#cli/common/local/deployment.ts'
 import { createLayoutFetch } from '#cli/common/local/layouts.ts'
-import { describeUnreadPullSecrets } from '#cli/common/pull-secrets.ts'
+import { describeUnreadPullSecrets } from '#cli/common/logins/pull-secrets.ts'
 import { isThere } from '#cli/files/write.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { onTestFinished } from 'vitest'
+import { hashToken } from '#cli/common/logins/token.ts'
 import { renderPolicy } from '#cli/common/sample-policies/init.ts'
-import { hashToken } from '#cli/common/token.ts'
 import { localSigner } from '#cli/emulators/publish/evidence.ts'
 import { pushImage } from '#cli/emulators/publish/image.ts'
 import { signImage } from '#cli/emulators/publish/sign.ts'

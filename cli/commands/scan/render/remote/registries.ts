@@ -1,7 +1,7 @@
 import type { DigestCache } from '#cli/common/digest-cache.ts'
-import type { DockerCredentials } from '#cli/common/docker-config.ts'
 import { badInput } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
+import type { DockerCredentials } from '#cli/common/logins/docker-config.ts'
 import type { Bytes } from '#shared/bytes.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { MAX_DOCUMENT_VALUES, MAX_MANIFEST_BYTES } from '#shared/limits/registry.ts'

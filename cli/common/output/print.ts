@@ -1,6 +1,6 @@
 import { Option } from 'commander'
+import { type ExitCode, FORMATS, type Format, type Io } from '#cli/common/io.ts'
 import { AdmissionError, type Diagnostic } from '#shared/errors.ts'
-import { type ExitCode, FORMATS, type Format, type Io } from './io.ts'
 import { kubernetesYaml } from './kubernetes-yaml.ts'
 import { escapeOutput, escapePlain, mayForgeColors, withoutColors } from './terminal.ts'
 

@@ -1,3 +1,4 @@
+import { badInput } from '#cli/common/errors.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
 import type { LoginName } from '#shared/deployment/logins.ts'
 import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
@@ -16,7 +17,6 @@ import {
   getTaskRights,
 } from '#shared/tools/fleet/rbac/tasks.ts'
 import { explainForbiddenNamespace } from '#shared/tools/webhook/platforms.ts'
-import { badInput } from './errors.ts'
 
 /** The logins of a cluster, by the word that flags and objects use for them. */
 export const LOGINS = {

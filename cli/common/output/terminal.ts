@@ -1,6 +1,6 @@
 import picocolors from 'picocolors'
+import type { Io } from '#cli/common/io.ts'
 import { withoutCommands } from '#shared/ci-commands.ts'
-import type { Io } from './io.ts'
 
 /** The SGR colour and weight sequences that picocolors emits; "conceal" is not among them. */
 const COLOR_SEQUENCE = '\u001b\\[(?:0|1|2|22|39|49|3[0-7]|9[0-7])m'

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import type { Io } from '#cli/common/io.ts'
 import { readTextIfThere } from '#cli/files/read.ts'
 import { AdmissionError } from '#shared/errors.ts'
 import { fieldAt } from '#shared/json/fields.ts'
@@ -6,7 +7,6 @@ import { isJsonObject, type JsonValue, parseJson } from '#shared/json.ts'
 import { MAX_SECRET_BYTES, SIGNING_CALL_MS } from '#shared/limits/signing.ts'
 import type { CredentialsPort, RegistryCredential } from '#shared/ports.ts'
 import { dockerConfigFile, readDockerCredentials } from './docker-config.ts'
-import type { Io } from './io.ts'
 
 /** Docker keeps the login of Docker Hub under this name. */
 const DOCKER_HUB = { host: 'registry-1.docker.io', server: 'https://index.docker.io/v1/' }

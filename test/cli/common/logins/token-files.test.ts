@@ -3,9 +3,9 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { confirm } from '#cli/common/confirm.ts'
-import { readSavedTokens, removeTokens, saveToken } from '#cli/common/token-files.ts'
-import { recorder } from '../harness.ts'
+import { readSavedTokens, removeTokens, saveToken } from '#cli/common/logins/token-files.ts'
+import { confirm } from '#cli/common/output/confirm.ts'
+import { recorder } from '#test/cli/harness.ts'
 
 let folder: string
 let config: string

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { openCloudKeys } from '#cli/common/cloud-keys.ts'
+import { openCloudKeys } from '#cli/common/logins/cloud-keys.ts'
 import { KEY_RING } from '#test/fakes/google/kms.ts'
 import { SERVICE_ACCOUNT_KEY, TARGET } from '#test/fakes/google/logins.ts'
 import { startGoogle } from '#test/fakes/google/server.ts'

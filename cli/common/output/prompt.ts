@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
-import { badInput } from './errors.ts'
+import { badInput } from '#cli/common/errors.ts'
 
 /** Reads one line from a terminal. Throws `CommandError` on Ctrl-C, Ctrl-D or the signal. */
 export function prompt(

@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises'
 import { Option } from 'commander'
 import picocolors from 'picocolors'
+import { badInput } from '#cli/common/errors.ts'
+import type { Io } from '#cli/common/io.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { KIB } from '#shared/limits/units.ts'
-import { badInput } from './errors.ts'
-import type { Io } from './io.ts'
 import { escapeOutput } from './terminal.ts'
 
 /** Each write is a system call, so small parts are joined up to what a pipe holds. */

@@ -1,9 +1,9 @@
 import { lstat, readdir, readlink, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
+import { CommandError } from '#cli/common/errors.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { readText, readTextIfThere } from '#cli/files/read.ts'
 import { isThere, type NewContent, writeWhole } from '#cli/files/write.ts'
-import { CommandError } from './errors.ts'
 import { hashToken } from './token.ts'
 
 // The tokens that are saved beside a config. `tokens/NAME.token` holds a cluster's latest, and

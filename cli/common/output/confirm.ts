@@ -1,4 +1,4 @@
-import type { Io } from './io.ts'
+import type { Io } from '#cli/common/io.ts'
 
 /**
  * Asks a question that takes yes or no. Anything but yes is no. Undefined without a terminal.
