@@ -1,6 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import { needsAction } from '#shared/tools/fleet/audit/exit-code.ts'
 import { getRunningReference } from '#shared/tools/fleet/audit/pod.ts'

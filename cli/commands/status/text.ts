@@ -1,7 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { listStatusCells, STATUS_COLUMNS } from '#cli/common/status/table.ts'
+import { counted } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
-import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import type { ClusterStatus, Problem, StatusReport } from '#shared/tools/fleet/status/report.ts'
 import { grouped } from '#shared/tools/grouped.ts'
 import { formatTable } from '#shared/tools/reports/terminal/layout.ts'

@@ -1,6 +1,6 @@
 import type { Io } from '#cli/common/io.ts'
 import { listErrors } from '#cli/common/output/print.ts'
-import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted } from '#shared/numbers.ts'
 import { withLineEnds } from '#shared/tools/reports/chunks.ts'
 import { type JunitCase, writeJunit } from '#shared/tools/reports/junit.ts'
 import type { Row } from './judge.ts'

@@ -1,5 +1,5 @@
 import { MAX_SHOWN_ITEMS } from '#shared/limits/pages.ts'
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import type { InputError, InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'

@@ -1,5 +1,5 @@
+import { counted } from '#shared/numbers.ts'
 import type { ObjectDiffLine } from '#shared/tools/apiserver/display/diff.ts'
-import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import { html, type Markup } from '#shared/tools/reports/html/template.ts'
 import { groupRuns } from './runs.ts'
 

@@ -1,6 +1,6 @@
+import { counted } from '#shared/numbers.ts'
 import { pickMostRelevant } from '#shared/tools/apiserver/display/data.ts'
 import { diffObjects } from '#shared/tools/apiserver/display/diff.ts'
-import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
 import type { ChainResult, Simulation } from '#shared/tools/apiserver/types.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'

@@ -1,5 +1,5 @@
+import { numberText } from '#shared/numbers.ts'
 import { diffValues } from '#shared/tools/apiserver/display/diff.ts'
-import { numberText } from '#shared/tools/apiserver/display/numbers.ts'
 import type { InputPlace } from '#shared/tools/apiserver/source.ts'
 import type { ExpressionTrace, ObjectChange, TraceStep } from '#shared/tools/apiserver/trace.ts'
 import type { HookReply } from '#shared/tools/apiserver/webhook-client.ts'

@@ -1,5 +1,5 @@
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import {
   type AuditFindingType,
   type AuditReport,

@@ -1,6 +1,6 @@
 import { packageVersion } from '#cli/common/package.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
 import { describeCovered, describeEnd } from '#shared/tools/fleet/audit/exceptions.ts'
 import {
   type AuditReport,

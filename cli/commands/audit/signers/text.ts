@@ -1,7 +1,7 @@
 import type { Io } from '#cli/common/io.ts'
 import { oneLineYaml } from '#cli/common/output/kubernetes-yaml.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { printable } from '#shared/text.ts'
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
 import { type DraftAttestor, toDraftAttestor } from '#shared/tools/fleet/signers/policies.ts'
 import {
   type ListedImage,

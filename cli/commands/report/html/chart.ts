@@ -1,4 +1,4 @@
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { renderCard } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup } from '#shared/tools/reports/html/template.ts'
 import { OUTCOMES, type OutcomeCounts, type ReviewOutcome, sumCounts } from './counts.ts'

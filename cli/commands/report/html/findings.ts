@@ -1,7 +1,7 @@
 import { withoutDigests } from '#shared/engine/messages/reporting.ts'
 import type { EventImage, PolicyEvent } from '#shared/events/event.ts'
 import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
-import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted } from '#shared/numbers.ts'
 import type { RowStatus } from '#shared/tools/reports/html/drill-down/page.ts'
 import type { WorkloadFinding } from '#shared/tools/reports/html/drill-down/workloads.ts'
 import { getResourceName } from '../fold.ts'

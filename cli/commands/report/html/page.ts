@@ -1,6 +1,6 @@
 import { packageVersion } from '#cli/common/package.ts'
 import { MAX_TALLIED_NAMES } from '#shared/limits/events.ts'
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import { renderFindingsPage } from '#shared/tools/reports/html/drill-down/workloads.ts'
 import { renderMasthead } from '#shared/tools/reports/html/page.ts'
 import { renderTiles } from '#shared/tools/reports/html/summary.ts'

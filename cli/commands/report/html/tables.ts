@@ -1,4 +1,4 @@
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import {
   renderCard,
   renderChips,

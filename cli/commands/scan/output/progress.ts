@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { refuseInterrupted } from '#cli/common/errors.ts'
 import type { Io } from '#cli/common/io.ts'
-import { counted, numberText } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted, numberText } from '#shared/numbers.ts'
 import type { ScanPorts } from '#shared/tools/scan/ports.ts'
 
 /** How often a busy scan yields so that signals are handled, in milliseconds. */

@@ -1,5 +1,5 @@
+import { counted } from '#shared/numbers.ts'
 import { getOverallVerdict, pickMostRelevant } from '#shared/tools/apiserver/display/data.ts'
-import { counted } from '#shared/tools/apiserver/display/numbers.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import { Printer, type PrinterOptions, type Style } from '#shared/tools/reports/terminal/printer.ts'
 import { writeObject } from './object.ts'

@@ -1,5 +1,5 @@
 import { REQUEST_TIMEOUT_MS, WRITE_TIMEOUT_MS } from '#shared/limits/api-server.ts'
-import { counted } from '#shared/tools/apiserver/display/numbers.ts'
+import { counted } from '#shared/numbers.ts'
 import type { TraceStep } from '#shared/tools/apiserver/trace.ts'
 import type { Simulation } from '#shared/tools/apiserver/types.ts'
 import type { Printer } from '#shared/tools/reports/terminal/printer.ts'

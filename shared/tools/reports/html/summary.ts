@@ -1,5 +1,5 @@
+import { numberText } from '../../../numbers.ts'
 import { printable } from '../../../text.ts'
-import { numberText } from '../../apiserver/display/numbers.ts'
 import { html, type Markup } from './template.ts'
 
 /** The most rows in one table, worst first. The other formats list everything. */

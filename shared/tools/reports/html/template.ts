@@ -1,5 +1,5 @@
 import { MAX_SHOWN_ITEMS } from '../../../limits/pages.ts'
-import { counted, numberText } from '../../apiserver/display/numbers.ts'
+import { counted, numberText } from '../../../numbers.ts'
 
 /** The longest text on a page, in characters. A browser takes seconds to wrap a megabyte. */
 const MAX_SHOWN_CHARS = 4000

@@ -1,6 +1,6 @@
+import { numberText } from '../../../numbers.ts'
 import { printable } from '../../../text.ts'
 import { truncateMiddle } from '../../../truncate.ts'
-import { numberText } from '../../apiserver/display/numbers.ts'
 import { wrap } from './layout.ts'
 
 /** The SGR codes that turn each style on and off. */

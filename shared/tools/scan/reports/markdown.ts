@@ -1,7 +1,7 @@
 import { withoutCommands } from '../../../ci-commands.ts'
 import { MAX_FOLDED_ITEMS } from '../../../limits/scan.ts'
+import { counted, numberText } from '../../../numbers.ts'
 import { printable } from '../../../text.ts'
-import { counted, numberText } from '../../apiserver/display/numbers.ts'
 import type { InputError } from '../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../grouped.ts'
 import { toChunks } from '../../reports/chunks.ts'

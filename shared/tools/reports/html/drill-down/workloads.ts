@@ -1,6 +1,6 @@
 import { MAX_SHOWN_ITEMS } from '../../../../limits/pages.ts'
+import { numberText } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
-import { numberText } from '../../../apiserver/display/numbers.ts'
 import { type HeadParts, renderFrame } from '../page.ts'
 import { SUMMARY_STYLE } from '../summary.ts'
 import { html, type Markup } from '../template.ts'

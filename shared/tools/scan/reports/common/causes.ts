@@ -1,4 +1,4 @@
-import { counted, numberText } from '../../../apiserver/display/numbers.ts'
+import { counted, numberText } from '../../../../numbers.ts'
 import { grouped, groupsOf, type NonEmpty } from '../../../grouped.ts'
 import {
   API_SERVER,

@@ -1,4 +1,4 @@
-import { counted } from '../../../apiserver/display/numbers.ts'
+import { counted } from '../../../../numbers.ts'
 import { type ScanReport, type VerdictCounts, WORST_FIRST } from '../../report.ts'
 import { listUnrendered } from './unrendered.ts'
 

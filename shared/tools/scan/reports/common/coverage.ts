@@ -1,4 +1,4 @@
-import { counted, numberText } from '../../../apiserver/display/numbers.ts'
+import { counted, numberText } from '../../../../numbers.ts'
 import type { NotJudgedReason, ScanCoverage } from '../../report.ts'
 
 /** What follows the number of each reason, and its plural if that differs. */

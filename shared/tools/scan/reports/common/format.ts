@@ -1,4 +1,4 @@
-import { numberText } from '../../../apiserver/display/numbers.ts'
+import { numberText } from '../../../../numbers.ts'
 import type { InputError, InputPlace } from '../../../apiserver/source.ts'
 import { formatField, formatObject } from '../../names.ts'
 import type {

@@ -1,4 +1,4 @@
-import { counted, numberText } from '../../../apiserver/display/numbers.ts'
+import { counted, numberText } from '../../../../numbers.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import {
   API_SERVER,

@@ -1,4 +1,4 @@
-import { counted } from '../../../apiserver/display/numbers.ts'
+import { counted } from '../../../../numbers.ts'
 import { groupsOf } from '../../../grouped.ts'
 import { RELEASE_KINDS } from '../../releases.ts'
 import {

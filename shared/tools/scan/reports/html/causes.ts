@@ -1,6 +1,6 @@
 import { MAX_FOLDED_ITEMS } from '../../../../limits/scan.ts'
+import { counted, numberText } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
-import { counted, numberText } from '../../../apiserver/display/numbers.ts'
 import { html, type Markup } from '../../../reports/html/template.ts'
 import { type Cause, type CauseItem, formatExtent, getNote } from '../common/causes.ts'
 import { formatDetails, formatPlace, formatPlaces, formatSubject } from '../common/format.ts'

@@ -1,5 +1,5 @@
+import { counted, numberText } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
-import { counted, numberText } from '../../../apiserver/display/numbers.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
 import { type Cause, type CauseItem, formatExtent, getNote } from '../common/causes.ts'
 import { formatRelease, formatSubject } from '../common/format.ts'

@@ -1,5 +1,5 @@
+import { counted } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
-import { counted } from '../../../apiserver/display/numbers.ts'
 import type { Printer } from '../../../reports/terminal/printer.ts'
 import { type ControlSummary, formatControlResult, NO_OBJECT } from '../common/controls.ts'
 import { formatEntry, INDENT, paintLabel } from './margin.ts'

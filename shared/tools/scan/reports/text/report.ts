@@ -1,5 +1,5 @@
+import { numberText } from '../../../../numbers.ts'
 import { printable } from '../../../../text.ts'
-import { numberText } from '../../../apiserver/display/numbers.ts'
 import type { InputError } from '../../../apiserver/source.ts'
 import { groupsOf, type NonEmpty } from '../../../grouped.ts'
 import { toChunks } from '../../../reports/chunks.ts'
