@@ -1,6 +1,6 @@
-import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#functions/middleware/stale-webhook.ts'
 import type { Phase } from '#shared/admission/response.ts'
 import type { ClusterPolicies } from '#shared/deployment/deployment.ts'
+import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#shared/policy/decide.ts'
 import { withUrlRange } from '#shared/policy/mutation/url-range.ts'
 import { isMutatingScope, POLICY_SCOPES } from '#shared/policy/types.ts'
 import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'

@@ -1,7 +1,6 @@
-import { PERIODIC_TOKEN_ADVICE } from '#functions/adapters/kms/vault/lifetime.ts'
 import type { LoginResult } from '#shared/admission/probe-logins.ts'
 import type { ClusterApi, ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { listLogins } from '#shared/deployment/logins.ts'
+import { listLogins, PERIODIC_TOKEN_ADVICE } from '#shared/deployment/logins.ts'
 import { DEPLOY } from '#shared/tools/fleet/status/functions.ts'
 import { fail, note, type Problem, unknown } from '#shared/tools/fleet/status/report.ts'
 

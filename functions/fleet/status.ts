@@ -39,7 +39,6 @@ import {
 import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
 import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
 import { DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
-import manifest from '../../package.json' with { type: 'json' }
 import {
   type Applied,
   chooseAppliedToken,
@@ -64,6 +63,8 @@ export interface StatusOptions extends Subject {
   /** Reads `webhooks.caFile` as base64 of PEM, if the cluster has one. */
   readCaBundle: () => Promise<string | undefined>
   commands: Commands
+  /** That of this command. Only functions of the same version have comparable settings. */
+  version: string
   fetch: FetchPort
   trustingFetch?: TrustingFetch | undefined
   /** Epoch milliseconds. */
@@ -275,7 +276,7 @@ function recordOutcomes(
   const { deployment, cluster, hash, now, result } = run
   result.functions = listReports(outcomes)
   const files = {
-    version: manifest.version,
+    version: run.version,
     config: hashSettings(deployment.config, cluster, hash),
   }
   result.problems.push(...problems, ...judgeSettings(result.functions, files, now))

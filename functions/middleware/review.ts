@@ -18,7 +18,7 @@ import {
 } from '#shared/errors.ts'
 import { type JsonValue, parseJson } from '#shared/json.ts'
 import { lazy } from '#shared/lazy.ts'
-import { admitInAuditMode } from '#shared/policy/decide.ts'
+import { AUDIT_POLICY_SET, admitInAuditMode } from '#shared/policy/decide.ts'
 import { type PolicyScope, URL_HASH_SUFFIX } from '#shared/policy/types.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { type Body, readBody } from './body.ts'
@@ -29,8 +29,6 @@ import type { LogVariables, Outcome } from './log.ts'
 import type { AnswerProbe, TryLogins } from './probe.ts'
 import type { StaleUrl } from './stale-webhook.ts'
 
-/** The audit annotation on every response: a hash prefix of the policies and exceptions in force. */
-export const AUDIT_POLICY_SET = 'image-policy-set'
 const loadProbe = lazy(() => import('./probe.ts'))
 const loadStaleWebhook = lazy(() => import('./stale-webhook.ts'))
 

@@ -3,6 +3,7 @@ import { toHex, utf8 } from '#shared/bytes.ts'
 import type { ClusterPolicies, Deployment } from '#shared/deployment/deployment.ts'
 import type { EngineCall, EngineDecision, StaleWebhook } from '#shared/engine/types.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#shared/policy/decide.ts'
 import { selectorKey } from '#shared/policy/selector.ts'
 import { type CompiledPolicy, POLICY_SCOPES, policyKey } from '#shared/policy/types.ts'
 import {
@@ -13,11 +14,6 @@ import {
 } from '#shared/policy/url-hashes.ts'
 import type { HashPort } from '#shared/ports.ts'
 import { quote } from '#shared/truncate.ts'
-
-/** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
-export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
-/** The audit annotation of a response to a stale webhook under `staleWebhooks: evaluate`. */
-export const AUDIT_STALE_WEBHOOK = 'image-policy-stale-webhook'
 
 /** The same for every webhook, so that the API server shows it once. */
 const STALE_WARNING =

@@ -25,3 +25,7 @@ export function listLogins(
     return login === undefined ? [] : [{ name, login }]
   })
 }
+
+/** What to do about a Vault token that ends. */
+export const PERIODIC_TOKEN_ADVICE =
+  'replace it with one from `vault token create -orphan -period=768h -policy=POLICY`, or use kms.vault.kubernetes or kms.vault.aws'

@@ -22,6 +22,12 @@ export const AUDIT_FAILED_OPEN = 'image-policy-failed-open'
 export const AUDIT_EXCEPTIONS = 'image-policy-exceptions'
 /** Audit annotation: the policies' own annotations, JSON of policy → key → value. */
 export const AUDIT_ANNOTATIONS = 'image-policy-annotations'
+/** The audit annotation on every response: a hash prefix of the policies and exceptions in force. */
+export const AUDIT_POLICY_SET = 'image-policy-set'
+/** The audit annotation of a response to a URL that names a policy which the cluster does not have. */
+export const AUDIT_NOT_LOADED = 'image-policy-not-loaded'
+/** The audit annotation of a response to a stale webhook under `staleWebhooks: evaluate`. */
+export const AUDIT_STALE_WEBHOOK = 'image-policy-stale-webhook'
 
 /**
  * The only place where policy results become allow or deny. Deny refuses, Warn warns, Audit and

@@ -384,6 +384,7 @@ describe.skipIf(MISSING.length > 0)('status', () => {
           connect: async () => client,
           readCaBundle: async () => undefined,
           commands: listCommands(cluster, { config: 'countersign.yaml' }),
+          version: packageVersion(),
           fetch: nodeFetch,
           hash: nodeHash,
           now: Date.now(),

@@ -6,7 +6,7 @@ import {
   listNamedPolicies,
   type NamedPolicies,
 } from '#functions/fleet/deployment-check.ts'
-import { AUDIT_NOT_LOADED } from '#functions/middleware/stale-webhook.ts'
+import { AUDIT_NOT_LOADED } from '#shared/policy/decide.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'

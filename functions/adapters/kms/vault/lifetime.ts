@@ -17,9 +17,6 @@ export interface TokenLifetime {
 
 export type StoredTokenVault = VaultConfig & { tokenEnv: string }
 
-export const PERIODIC_TOKEN_ADVICE =
-  'replace it with one from `vault token create -orphan -period=768h -policy=POLICY`, or use kms.vault.kubernetes or kms.vault.aws'
-
 /** Throws as `callVault` and `readVariable` do. */
 export function lookUpToken(
   vault: StoredTokenVault,

@@ -1,13 +1,8 @@
+import { PERIODIC_TOKEN_ADVICE } from '#shared/deployment/logins.ts'
 import { toAdmissionError } from '#shared/errors.ts'
 import type { LogPort } from '#shared/ports.ts'
 import { isRefusedLogin } from '../../login/codes.ts'
-import {
-  findEarlyEnd,
-  lookUpToken,
-  PERIODIC_TOKEN_ADVICE,
-  renewToken,
-  type StoredTokenVault,
-} from './lifetime.ts'
+import { findEarlyEnd, lookUpToken, renewToken, type StoredTokenVault } from './lifetime.ts'
 import type { ConnectedPlatform } from './open.ts'
 import { getVaultStatus } from './request.ts'
 
