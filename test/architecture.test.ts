@@ -127,7 +127,7 @@ describe('architecture', () => {
     const reached = [...reachableFrom(controllers, imports)]
     const foreign =
       /^(cli\/|shared\/tools\/scan\/|functions\/(app|mutate|validate|image-review)\.ts|(commander|esbuild|zod)$)/
-    expect(reached).toContain('functions/fleet/sync.ts')
+    expect(reached).toContain('shared/tools/fleet/sync/sync.ts')
     expect(reached.filter((name) => foreign.test(name))).toEqual([])
   })
 

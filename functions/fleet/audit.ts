@@ -29,9 +29,9 @@ import {
   ignoreBackground,
   UNFORESEEN,
 } from '#shared/tools/fleet/audit/what-if.ts'
+import type { AppliedWebhooks } from '#shared/tools/fleet/inspect/other-cluster.ts'
 import { termText } from '#shared/tools/webhook/gaps.ts'
 import type { Term } from '#shared/tools/webhook/platforms.ts'
-import type { AppliedWebhooks } from './other-cluster.ts'
 
 /** Clusters that are audited at once. Each holds a page of Pods in memory. */
 const CONCURRENT_CLUSTERS = 3

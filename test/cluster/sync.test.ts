@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { createDevCertificates } from '#cli/emulators/tls.ts'
 import { trustingFetch } from '#functions/adapters/network-node.ts'
-import { SYNC_RULES } from '#shared/tools/fleet/sync/objects.ts'
+import { SYNC_RULES } from '#shared/tools/fleet/inspect/objects.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { openGuide } from './parts/guide.ts'
 import { type KubeObject, pod } from './parts/objects.ts'

@@ -1,5 +1,5 @@
-import { getWebhookPath, type NamedPolicies } from '#functions/fleet/deployment-check.ts'
 import type { EndpointName } from '#shared/deployment/endpoints.ts'
+import { getWebhookPath, type NamedPolicies } from '#shared/tools/fleet/inspect/names.ts'
 import type { ProbeTarget } from './types.ts'
 
 /** One base URL of the endpoint, and the routes served there. */

@@ -7,8 +7,8 @@ import {
   describeUntested,
   listLaterWebhooks,
   noteLaterWebhooks,
-} from '#shared/tools/fleet/status/later-webhooks.ts'
-import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
+} from '#shared/tools/fleet/inspect/later-webhooks.ts'
+import { listNamespaces } from '#shared/tools/fleet/inspect/probe-pods.ts'
 import type { ProbeTarget } from './types.ts'
 
 const CHECK = 'other webhooks'

@@ -1,13 +1,13 @@
 import { type Diagnosis, ok } from '#cli/common/webhooks/diagnosis.ts'
+import { listLoginResults } from '#shared/admission/probe-logins.ts'
+import type { Phase } from '#shared/admission/response.ts'
 import {
   type JudgedLogin,
   judgeFunctionLogins,
   listFunctionLogins,
-} from '#functions/fleet/logins.ts'
-import { listLoginResults } from '#shared/admission/probe-logins.ts'
-import type { Phase } from '#shared/admission/response.ts'
-import { askForLogins } from '#shared/tools/fleet/sync/probe.ts'
-import { createProbePod } from '#shared/tools/fleet/sync/probe-pod.ts'
+} from '#shared/tools/fleet/inspect/logins.ts'
+import { askForLogins } from '#shared/tools/fleet/inspect/probe.ts'
+import { createProbePod } from '#shared/tools/fleet/inspect/probe-pod.ts'
 import type { Probe } from './probe.ts'
 import { review } from './reviews.ts'
 

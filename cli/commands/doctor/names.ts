@@ -1,12 +1,12 @@
 import { type Diagnosis, fail, ok, skip, warn } from '#cli/common/webhooks/diagnosis.ts'
+import { AUDIT_NOT_LOADED } from '#shared/policy/decide.ts'
 import {
   findUndeployed,
   getDecidingPhase,
   isEvaluatedAsStale,
   listNamedPolicies,
   type NamedPolicies,
-} from '#functions/fleet/deployment-check.ts'
-import { AUDIT_NOT_LOADED } from '#shared/policy/decide.ts'
+} from '#shared/tools/fleet/inspect/names.ts'
 import { createTestPod } from './pods.ts'
 import { excerpt, type Probe } from './probe.ts'
 import { review, withLocalHashes } from './reviews.ts'

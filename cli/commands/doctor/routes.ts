@@ -1,10 +1,10 @@
 import { type Diagnosis, fail, ok } from '#cli/common/webhooks/diagnosis.ts'
+import type { Phase } from '#shared/admission/response.ts'
 import {
   describeMissingRoute,
   getDecidingPhase,
   listRouteProbes,
-} from '#functions/fleet/deployment-check.ts'
-import type { Phase } from '#shared/admission/response.ts'
+} from '#shared/tools/fleet/inspect/names.ts'
 import { createTestPod } from './pods.ts'
 import type { Probe } from './probe.ts'
 import { review } from './reviews.ts'

@@ -8,10 +8,10 @@ import { warnOnStderr } from '#cli/common/output/print.ts'
 import { readToken } from '#cli/common/webhooks/token.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { checkToken } from '#functions/fleet/sync-token.ts'
-import type { SyncOptions } from '#functions/fleet/sync-types.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
+import { checkToken } from '#shared/tools/fleet/sync/token.ts'
+import type { SyncOptions } from '#shared/tools/fleet/sync/types.ts'
 
 export type Tokens = Pick<SyncOptions, 'token' | 'savedTokens'>
 

@@ -11,7 +11,7 @@ import { checkConfig } from '#cli/config/files.ts'
 import { parseYaml, readYaml } from '#cli/files/yaml.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { toAdmissionError } from '#shared/errors.ts'
-import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/sync/installation.ts'
+import { listAdmissionObjects, listUrls } from '#shared/tools/fleet/inspect/installation.ts'
 import {
   formatCommand,
   invalid,

@@ -4,8 +4,8 @@ import { serverPlatform } from '#cli/common/server-platform.ts'
 import { CONTROLLER_FILE, readVariableFile } from '#cli/common/variable-files.ts'
 import { tryClusterLogin } from '#functions/adapters/try-logins.ts'
 import { withSecrets } from '#functions/adapters/variables.ts'
-import { type JudgedLogin, judgeLogin } from '#functions/fleet/logins.ts'
 import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
+import { type JudgedLogin, judgeLogin } from '#shared/tools/fleet/inspect/logins.ts'
 import { note } from '#shared/tools/fleet/status/report.ts'
 
 /** For reading the token and one request, milliseconds. */

@@ -5,7 +5,6 @@ import { packageVersion } from '#cli/common/package.ts'
 import { getCaFile, readCaBundle } from '#cli/common/webhooks/ca.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { nodeFetch, trustingFetch } from '#functions/adapters/network-node.ts'
-import { readStatus } from '#functions/fleet/status.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import type { Diagnostic } from '#shared/errors.ts'
@@ -17,6 +16,7 @@ import {
   note,
   type StatusReport,
 } from '#shared/tools/fleet/status/report.ts'
+import { readStatus } from '#shared/tools/fleet/status/status.ts'
 import { createCertificateReader } from './certificates.ts'
 import { listCommands } from './commands.ts'
 import { tryControllerLogin } from './controller-login.ts'

@@ -2,14 +2,13 @@ import { findCluster, loadDeployment, onStderr } from '#cli/common/deployment.ts
 import type { Io } from '#cli/common/io.ts'
 import { findPlaceholders } from '#cli/common/placeholder.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
-import { resolveTarget } from '#functions/fleet/target.ts'
-import { selectPolicies, toWebhookOptions } from '#functions/fleet/webhooks.ts'
 import { NEWEST_MINOR } from '#shared/cel/compile/profiles.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import type { Deployment } from '#shared/deployment/deployment.ts'
 import { type Endpoints, expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
 import type { Diagnostic } from '#shared/errors.ts'
 import type { CompiledPolicy } from '#shared/policy/types.ts'
+import { selectPolicies, toWebhookOptions } from '#shared/tools/webhook/cluster-options.ts'
 import {
   type Companion,
   generateCompanionPolicies,
@@ -21,6 +20,7 @@ import {
 } from '#shared/tools/webhook/generate.ts'
 import { IMAGE_POLICY_WEBHOOK } from '#shared/tools/webhook/image-policy-webhook.ts'
 import type { CallerCredential } from '#shared/tools/webhook/kubeconfig-user.ts'
+import { resolveTarget } from '#shared/tools/webhook/target.ts'
 import type {
   GeneratedWebhooks,
   WebhookNote,

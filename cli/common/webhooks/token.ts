@@ -5,9 +5,9 @@ import { MAX_TOKEN_INPUT_BYTES, readSavedTokens } from '#cli/common/logins/token
 import { decodeText } from '#cli/files/encoding.ts'
 import { fileReason } from '#cli/files/file-reason.ts'
 import { readText } from '#cli/files/read.ts'
-import { describeUnlistedToken } from '#functions/fleet/sync-token.ts'
 import type { ClusterConfig } from '#shared/deployment/config.ts'
 import { AdmissionError } from '#shared/errors.ts'
+import { describeUnlistedToken } from '#shared/tools/fleet/sync/token.ts'
 import { isUrlToken } from '#shared/tools/webhook/url.ts'
 
 /** Where the token of a cluster comes from. */

@@ -1,10 +1,10 @@
-import { listStatusCells, STATUS_COLUMNS } from '#cli/common/status/table.ts'
 import { printable } from '#shared/text.ts'
 import {
   type ClusterStatus,
   formatProblem,
   type StatusReport,
 } from '#shared/tools/fleet/status/report.ts'
+import { listStatusCells, STATUS_COLUMNS } from '#shared/tools/fleet/status/table.ts'
 import { renderCard, renderFigure, renderTable } from '#shared/tools/reports/html/summary.ts'
 import { html, type Markup, renderList } from '#shared/tools/reports/html/template.ts'
 

@@ -3,6 +3,7 @@ import { grouped } from '../../grouped.ts'
 import { configurationName, DEFAULT_BASE_NAME } from '../../webhook/names.ts'
 import { whySkipped } from '../audit/policies.ts'
 import { AUDIT_RESOURCES } from '../audit/resources.ts'
+import { MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from '../inspect/objects.ts'
 import { isTooWide, listNeeds, listParentNeeds, type ResourceNeed } from '../needs.ts'
 import {
   type RbacRule,
@@ -12,7 +13,6 @@ import {
   WRITE_CLUSTER_REPORTS_RULES,
   WRITE_REPORTS_RULES,
 } from '../reports/rights.ts'
-import { MUTATING, RESOURCES, SYNC_RULES, VALIDATING } from '../sync/objects.ts'
 import type { Grant, Rights, Rule } from './account.ts'
 
 export const CONTROLLER_TASKS = ['sync', 'audit', 'reports'] as const

@@ -1,7 +1,7 @@
 import type { ProbeReport } from '../../../admission/probe-report.ts'
 import { type CompiledPolicy, compareTexts, policyKeys } from '../../../policy/types.ts'
+import { DEPLOY, PUBLISH } from '../inspect/functions.ts'
 import { findUnverifiedRewrites } from '../rewrites.ts'
-import { DEPLOY, PUBLISH } from './functions.ts'
 import { type ClusterStatus, fail, note, type Problem } from './report.ts'
 
 /** What ends within this time gets a note: long enough to act in, short enough to matter. Milliseconds. */

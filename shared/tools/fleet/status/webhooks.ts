@@ -6,7 +6,7 @@ import {
   isPaused,
   listDenyingWebhooks,
   PAUSED_ANNOTATION,
-} from '../sync/objects.ts'
+} from '../inspect/objects.ts'
 import type { Change } from '../sync/plan.ts'
 import { fail, note, type Problem, type ProblemType, type WebhooksState } from './report.ts'
 

@@ -12,7 +12,7 @@ import {
   POLICY,
   runsMutations,
   VALIDATING,
-} from './objects.ts'
+} from '../inspect/objects.ts'
 
 /** One difference between what a cluster has and what it needs. */
 export interface Change {

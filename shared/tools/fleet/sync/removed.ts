@@ -2,7 +2,7 @@ import type { JsonObject } from '../../../json.ts'
 import { findGaps } from '../../webhook/gaps.ts'
 import { keepsDigestsOnly } from '../../webhook/keep-digests.ts'
 import { readReach } from '../../webhook/reach.ts'
-import { getWebhooks } from './objects.ts'
+import { getWebhooks } from '../inspect/objects.ts'
 import { getRoute } from './plan.ts'
 
 /**

@@ -1,8 +1,8 @@
 import { toAdmissionError } from '../../../errors.ts'
 import type { JsonObject } from '../../../json.ts'
-import { describeObject, getContent } from './objects.ts'
+import { describeObject, getContent } from '../inspect/objects.ts'
+import { type ProbeOptions, probeWebhooks } from '../inspect/probe.ts'
 import { planWrites } from './plan.ts'
-import { type ProbeOptions, probeWebhooks } from './probe.ts'
 import { ConcurrentWriteError, Writer } from './writer.ts'
 
 export interface RollOutOptions extends ProbeOptions {

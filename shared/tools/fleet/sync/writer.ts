@@ -3,8 +3,8 @@ import { objectPath } from '../../../cluster/path.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { getName, objectAt, stringAt } from '../../../json/fields.ts'
 import type { JsonObject } from '../../../json.ts'
-import { recordLastApplied, recordSelector } from './last-applied.ts'
-import { takeOverFields } from './managed-fields.ts'
+import { recordLastApplied, recordSelector } from '../inspect/last-applied.ts'
+import { takeOverFields } from '../inspect/managed-fields.ts'
 import {
   describeObject,
   findObject,
@@ -15,9 +15,9 @@ import {
   isPaused,
   isSameContent,
   isWebhookConfiguration,
-} from './objects.ts'
+} from '../inspect/objects.ts'
+import { type Expected, withPlatformTerms } from '../inspect/platform-terms.ts'
 import type { Write } from './plan.ts'
-import { type Expected, withPlatformTerms } from './platform.ts'
 
 /** Tries of a write while only the status or a platform's selectors change under it. */
 const MAX_TRIES = 4

@@ -3,8 +3,8 @@ import { packageVersion } from '#cli/common/package.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { findProbeReports } from '#shared/admission/probe-report.ts'
 import { hashOf } from '#test/fakes/review.ts'
-import { TOKEN } from '../policy-bundle/setup.ts'
-import { type Setup, start, useFunctions } from './sync-order-setup.ts'
+import { TOKEN } from '#test/functions/policy-bundle/setup.ts'
+import { type Setup, start, useFunctions } from './order-setup.ts'
 
 useFunctions()
 

@@ -1,28 +1,28 @@
-import { KubeStatusError } from '#shared/cluster/kube-client.ts'
-import { hashSettings } from '#shared/deployment/settings-hash.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import type { JsonObject } from '#shared/json.ts'
-import { NAMESPACE_NAME_LABEL } from '#shared/policy/selector.ts'
-import {
-  getFunctionsState,
-  isAboutOtherFiles,
-  judgeOutcomes,
-  judgeReports,
-} from '#shared/tools/fleet/status/functions.ts'
-import { formatProblem, type Problem } from '#shared/tools/fleet/status/report.ts'
-import { runsMutations } from '#shared/tools/fleet/sync/objects.ts'
-import { listReports, probeGroups } from '#shared/tools/fleet/sync/probe.ts'
-import { groupWebhooks } from '#shared/tools/fleet/sync/probe-groups.ts'
-import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
-import { describeFiles } from './applied.ts'
-import type { Deployed } from './sync-order.ts'
+import { KubeStatusError } from '../../../cluster/kube-client.ts'
+import { hashSettings } from '../../../deployment/settings-hash.ts'
+import { AdmissionError } from '../../../errors.ts'
+import type { JsonObject } from '../../../json.ts'
+import { NAMESPACE_NAME_LABEL } from '../../../policy/selector.ts'
+import { describeFiles } from '../inspect/applied.ts'
 import {
   checkDeployment,
   getEndpointFetch,
   isTokenRefusal,
   PrecheckError,
-} from './sync-precheck.ts'
-import type { SyncRun } from './sync-types.ts'
+} from '../inspect/direct.ts'
+import {
+  getFunctionsState,
+  isAboutOtherFiles,
+  judgeOutcomes,
+  judgeReports,
+} from '../inspect/functions.ts'
+import { runsMutations } from '../inspect/objects.ts'
+import { listReports, probeGroups } from '../inspect/probe.ts'
+import { groupWebhooks } from '../inspect/probe-groups.ts'
+import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
+import { formatProblem, type Problem } from '../status/report.ts'
+import type { Deployed } from './order.ts'
+import type { SyncRun } from './types.ts'
 
 // How a sync learns what the functions run. Both ways set `functions` and add warnings in its result.
 

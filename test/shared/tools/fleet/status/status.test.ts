@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { listBreakGlass } from '#shared/tools/fleet/inspect/namespaces.ts'
 import { judgeSettings } from '#shared/tools/fleet/status/files.ts'
-import { listBreakGlass } from '#shared/tools/fleet/status/namespaces.ts'
 import { BREAK_GLASS_LABEL } from '#shared/tools/webhook/selectors.ts'
 
 const REPORT = {

@@ -1,11 +1,11 @@
-import { KubeStatusError } from '#shared/cluster/kube-client.ts'
-import { canonicalJson, type JsonObject } from '#shared/json.ts'
-import { listUncovered } from '#shared/tools/fleet/status/namespaces.ts'
-import { notePlatform } from '#shared/tools/fleet/status/platform.ts'
-import { formatProblem } from '#shared/tools/fleet/status/report.ts'
-import { listDenyingWebhooks } from '#shared/tools/fleet/sync/objects.ts'
-import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
-import type { SyncRun } from './sync-types.ts'
+import { KubeStatusError } from '../../../cluster/kube-client.ts'
+import { canonicalJson, type JsonObject } from '../../../json.ts'
+import { listUncovered } from '../inspect/namespaces.ts'
+import { listDenyingWebhooks } from '../inspect/objects.ts'
+import { notePlatform } from '../inspect/platform.ts'
+import { listNamespaces } from '../inspect/probe-pods.ts'
+import { formatProblem } from '../status/report.ts'
+import type { SyncRun } from './types.ts'
 
 // What a sync says, in every mode, about the namespaces that the webhooks cover.
 

@@ -1,12 +1,12 @@
-import type { ClusterConfig } from '#shared/deployment/config.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import type { JsonObject } from '#shared/json.ts'
-import { listUrls } from '#shared/tools/fleet/sync/installation.ts'
-import { isUrlToken } from '#shared/tools/webhook/url.ts'
-import { chooseAppliedToken } from './applied.ts'
-import { areSettingsDeployed } from './sync-functions.ts'
-import type { SyncRun } from './sync-types.ts'
-import { chooseToken, rankToken, type Subject } from './sync-wanted.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import { AdmissionError } from '../../../errors.ts'
+import type { JsonObject } from '../../../json.ts'
+import { isUrlToken } from '../../webhook/url.ts'
+import { chooseAppliedToken } from '../inspect/applied.ts'
+import { listUrls } from '../inspect/installation.ts'
+import { chooseToken, rankToken, type Subject } from '../inspect/wanted.ts'
+import { areSettingsDeployed } from './functions.ts'
+import type { SyncRun } from './types.ts'
 
 // Which token a sync writes: the given one, or else the newer of the applied and the saved one.
 

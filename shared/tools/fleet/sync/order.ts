@@ -1,5 +1,5 @@
-import type { ProbeReport } from '#shared/admission/probe-report.ts'
-import { AdmissionError } from '#shared/errors.ts'
+import type { ProbeReport } from '../../../admission/probe-report.ts'
+import { AdmissionError } from '../../../errors.ts'
 
 /** What one function runs. One from before the report tells only its policy set. */
 export type Deployed = Pick<ProbeReport, 'policySet'> & Partial<ProbeReport>

@@ -4,7 +4,7 @@ import { canonicalJson, type JsonObject } from '../../../json.ts'
 import { compareTexts, isMutatingScope } from '../../../policy/types.ts'
 import { CLUSTER_LABEL, KYVERNO_LABEL } from '../../webhook/names.ts'
 import { parseWebhookUrl } from '../../webhook/url.ts'
-import { type Expected, withoutPlatformTerms } from './platform.ts'
+import { type Expected, withoutPlatformTerms } from './platform-terms.ts'
 
 const GROUP = 'admissionregistration.k8s.io'
 

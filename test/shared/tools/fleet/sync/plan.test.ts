@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest'
 import type { PlatformName } from '#shared/cluster/types.ts'
 import { getName } from '#shared/json/fields.ts'
 import type { JsonObject } from '#shared/json.ts'
-import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
-import { findInstallation } from '#shared/tools/fleet/sync/installation.ts'
-import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
+import { findUnstatedChoices } from '#shared/tools/fleet/inspect/choices.ts'
+import { findInstallation } from '#shared/tools/fleet/inspect/installation.ts'
+import { TokenMask } from '#shared/tools/fleet/inspect/mask.ts'
 import {
   BINDING,
   getContent,
@@ -12,7 +12,7 @@ import {
   MUTATING,
   POLICY,
   VALIDATING,
-} from '#shared/tools/fleet/sync/objects.ts'
+} from '#shared/tools/fleet/inspect/objects.ts'
 import { planWrites, type Write } from '#shared/tools/fleet/sync/plan.ts'
 
 const SAFE = { key: 'countersign.dev/break-glass', operator: 'DoesNotExist' }

@@ -4,19 +4,26 @@ import { openLogin } from '#functions/adapters/cluster-login/open.ts'
 import { nodeHash } from '#functions/adapters/hash-node.ts'
 import { createApp } from '#functions/app.ts'
 import { createController } from '#functions/controller.ts'
-import { syncCluster } from '#functions/fleet/sync.ts'
 import { ALL_PHASES } from '#functions/runtimes/all-phases.ts'
 import { PROBE_POD } from '#shared/admission/probe.ts'
 import { getClusterPolicies } from '#shared/deployment/deployment.ts'
 import type { FetchPort } from '#shared/ports.ts'
 import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
+import { syncCluster } from '#shared/tools/fleet/sync/sync.ts'
 import type { Webhook, WebhookConfiguration } from '#shared/tools/webhook/types.ts'
 import { ask } from '#test/fakes/ask.ts'
 import { hashOf } from '#test/fakes/review.ts'
 import { useHeldTimers } from '#test/fakes/timers.ts'
+import { KEY, PLACE, store, useStore } from '#test/functions/policy-bundle/refresher-setup.ts'
+import {
+  bundleOf,
+  configWith,
+  deploymentOf,
+  NOW,
+  SEAL,
+  TOKEN,
+} from '#test/functions/policy-bundle/setup.ts'
 import { POD_RULE, policyDocument } from '#test/shared/tools/webhook/policies.ts'
-import { KEY, PLACE, store, useStore } from '../policy-bundle/refresher-setup.ts'
-import { bundleOf, configWith, deploymentOf, NOW, SEAL, TOKEN } from '../policy-bundle/setup.ts'
 
 export const SERVER = 'https://api.shop.test'
 export const { signal } = new AbortController()

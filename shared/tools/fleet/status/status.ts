@@ -1,44 +1,12 @@
-import type { KubeClient } from '#shared/cluster/kube-client.ts'
-import { hashSettings } from '#shared/deployment/settings-hash.ts'
-import { toAdmissionError } from '#shared/errors.ts'
-import { stringAt } from '#shared/json/fields.ts'
-import type { JsonObject } from '#shared/json.ts'
-import type { FetchPort, TrustingFetch } from '#shared/ports.ts'
-import { withTimeout } from '#shared/timeout.ts'
-import {
-  judgeFiles,
-  judgeSettings,
-  listActions,
-  listEndingExceptions,
-  noteRewrites,
-} from '#shared/tools/fleet/status/files.ts'
-import { describeTooOld, judgeOutcomes } from '#shared/tools/fleet/status/functions.ts'
-import { noteLaterWebhooks } from '#shared/tools/fleet/status/later-webhooks.ts'
-import {
-  describeBreakGlass,
-  listBreakGlass,
-  notePlatformExclusions,
-} from '#shared/tools/fleet/status/namespaces.ts'
-import { notePlatform } from '#shared/tools/fleet/status/platform.ts'
-import {
-  type ClusterStatus,
-  fail,
-  getStatus,
-  type Problem,
-  unknown,
-} from '#shared/tools/fleet/status/report.ts'
-import { type Commands, judgeWebhooks } from '#shared/tools/fleet/status/webhooks.ts'
-import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
-import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
-import { listReports, type ProbeOutcome, probeGroups } from '#shared/tools/fleet/sync/probe.ts'
-import {
-  groupStaticWebhooks,
-  groupWebhooks,
-  type WebhookGroup,
-} from '#shared/tools/fleet/sync/probe-groups.ts'
-import { listNamespaces, type Namespace } from '#shared/tools/fleet/sync/probe-pods.ts'
-import { pickTestImage } from '#shared/tools/fleet/test-image.ts'
-import { DEFAULT_BASE_NAME } from '#shared/tools/webhook/names.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import { hashSettings } from '../../../deployment/settings-hash.ts'
+import { toAdmissionError } from '../../../errors.ts'
+import { stringAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import type { FetchPort, TrustingFetch } from '../../../ports.ts'
+import { withTimeout } from '../../../timeout.ts'
+import { selectPolicies } from '../../webhook/cluster-options.ts'
+import { DEFAULT_BASE_NAME } from '../../webhook/names.ts'
 import {
   type Applied,
   chooseAppliedToken,
@@ -46,11 +14,33 @@ import {
   describeFiles,
   maskToken,
   readApplied,
-} from './applied.ts'
-import { judgeFunctionLogins, listFunctionLogins } from './logins.ts'
-import { checkDeployment, getEndpointFetch, PrecheckError } from './sync-precheck.ts'
-import { findCaBundle, generateObjects, type Subject } from './sync-wanted.ts'
-import { selectPolicies } from './webhooks.ts'
+} from '../inspect/applied.ts'
+import { findUnstatedChoices } from '../inspect/choices.ts'
+import { checkDeployment, getEndpointFetch, PrecheckError } from '../inspect/direct.ts'
+import { describeTooOld, judgeOutcomes } from '../inspect/functions.ts'
+import { noteLaterWebhooks } from '../inspect/later-webhooks.ts'
+import { judgeFunctionLogins, listFunctionLogins } from '../inspect/logins.ts'
+import { TokenMask } from '../inspect/mask.ts'
+import {
+  describeBreakGlass,
+  listBreakGlass,
+  notePlatformExclusions,
+} from '../inspect/namespaces.ts'
+import { notePlatform } from '../inspect/platform.ts'
+import { listReports, type ProbeOutcome, probeGroups } from '../inspect/probe.ts'
+import { groupStaticWebhooks, groupWebhooks, type WebhookGroup } from '../inspect/probe-groups.ts'
+import { listNamespaces, type Namespace } from '../inspect/probe-pods.ts'
+import { findCaBundle, generateObjects, type Subject } from '../inspect/wanted.ts'
+import { pickTestImage } from '../test-image.ts'
+import {
+  judgeFiles,
+  judgeSettings,
+  listActions,
+  listEndingExceptions,
+  noteRewrites,
+} from './files.ts'
+import { type ClusterStatus, fail, getStatus, type Problem, unknown } from './report.ts'
+import { type Commands, judgeWebhooks } from './webhooks.ts'
 
 /** How long a direct call may take that only explains a failure, milliseconds. */
 const EXPLAIN_MS = 5000

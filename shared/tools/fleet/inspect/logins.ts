@@ -1,8 +1,8 @@
-import type { LoginResult } from '#shared/admission/probe-logins.ts'
-import type { ClusterApi, ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { listLogins, PERIODIC_TOKEN_ADVICE } from '#shared/deployment/logins.ts'
-import { DEPLOY } from '#shared/tools/fleet/status/functions.ts'
-import { fail, note, type Problem, unknown } from '#shared/tools/fleet/status/report.ts'
+import type { LoginResult } from '../../../admission/probe-logins.ts'
+import type { ClusterApi, ClusterConfig, Config } from '../../../deployment/config.ts'
+import { listLogins, PERIODIC_TOKEN_ADVICE } from '../../../deployment/logins.ts'
+import { fail, note, type Problem, unknown } from '../status/report.ts'
+import { DEPLOY } from './functions.ts'
 
 // Says what the result of trying a login means, for status, doctor and the controller.
 

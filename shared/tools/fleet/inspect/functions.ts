@@ -1,9 +1,9 @@
 import { PROBE_POD } from '../../../admission/probe.ts'
 import type { ProbeReport } from '../../../admission/probe-report.ts'
 import { grouped } from '../../grouped.ts'
-import { listReports, type ProbeOutcome } from '../sync/probe.ts'
-import { PROBE_IMAGE } from '../sync/probe-pod.ts'
-import { fail, getStatus, note, type Problem, unknown } from './report.ts'
+import { fail, getStatus, note, type Problem, unknown } from '../status/report.ts'
+import { listReports, type ProbeOutcome } from './probe.ts'
+import { PROBE_IMAGE } from './probe-pod.ts'
 
 /** What the functions have to run for one cluster. */
 export interface Files {

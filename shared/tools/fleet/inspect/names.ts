@@ -1,9 +1,9 @@
-import type { Phase } from '#shared/admission/response.ts'
-import type { ClusterPolicies } from '#shared/deployment/deployment.ts'
-import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '#shared/policy/decide.ts'
-import { withUrlRange } from '#shared/policy/mutation/url-range.ts'
-import { isMutatingScope, POLICY_SCOPES } from '#shared/policy/types.ts'
-import type { AcceptedResponse } from '#shared/tools/apiserver/webhooks/accepted.ts'
+import type { Phase } from '../../../admission/response.ts'
+import type { ClusterPolicies } from '../../../deployment/deployment.ts'
+import { AUDIT_NOT_LOADED, AUDIT_STALE_WEBHOOK } from '../../../policy/decide.ts'
+import { withUrlRange } from '../../../policy/mutation/url-range.ts'
+import { isMutatingScope, POLICY_SCOPES } from '../../../policy/types.ts'
+import type { AcceptedResponse } from '../../apiserver/webhooks/accepted.ts'
 
 /** Policy names per request: at 253 characters each, the URL stays within gateway limits. */
 const NAMES_AT_ONCE = 16

@@ -1,14 +1,14 @@
-import type { ClusterConfig } from '#shared/deployment/config.ts'
+import type { ClusterConfig } from '../../deployment/config.ts'
 import {
   type Deployment,
   getClusterPolicies,
   getUrlPolicySet,
-} from '#shared/deployment/deployment.ts'
-import { type CompiledPolicy, policyKey } from '#shared/policy/types.ts'
-import type { HashPort } from '#shared/ports.ts'
-import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from '#shared/tools/webhook/names.ts'
-import { getSafeSelector, mergeSelectors } from '#shared/tools/webhook/selectors.ts'
-import type { WebhookOptions } from '#shared/tools/webhook/types.ts'
+} from '../../deployment/deployment.ts'
+import { type CompiledPolicy, policyKey } from '../../policy/types.ts'
+import type { HashPort } from '../../ports.ts'
+import { CLUSTER_LABEL, KYVERNO_BASE_NAME, KYVERNO_LABEL } from './names.ts'
+import { getSafeSelector, mergeSelectors } from './selectors.ts'
+import type { WebhookOptions } from './types.ts'
 
 /** The policies that the config grants to a cluster. */
 export function selectPolicies(

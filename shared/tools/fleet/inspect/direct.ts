@@ -1,25 +1,23 @@
-import { formatProbeAnswer, PROBE_POD } from '#shared/admission/probe.ts'
-import { findProbeReports } from '#shared/admission/probe-report.ts'
-import type { Phase } from '#shared/admission/response.ts'
-import { fromBase64, fromUtf8 } from '#shared/bytes.ts'
-import type { ClusterConfig } from '#shared/deployment/config.ts'
-import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
-import { expandEndpoint, getClusterEndpoint } from '#shared/deployment/endpoints.ts'
-import { AdmissionError, type ErrorCode } from '#shared/errors.ts'
-import { readResponseBody } from '#shared/http/body.ts'
-import { MAX_TIMEOUT_SECONDS } from '#shared/limits/review.ts'
-import { MAX_WEBHOOK_REPLY_BYTES } from '#shared/limits/webhook.ts'
-import { AUDIT_POLICY_SET } from '#shared/policy/decide.ts'
-import { isMutatingScope } from '#shared/policy/types.ts'
-import { formatUrlHashes } from '#shared/policy/url-hashes.ts'
-import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
-import { withTimeout } from '#shared/timeout.ts'
-import {
-  type AcceptedResponse,
-  readAcceptedResponse,
-} from '#shared/tools/apiserver/webhooks/accepted.ts'
-import { createDryRunReview } from '#shared/tools/fleet/dry-run.ts'
-import type { FunctionsState } from '#shared/tools/fleet/status/functions.ts'
+import { formatProbeAnswer, PROBE_POD } from '../../../admission/probe.ts'
+import { findProbeReports } from '../../../admission/probe-report.ts'
+import type { Phase } from '../../../admission/response.ts'
+import { fromBase64, fromUtf8 } from '../../../bytes.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import { type Deployment, getClusterPolicies } from '../../../deployment/deployment.ts'
+import { expandEndpoint, getClusterEndpoint } from '../../../deployment/endpoints.ts'
+import { AdmissionError, type ErrorCode } from '../../../errors.ts'
+import { readResponseBody } from '../../../http/body.ts'
+import { MAX_TIMEOUT_SECONDS } from '../../../limits/review.ts'
+import { MAX_WEBHOOK_REPLY_BYTES } from '../../../limits/webhook.ts'
+import { AUDIT_POLICY_SET } from '../../../policy/decide.ts'
+import { isMutatingScope } from '../../../policy/types.ts'
+import { formatUrlHashes } from '../../../policy/url-hashes.ts'
+import type { FetchPort, HashPort, TrustingFetch } from '../../../ports.ts'
+import { withTimeout } from '../../../timeout.ts'
+import { type AcceptedResponse, readAcceptedResponse } from '../../apiserver/webhooks/accepted.ts'
+import { createDryRunReview } from '../dry-run.ts'
+import { type Deployed, describeDeployed, refuseOlderBundle } from '../sync/order.ts'
+import type { FunctionsState } from './functions.ts'
 import {
   describeMissingRoute,
   findUndeployed,
@@ -30,8 +28,7 @@ import {
   listRouteProbes,
   type NamedPolicies,
   withHashes,
-} from './deployment-check.ts'
-import { type Deployed, describeDeployed, refuseOlderBundle } from './sync-order.ts'
+} from './names.ts'
 
 export interface Precheck {
   deployment: Deployment

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { toRunRecord } from '#functions/fleet/run-record.ts'
-import { type Setup, start, useFunctions } from './sync-order-setup.ts'
+import { type Setup, start, useFunctions } from './order-setup.ts'
 
 useFunctions()
 

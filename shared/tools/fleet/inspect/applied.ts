@@ -1,19 +1,19 @@
-import type { KubeClient } from '#shared/cluster/kube-client.ts'
-import type { ClusterConfig } from '#shared/deployment/config.ts'
-import { getClusterPolicies } from '#shared/deployment/deployment.ts'
-import type { JsonObject } from '#shared/json.ts'
-import type { Files } from '#shared/tools/fleet/status/functions.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import { getClusterPolicies } from '../../../deployment/deployment.ts'
+import type { JsonObject } from '../../../json.ts'
+import { type Change, listChanges } from '../sync/plan.ts'
+import type { Files } from './functions.ts'
 import {
   findInstallation,
   type Installation,
   listAdmissionObjects,
   listUrls,
   nameTaken,
-} from '#shared/tools/fleet/sync/installation.ts'
-import type { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
-import { findObject, getContent } from '#shared/tools/fleet/sync/objects.ts'
-import { type Change, listChanges } from '#shared/tools/fleet/sync/plan.ts'
-import { chooseToken, getIdentity, type Subject } from './sync-wanted.ts'
+} from './installation.ts'
+import type { TokenMask } from './mask.ts'
+import { findObject, getContent } from './objects.ts'
+import { chooseToken, getIdentity, type Subject } from './wanted.ts'
 
 // Reads what a cluster has, and compares it with the files, for sync, status and doctor.
 

@@ -2,7 +2,7 @@ import type { KubeClient } from '../../../cluster/kube-client.ts'
 import { AdmissionError } from '../../../errors.ts'
 import { findPlatformRisks, type NotedCluster, PLATFORMS } from '../../webhook/platforms.ts'
 import { listShownPlatforms } from '../recognize.ts'
-import { note, type Problem } from './report.ts'
+import { note, type Problem } from '../status/report.ts'
 
 /** Says if a cluster shows another platform than its config names, and what cannot work on that. */
 export async function notePlatform(client: KubeClient, cluster: NotedCluster): Promise<Problem[]> {

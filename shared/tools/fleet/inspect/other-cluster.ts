@@ -1,13 +1,13 @@
-import { type KubeClient, KubeStatusError } from '#shared/cluster/kube-client.ts'
-import type { ClusterConfig, Config } from '#shared/deployment/config.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import { objectsAt } from '#shared/json/fields.ts'
-import type { JsonObject } from '#shared/json.ts'
-import type { ClusterAudit } from '#shared/tools/fleet/audit/report.ts'
-import { runsMutations } from '#shared/tools/fleet/sync/objects.ts'
-import { listAddedTerms } from '#shared/tools/fleet/sync/platform.ts'
-import type { Term } from '#shared/tools/webhook/platforms.ts'
-import { parseWebhookUrl } from '#shared/tools/webhook/url.ts'
+import { type KubeClient, KubeStatusError } from '../../../cluster/kube-client.ts'
+import type { ClusterConfig, Config } from '../../../deployment/config.ts'
+import { AdmissionError } from '../../../errors.ts'
+import { objectsAt } from '../../../json/fields.ts'
+import type { JsonObject } from '../../../json.ts'
+import type { Term } from '../../webhook/platforms.ts'
+import { parseWebhookUrl } from '../../webhook/url.ts'
+import type { ClusterAudit } from '../audit/report.ts'
+import { runsMutations } from './objects.ts'
+import { listAddedTerms } from './platform-terms.ts'
 
 const WEBHOOKS = {
   apiVersion: 'admissionregistration.k8s.io/v1',

@@ -1,4 +1,4 @@
-import type { ClusterStatus } from '#shared/tools/fleet/status/report.ts'
+import type { ClusterStatus } from './report.ts'
 
 /** The columns of the status table, in a terminal and on the audit's page. */
 export const STATUS_COLUMNS = [

@@ -1,27 +1,22 @@
-import type { KubeClient } from '#shared/cluster/kube-client.ts'
-import type { ClusterConfig } from '#shared/deployment/config.ts'
-import { type Deployment, getClusterPolicies } from '#shared/deployment/deployment.ts'
-import { AdmissionError, toAdmissionError } from '#shared/errors.ts'
-import { type JsonObject, mapStrings } from '#shared/json.ts'
-import { wait } from '#shared/timeout.ts'
-import { findUnstatedChoices } from '#shared/tools/fleet/sync/choices.ts'
-import { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
-import {
-  describeObject,
-  getContent,
-  isPaused,
-  PAUSED_ANNOTATION,
-} from '#shared/tools/fleet/sync/objects.ts'
-import { listNamespaces } from '#shared/tools/fleet/sync/probe-pods.ts'
-import { findLosingPolicies } from '#shared/tools/fleet/sync/removed.ts'
-import { rollOut } from '#shared/tools/fleet/sync/roll-out.ts'
-import { compareObjects, maskToken, readApplied } from './applied.ts'
-import { warnOfPlatform, warnOfUncovered } from './sync-coverage.ts'
-import { askDirectly, askThroughCluster } from './sync-functions.ts'
-import { type Deployed, explainMayBeNewer, refuseOlderBundle } from './sync-order.ts'
-import { chooseSyncToken } from './sync-token.ts'
-import type { SyncOptions, SyncResult, SyncRun } from './sync-types.ts'
-import { chooseCaBundle, generateObjects } from './sync-wanted.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import type { ClusterConfig } from '../../../deployment/config.ts'
+import { type Deployment, getClusterPolicies } from '../../../deployment/deployment.ts'
+import { AdmissionError, toAdmissionError } from '../../../errors.ts'
+import { type JsonObject, mapStrings } from '../../../json.ts'
+import { wait } from '../../../timeout.ts'
+import { compareObjects, maskToken, readApplied } from '../inspect/applied.ts'
+import { findUnstatedChoices } from '../inspect/choices.ts'
+import { TokenMask } from '../inspect/mask.ts'
+import { describeObject, getContent, isPaused, PAUSED_ANNOTATION } from '../inspect/objects.ts'
+import { listNamespaces } from '../inspect/probe-pods.ts'
+import { chooseCaBundle, generateObjects } from '../inspect/wanted.ts'
+import { warnOfPlatform, warnOfUncovered } from './coverage.ts'
+import { askDirectly, askThroughCluster } from './functions.ts'
+import { type Deployed, explainMayBeNewer, refuseOlderBundle } from './order.ts'
+import { findLosingPolicies } from './removed.ts'
+import { rollOut } from './roll-out.ts'
+import { chooseSyncToken } from './token.ts'
+import type { SyncOptions, SyncResult, SyncRun } from './types.ts'
 
 /** How long all API servers of a cluster get to see a write, milliseconds. A watch takes far less. */
 const SETTLE_MS = 1000

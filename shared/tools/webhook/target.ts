@@ -1,6 +1,6 @@
-import type { Endpoints } from '#shared/deployment/endpoints.ts'
-import { AdmissionError } from '#shared/errors.ts'
-import type { WebhookTarget } from '#shared/tools/webhook/types.ts'
+import type { Endpoints } from '../../deployment/endpoints.ts'
+import { AdmissionError } from '../../errors.ts'
+import type { WebhookTarget } from './types.ts'
 
 /**
  * The webhooks' target: the endpoint's URLs, or an in-cluster Service that forwards to them.

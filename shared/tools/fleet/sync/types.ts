@@ -1,10 +1,10 @@
-import type { KubeClient } from '#shared/cluster/kube-client.ts'
-import type { FetchPort, HashPort, TrustingFetch } from '#shared/ports.ts'
-import type { FunctionsState } from '#shared/tools/fleet/status/functions.ts'
-import type { TokenMask } from '#shared/tools/fleet/sync/mask.ts'
-import type { Change } from '#shared/tools/fleet/sync/plan.ts'
-import type { Rollback } from '#shared/tools/fleet/sync/roll-out.ts'
-import type { Subject } from './sync-wanted.ts'
+import type { KubeClient } from '../../../cluster/kube-client.ts'
+import type { FetchPort, HashPort, TrustingFetch } from '../../../ports.ts'
+import type { FunctionsState } from '../inspect/functions.ts'
+import type { TokenMask } from '../inspect/mask.ts'
+import type { Subject } from '../inspect/wanted.ts'
+import type { Change } from './plan.ts'
+import type { Rollback } from './roll-out.ts'
 
 export interface SyncOptions {
   /** `check` and `dry-run` write nothing. `dry-run` also warns of what would stop a sync. Defaults to `apply`. */
