@@ -60,7 +60,7 @@ describe.skipIf(MISSING.length > 0)('sync', () => {
   })
 
   test("the guide's commands install both clusters, and a second run writes nothing", async () => {
-    const follow = openGuide(fleet.project, 'fleet.md', { 'prod-eu': 'one', 'prod-us': 'two' })
+    const follow = openGuide(fleet.project, 'sync.md', { 'prod-eu': 'one', 'prod-us': 'two' })
     const first = (await follow('Preview the changes')) + (await follow('Sync'))
     expect(first).toMatch(/^\+ +url: .*\/v1\/two\/<token>\/ivpol.*^one: synced.*^two: synced/ms)
     expect(first).not.toMatch(ANY_TOKEN)
