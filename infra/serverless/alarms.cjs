@@ -1,22 +1,14 @@
-// Log metric filters and alarms for each function. Most metrics are embedded in decision log lines
-// (functions/middleware/metrics.ts); the filters here count the rest. The dashboard and the alarms that
-// span functions are in infra/stack.
+// Log metric filters and alarms, from the table that all templates share. Most metrics are embedded in
+// log lines (functions/middleware/metrics.ts); the filters count the rest. The dashboard and the
+// alarms on callers, seals and the certificate are in infra/stack.
+const TABLE = require('../terraform/aws/alarms.json')
 
-/** The log filter pattern of each metric. */
-const METRICS = {
-  // Denied because a registry, key service or cluster failed or timed out.
-  Inconclusive: '($.event = "decision") && ($.cause = "inconclusive")',
-  SealsAbsent: '($.event = "decision") && ($.seal = "absent")',
-  SealsRefused: '($.event = "decision") && ($.seal = "refused*")',
-  RefusedCallers: '$.event = "refused"',
-  // Unset variables, unreadable secrets, and errors outside any review. These lines have no phase.
-  Faults:
-    '($.event = "start") || ($.event = "fault") || ($.event = "secret-stale") || ($.event = "secret-unavailable")',
-}
+/** The share of `throttleRate` at which the API counts as busy. */
+const BUSY_SHARE = 0.8
 
 function describeFilters({ id, name }, { stage }) {
   // Image reviews carry no seal.
-  const metrics = Object.entries(METRICS).filter(
+  const metrics = Object.entries(TABLE.filters).filter(
     ([metric]) => name !== 'image-review' || !metric.startsWith('Seals'),
   )
   return Object.fromEntries(
@@ -33,6 +25,7 @@ function describeFilters({ id, name }, { stage }) {
               MetricName: metric,
               MetricValue: '1',
               Unit: 'Count',
+              // The lines of faults have no phase.
               ...(metric !== 'Faults' && { Dimensions: [{ Key: 'Phase', Value: '$.phase' }] }),
             },
           ],
@@ -42,105 +35,72 @@ function describeFilters({ id, name }, { stage }) {
   )
 }
 
-function describeAlarm({ alarmTopicArn }, description, properties) {
-  return {
-    Type: 'AWS::CloudWatch::Alarm',
-    Properties: {
-      AlarmDescription: description,
-      Period: 60,
-      EvaluationPeriods: 1,
-      Threshold: 1,
-      ComparisonOperator: 'GreaterThanOrEqualToThreshold',
-      TreatMissingData: 'notBreaching',
-      AlarmActions: [alarmTopicArn],
-      ...properties,
-    },
-  }
-}
-
-function describeFunctionAlarms({ id, key, name }, { build, values, stage }) {
-  const isReview = name === 'image-review'
-  const decides = isReview ? 'defaultAllow of ImagePolicyWebhook' : "the webhook's failurePolicy"
-  const Namespace = `Countersign/${stage}`
-  const ofFunction = {
-    Namespace: 'AWS/Lambda',
-    Dimensions: [{ Name: 'FunctionName', Value: { Ref: `${id}LambdaFunction` } }],
-  }
-  // Both metrics are in the log line of each refresh (functions/policy-bundle/report.ts).
-  const ofBundles = { Namespace, Dimensions: [{ Name: 'phase', Value: name }] }
-  const alarms = {
-    Errors: [
-      `crashed or timed out. The API server treats that as a failed call, and ${decides} decides.`,
-      { ...ofFunction, MetricName: 'Errors', Statistic: 'Sum' },
-    ],
-    Throttles: [
-      'was throttled because it reached its reserved concurrency.',
-      { ...ofFunction, MetricName: 'Throttles', Statistic: 'Sum' },
-    ],
-    Duration: [
-      `latency exceeds half of the ${isReview ? 'API server' : 'webhook'} timeout.`,
-      {
-        ...ofFunction,
-        MetricName: 'Duration',
-        ExtendedStatistic: 'p99',
-        EvaluationPeriods: 3,
-        Threshold: values[`${key}P99`],
-      },
-    ],
-    Inconclusive: [
-      'denied a request because a registry, a key service or a cluster is unavailable.',
-      {
-        Namespace,
-        MetricName: 'Inconclusive',
-        Dimensions: [{ Name: 'Phase', Value: name }],
-        Statistic: 'Sum',
-        Period: 300,
-        Threshold: 3,
-      },
-    ],
-    ...(build.policyBundle && {
-      PolicyBundleAge: [
-        'has not been able to refresh its policies for longer than policyBundle.maxAgeSeconds: look for "event":"policy-bundle".',
-        {
-          ...ofBundles,
-          MetricName: 'policyBundleAge',
-          Statistic: 'Maximum',
-          Period: 300,
-          Threshold: build.policyBundle.maxAgeSeconds,
-        },
-      ],
-      PolicyBundleFaults: [
-        'could not load the policy bundle, or rejected it, and keeps its current policies: look for "event":"policy-bundle".',
-        {
-          ...ofBundles,
-          MetricName: 'policyBundleFaults',
-          Statistic: 'Sum',
-          Period: 900,
-          Threshold: 3,
-        },
-      ],
-    }),
-  }
+/** The alarms of the table's groups for one subject, whose `id` starts their logical IDs. */
+function describeGroups(groups, { id = '', defaults, ...subject }, context) {
+  const alarms = groups.flatMap((group) => Object.entries(TABLE.groups[group]))
   return Object.fromEntries(
-    Object.entries(alarms).map(([kind, [text, properties]]) => [
-      `${id}${kind}Alarm`,
-      describeAlarm(values, `${name} ${text}`, properties),
+    alarms.map(([key, alarm]) => [
+      `${id}${alarm.id ?? key.replace(/(?:^|-)(.)/g, (_, first) => first.toUpperCase())}Alarm`,
+      describeAlarm({ ...TABLE.defaults, ...defaults, ...alarm }, subject, context),
     ]),
   )
 }
 
+function describeAlarm(alarm, { dimensions, named = {} }, { values, stage }) {
+  const { dimension, statistic } = alarm
+  return {
+    Type: 'AWS::CloudWatch::Alarm',
+    Properties: {
+      AlarmDescription: alarm.description.replace(/\{(\w+)\}/g, (_, word) => named[word]),
+      Namespace: alarm.namespace ?? `Countersign/${stage}`,
+      MetricName: alarm.metric,
+      ...(dimension && { Dimensions: [{ Name: dimension, Value: dimensions[dimension] }] }),
+      [statistic === 'p99' ? 'ExtendedStatistic' : 'Statistic']: statistic,
+      Period: named[alarm.period] ?? alarm.period,
+      EvaluationPeriods: alarm.periods,
+      Threshold: named[alarm.threshold] ?? alarm.threshold,
+      ComparisonOperator: alarm.comparison,
+      TreatMissingData: alarm.missing,
+      AlarmActions: [values.alarmTopicArn],
+    },
+  }
+}
+
+function describeFunctionAlarms({ id, key, name }, context) {
+  const { policyBundle } = context.build
+  const isReview = name === 'image-review'
+  const dimensions = { FunctionName: { Ref: `${id}LambdaFunction` }, Phase: name, phase: name }
+  const named = {
+    name,
+    fallback: isReview ? 'defaultAllow of ImagePolicyWebhook' : "the webhook's failurePolicy",
+    caller: isReview ? 'API server' : 'webhook',
+    latencyMs: context.values[`${key}P99`],
+    maxAgeSeconds: policyBundle?.maxAgeSeconds,
+  }
+  const groups = policyBundle ? ['webhook', 'bundle'] : ['webhook']
+  return describeGroups(groups, { id, dimensions, named }, context)
+}
+
+function describeApiAlarms(context) {
+  const busyCalls = Math.floor(context.values.throttleRate * 60 * BUSY_SHARE)
+  const named = { rateSetting: 'throttleRate', busyCalls }
+  return describeGroups(['api'], { dimensions: { ApiId: { Ref: 'HttpApi' } }, named }, context)
+}
+
+function describeControllerAlarms(id, schedule, context) {
+  const { cluster, intervalMinutes } = schedule
+  const groups = ['controller', ...['sync', 'audit'].filter((task) => schedule[task])]
+  const named = { name: cluster, intervalSeconds: intervalMinutes * 60 }
+  const defaults = TABLE.controllerDefaults
+  return describeGroups(groups, { id, defaults, dimensions: { cluster }, named }, context)
+}
+
 function describeAlarms(context) {
-  const { called, values, stage } = context
-  const FaultsAlarm = describeAlarm(
-    values,
-    'A variable that the config names is not set or cannot be read, or an internal error occurred outside a review: look for the events start, secret-stale, secret-unavailable and fault.',
-    { Namespace: `Countersign/${stage}`, MetricName: 'Faults', Statistic: 'Sum' },
-  )
-  const ofFunctions = called.flatMap((each) => [
+  const ofFunctions = context.called.flatMap((each) => [
     describeFilters(each, context),
     describeFunctionAlarms(each, context),
   ])
-  return { Resources: Object.assign({ FaultsAlarm }, ...ofFunctions) }
+  return { Resources: Object.assign(describeGroups(['faults'], {}, context), ...ofFunctions) }
 }
 
-module.exports = { describeAlarm, describeAlarms, describeFilters }
+module.exports = { describeAlarms, describeApiAlarms, describeControllerAlarms, describeFilters }

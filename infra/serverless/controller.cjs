@@ -1,63 +1,13 @@
 // The controller's schedule and alarms, for each built cluster that has a controller.
 const { createHash } = require('node:crypto')
-const { describeAlarm } = require('./alarms.cjs')
+const { describeControllerAlarms } = require('./alarms.cjs')
 const { allow, arnOf, describeRole } = require('./roles.cjs')
 
-/** The metrics are embedded in the log line of each run (functions/fleet/run-record.ts). */
-function describeCluster(
-  { cluster: name, intervalMinutes, sync, audit },
-  { build, values, stage },
-) {
+function describeCluster(schedule, context) {
+  const { cluster: name, intervalMinutes } = schedule
   // A logical id is alphanumeric, and prod-a and prod.a are two clusters.
   const hash = createHash('sha256').update(name).digest('hex').slice(0, 8)
   const id = `Controller${name.replace(/[^a-z0-9]/g, '')}${hash}`
-  const watch = (MetricName, description, properties) =>
-    describeAlarm(values, `${description}: look for "event":"controller".`, {
-      Namespace: `Countersign/${stage}`,
-      MetricName,
-      Dimensions: [{ Name: 'cluster', Value: name }],
-      Statistic: 'Maximum',
-      Period: intervalMinutes * 60,
-      TreatMissingData: 'ignore',
-      ...properties,
-    })
-  const alarms = {
-    [`${id}RunAlarm`]: watch(
-      'controllerSuccess',
-      `No run for ${name} has succeeded in three intervals`,
-      {
-        ComparisonOperator: 'LessThanThreshold',
-        EvaluationPeriods: 3,
-        TreatMissingData: 'breaching',
-      },
-    ),
-    ...(sync && {
-      // One run with drift is how every policy change looks.
-      [`${id}DriftAlarm`]: watch(
-        'webhookDrift',
-        `The webhooks of ${name} keep differing from the policies`,
-        {
-          EvaluationPeriods: 3,
-        },
-      ),
-      // The controller can see a new policy bundle before the functions do.
-      [`${id}FunctionsAlarm`]: watch(
-        'functionsUnhealthy',
-        `The functions of ${name} are down, or run other policies`,
-        { EvaluationPeriods: 3 },
-      ),
-    }),
-    ...(audit && {
-      [`${id}FindingsAlarm`]: watch(
-        'auditFindings',
-        `Workloads in ${name} fail a policy or could not start again`,
-      ),
-      // A Pod that is starting has no digest yet.
-      [`${id}UnknownAlarm`]: watch('auditUnknown', `Workloads in ${name} cannot be checked`, {
-        EvaluationPeriods: 3,
-      }),
-    }),
-  }
   return {
     [`${id}Schedule`]: {
       Type: 'AWS::Scheduler::Schedule',
@@ -71,7 +21,8 @@ function describeCluster(
         },
       },
     },
-    ...(build.metrics && alarms),
+    // Their metrics are embedded in the log line of each run.
+    ...(context.build.metrics && describeControllerAlarms(id, schedule, context)),
   }
 }
 

@@ -1,7 +1,7 @@
 // How clusters reach the functions: by a Function URL each, or by one HTTP API with a domain that
 // requires a token and one that also requires a client certificate. API servers cannot sign AWS
 // requests, so either way the function authenticates its callers.
-const { describeAlarm } = require('./alarms.cjs')
+const { describeApiAlarms } = require('./alarms.cjs')
 
 const IMAGE_SCOPES = ['ivpol', 'nivpol']
 const routesOf = (phase, scopes) =>
@@ -17,9 +17,6 @@ const ROUTES = {
   ],
   'image-review': ['POST /v1/{cluster}/{token}/image-review'],
 }
-
-/** The share of `throttleRate` at which the API counts as busy. */
-const BUSY_SHARE = 0.8
 
 function describeTriggers(name, { frontDoor }) {
   if (frontDoor === 'function-url') return { url: true }
@@ -85,7 +82,7 @@ function describeFrontDoor(context) {
     ThrottlingRateLimit: values.throttleRate,
   }
   return {
-    Resources: Object.assign(describeApiAlarms(values), ...domains.map((each) => each.Resources)),
+    Resources: Object.assign(describeApiAlarms(context), ...domains.map((each) => each.Resources)),
     Outputs: Object.assign({}, ...domains.map((each) => each.Outputs)),
     extensions: { HttpApiStage: { Properties: { DefaultRouteSettings } } },
   }
@@ -119,31 +116,6 @@ function describeDomain(id, DomainName, certificates, truststore) {
         Value: { 'Fn::GetAtt': [`${id}Domain`, 'RegionalDomainName'] },
       },
     },
-  }
-}
-
-function describeApiAlarms(values) {
-  const ofApi = {
-    Namespace: 'AWS/ApiGateway',
-    Dimensions: [{ Name: 'ApiId', Value: { Ref: 'HttpApi' } }],
-    Statistic: 'Sum',
-  }
-  return {
-    ApiFaultsAlarm: describeAlarm(
-      values,
-      "The API answered with 5xx. For the API server that is no answer, and the webhook's failurePolicy decides.",
-      { ...ofApi, MetricName: '5xx' },
-    ),
-    // Throttled requests never reach a function, so only this alarm reveals them.
-    ApiBusyAlarm: describeAlarm(
-      values,
-      "The API has nearly as many calls as throttleRate lets through. What is above gets no answer, and the webhook's failurePolicy decides.",
-      {
-        ...ofApi,
-        MetricName: 'Count',
-        Threshold: Math.floor(values.throttleRate * 60 * BUSY_SHARE),
-      },
-    ),
   }
 }
 

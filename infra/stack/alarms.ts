@@ -1,5 +1,10 @@
 import { Aws, Duration } from 'aws-cdk-lib'
-import { Alarm, ComparisonOperator, Metric, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch'
+import {
+  Alarm,
+  type ComparisonOperator,
+  Metric,
+  type TreatMissingData,
+} from 'aws-cdk-lib/aws-cloudwatch'
 import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions'
 import { Rule } from 'aws-cdk-lib/aws-events'
 import { SnsTopic } from 'aws-cdk-lib/aws-events-targets'
@@ -7,7 +12,8 @@ import { Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam'
 import { Topic } from 'aws-cdk-lib/aws-sns'
 import { EmailSubscription } from 'aws-cdk-lib/aws-sns-subscriptions'
 import { Construct } from 'constructs'
-import { counted, PHASES } from './metrics.ts'
+import TABLE from '../terraform/aws/alarms.json' with { type: 'json' }
+import { PHASES } from './metrics.ts'
 
 export interface AlarmsProps {
   stage: string
@@ -17,21 +23,8 @@ export interface AlarmsProps {
   alarmEmail?: string
 }
 
-/** Refused callers in five minutes. Indicates an incomplete token rotation, or probing. */
-const REFUSED_CALLERS = 20
-/** Invalid seals in five minutes. */
-const REFUSED_SEALS = 5
-/** ACM renews a certificate 60 days before expiry. With this few left, renewal has failed. */
-const CERTIFICATE_DAYS = 21
-
-/** KMS API calls that disable a key or change how it can be used. */
-const KEY_CHANGES = [
-  'DisableKey',
-  'ScheduleKeyDeletion',
-  'PutKeyPolicy',
-  'UpdateAlias',
-  'DeleteAlias',
-]
+type TableAlarm = Partial<typeof TABLE.defaults> &
+  Record<'description' | 'metric' | 'dimension', string> & { namespace?: string }
 
 /**
  * The alarm topic and the alarms that span functions. Per-function alarms (errors, throttles,
@@ -44,60 +37,34 @@ export class Alarms extends Construct {
     super(scope, id)
     this.topic = topicOf(this, props)
     const { stage, certificateArn } = props
+    const { callers, seals, domain } = TABLE.groups
     for (const phase of PHASES) {
-      this.#alarm(`RefusedCallers-${phase}`, {
-        description: `Requests to ${phase} fail authentication: a cluster has an outdated token or certificate, or the caller is unauthorized.`,
-        metric: counted(stage, 'RefusedCallers', { phase, period: Duration.minutes(5) }),
-        threshold: REFUSED_CALLERS,
-      })
+      this.#alarm(`RefusedCallers-${phase}`, callers['refused-callers'], phase, stage)
     }
-    this.#alarm('RefusedSeals', {
-      description:
-        'Seals fail verification: they are forged or replayed, or the functions have different sealing keys. An invalid seal admits nothing.',
-      metric: counted(stage, 'SealsRefused', { phase: 'validate', period: Duration.minutes(5) }),
-      threshold: REFUSED_SEALS,
-    })
+    this.#alarm('RefusedSeals', seals['refused-seals'], 'validate', stage)
     if (certificateArn !== undefined) {
-      this.#alarm('Certificate', {
-        description:
-          'The TLS certificate of the domain expires soon. After that, every webhook call fails.',
-        metric: new Metric({
-          namespace: 'AWS/CertificateManager',
-          metricName: 'DaysToExpiry',
-          dimensionsMap: { CertificateArn: certificateArn },
-          statistic: 'Minimum',
-          period: Duration.days(1),
-        }),
-        threshold: CERTIFICATE_DAYS,
-        comparison: ComparisonOperator.LESS_THAN_OR_EQUAL_TO_THRESHOLD,
-      })
+      this.#alarm('Certificate', domain.certificate, certificateArn, stage)
     }
     this.#watchKeys(props.keys)
   }
 
-  #alarm(
-    id: string,
-    {
-      description,
-      metric,
-      threshold,
-      comparison,
-    }: {
-      description: string
-      metric: Metric
-      threshold: number
-      comparison?: ComparisonOperator
-    },
-  ): void {
-    const alarm = new Alarm(this, id, {
-      alarmDescription: description,
-      metric,
-      threshold,
-      evaluationPeriods: 1,
-      comparisonOperator: comparison ?? ComparisonOperator.GREATER_THAN_OR_EQUAL_TO_THRESHOLD,
-      treatMissingData: TreatMissingData.NOT_BREACHING,
-    })
-    alarm.addAlarmAction(new SnsAction(this.topic))
+  /** `name` is the value of the alarm's dimension. */
+  #alarm(id: string, written: TableAlarm, name: string, stage: string): void {
+    const alarm = { ...TABLE.defaults, ...written }
+    new Alarm(this, id, {
+      alarmDescription: alarm.description.replace('{name}', name),
+      metric: new Metric({
+        namespace: alarm.namespace ?? `Countersign/${stage}`,
+        metricName: alarm.metric,
+        dimensionsMap: { [alarm.dimension]: name },
+        statistic: alarm.statistic,
+        period: Duration.seconds(alarm.period),
+      }),
+      threshold: alarm.threshold,
+      evaluationPeriods: alarm.periods,
+      comparisonOperator: alarm.comparison as ComparisonOperator,
+      treatMissingData: alarm.missing as TreatMissingData,
+    }).addAlarmAction(new SnsAction(this.topic))
   }
 
   /** Reports key changes and their author immediately. Requires a CloudTrail trail. */
@@ -109,7 +76,7 @@ export class Alarms extends Construct {
         source: ['aws.kms'],
         detailType: ['AWS API Call via CloudTrail'],
         detail: {
-          eventName: KEY_CHANGES,
+          eventName: TABLE.keyChanges,
           resources: { ARN: [...keys] },
         },
       },

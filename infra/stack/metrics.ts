@@ -4,7 +4,7 @@ import { MathExpression, Metric } from 'aws-cdk-lib/aws-cloudwatch'
 export const PHASES = ['mutate', 'validate', 'image-review'] as const
 export type Phase = (typeof PHASES)[number]
 
-/** The log filter metrics of `infra/serverless/alarms.cjs`, by stage and phase. */
+/** The log filter metrics of `infra/terraform/aws/alarms.json`, by stage and phase. */
 export type Counted = 'Inconclusive' | 'SealsAbsent' | 'SealsRefused' | 'RefusedCallers'
 
 /**
@@ -17,7 +17,7 @@ export type Embedded = 'reviews' | 'ms' | 'registryCalls' | 'kmsCalls' | 'sealUs
 export function counted(
   stage: string,
   metricName: Counted,
-  { phase, period, label }: { phase: Phase; period: Duration; label?: string },
+  { phase, period, label }: { phase: Phase; period: Duration; label: string },
 ): Metric {
   return new Metric({
     namespace: `Countersign/${stage}`,
@@ -25,7 +25,7 @@ export function counted(
     dimensionsMap: { Phase: phase },
     period,
     statistic: 'Sum',
-    ...(label !== undefined && { label }),
+    label,
   })
 }
 

@@ -159,7 +159,7 @@ describe.skipIf(withoutTools)(suite('serverless.yml with a policyBundle'), () =>
 test('the metrics that alarms are about are those that functions write', async () => {
   const texts = await Promise.all(
     [
-      'infra/serverless/alarms.cjs',
+      'infra/terraform/aws/alarms.json',
       'infra/stack/metrics.ts',
       'functions/policy-bundle/report.ts',
     ].map((each) => readFile(ROOT + each, 'utf8')),

@@ -88,6 +88,7 @@ const SERVICE_FILES = [
   'serverless.yml',
   'package.json',
   'infra/serverless',
+  'infra/terraform/aws/alarms.json',
   'infra/countersign.yaml',
   'test/infra/function-urls.yaml',
   'dist/lambda',

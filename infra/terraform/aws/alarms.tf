@@ -2,163 +2,73 @@ locals {
   namespace = "Countersign/${var.stage}"
   topics    = concat(aws_sns_topic.alarms[*].arn, var.alarm_topic_arns)
 
-  # Most metrics are embedded in the functions' log lines. These filters count the rest.
-  filter_patterns = {
-    Inconclusive   = "($.event = \"decision\") && ($.cause = \"inconclusive\")"
-    SealsAbsent    = "($.event = \"decision\") && ($.seal = \"absent\")"
-    SealsRefused   = "($.event = \"decision\") && ($.seal = \"refused*\")"
-    RefusedCallers = "$.event = \"refused\""
-    Faults         = "($.event = \"start\") || ($.event = \"fault\") || ($.event = \"secret-stale\") || ($.event = \"secret-unavailable\")"
-  }
+  # serverless.yml and the stack read the same table.
+  alarm_table = jsondecode(file("${path.module}/alarms.json"))
 
-  alarm_defaults = {
-    namespace  = local.namespace
-    dimensions = {}
-    statistic  = "Sum"
-    period     = 60
-    periods    = 1
-    threshold  = 1
-    comparison = "GreaterThanOrEqualToThreshold"
-    missing    = "notBreaching"
-  }
-
-  function_alarms = [
+  # What the alarms watch. Each subject gets the alarms of its groups, under the name that key makes.
+  webhook_subjects = [
     for name in local.webhooks : {
-      "${name}-errors" = {
-        description = "${name} crashed or timed out. The API server treats that as a failed call, and ${name == "image-review" ? "defaultAllow of ImagePolicyWebhook" : "the webhook's failurePolicy"} decides."
-        namespace   = "AWS/Lambda"
-        metric      = "Errors"
-        dimensions  = { FunctionName = aws_lambda_function.this[name].function_name }
-      }
-      "${name}-throttles" = {
-        description = "${name} was throttled because it reached its reserved concurrency."
-        namespace   = "AWS/Lambda"
-        metric      = "Throttles"
-        dimensions  = { FunctionName = aws_lambda_function.this[name].function_name }
-      }
-      "${name}-duration" = {
-        description = "${name} latency exceeds half of the ${name == "image-review" ? "API server" : "webhook"} timeout."
-        namespace   = "AWS/Lambda"
-        metric      = "Duration"
-        dimensions  = { FunctionName = aws_lambda_function.this[name].function_name }
-        statistic   = "p99"
-        periods     = 3
-        threshold   = lookup(var.latency_alarm_ms, name, local.defaults[name].latency)
-      }
-      "${name}-inconclusive" = {
-        description = "${name} denied a request because a registry, a key service or a cluster is unavailable."
-        metric      = "Inconclusive"
-        dimensions  = { Phase = name }
-        period      = 300
-        threshold   = 3
+      groups     = concat(["webhook", "callers"], local.build.policyBundle == null ? [] : ["bundle"])
+      key        = "${name}-%s"
+      dimensions = { FunctionName = aws_lambda_function.this[name].function_name, Phase = name, phase = name }
+      named = {
+        name          = name
+        fallback      = name == "image-review" ? "defaultAllow of ImagePolicyWebhook" : "the webhook's failurePolicy"
+        caller        = name == "image-review" ? "API server" : "webhook"
+        latencyMs     = lookup(var.latency_alarm_ms, name, local.defaults[name].latency)
+        maxAgeSeconds = try(local.build.policyBundle.maxAgeSeconds, null)
       }
     }
   ]
 
-  caller_alarms = {
-    for name in local.webhooks : "${name}-refused-callers" => {
-      description = "Requests to ${name} fail authentication: a cluster has an outdated token or certificate, or the caller is unauthorized."
-      metric      = "RefusedCallers"
-      dimensions  = { Phase = name }
-      period      = 300
-      threshold   = 20
-    }
-  }
-
-  shared_alarms = {
-    faults = {
-      description = "A variable that the config names is not set or cannot be read, or an internal error occurred outside a review: look for the events start, secret-stale, secret-unavailable and fault."
-      metric      = "Faults"
-    }
-    refused-seals = {
-      description = "Seals fail verification: they are forged or replayed, or the functions have different sealing keys. An invalid seal admits nothing."
-      metric      = "SealsRefused"
-      dimensions  = { Phase = "validate" }
-      period      = 300
-      threshold   = 5
-    }
-  }
-
-  bundle_alarms = [
-    for name in local.webhooks : {
-      "${name}-policy-bundle-age" = {
-        description = "${name} has not been able to refresh its policies for longer than policyBundle.maxAgeSeconds: look for \"event\":\"policy-bundle\"."
-        metric      = "policyBundleAge"
-        dimensions  = { phase = name }
-        statistic   = "Maximum"
-        period      = 300
-        threshold   = local.build.policyBundle.maxAgeSeconds
-      }
-      "${name}-policy-bundle-faults" = {
-        description = "${name} could not load the policy bundle, or rejected it, and keeps its current policies: look for \"event\":\"policy-bundle\"."
-        metric      = "policyBundleFaults"
-        dimensions  = { phase = name }
-        period      = 900
-        threshold   = 3
-      }
-    } if local.build.policyBundle != null
-  ]
-
-  api_alarms = [
+  api_subjects = [
     for api in aws_apigatewayv2_api.this : {
-      api-faults = {
-        description = "The API answered with 5xx. For the API server that is no answer, and the webhook's failurePolicy decides."
-        namespace   = "AWS/ApiGateway"
-        metric      = "5xx"
-        dimensions  = { ApiId = api.id }
-      }
-      # Throttled requests never reach a function, so only this alarm reveals them.
-      api-busy = {
-        description = "The API has nearly as many calls as throttle_rate lets through. What is above gets no answer, and the webhook's failurePolicy decides."
-        namespace   = "AWS/ApiGateway"
-        metric      = "Count"
-        dimensions  = { ApiId = api.id }
-        threshold   = floor(var.throttle_rate * 60 * 80 / 100)
-      }
+      groups     = ["api"]
+      dimensions = { ApiId = api.id }
+      named      = { rateSetting = "throttle_rate", busyCalls = floor(var.throttle_rate * 60 * 80 / 100) }
     }
   ]
 
-  # ACM renews a certificate 60 days before it expires. With 21 left, the renewal has failed.
-  certificate_alarms = {
-    for host in keys(local.domains) : "certificate-${host}" => {
-      description = "The TLS certificate of the domain expires soon. After that, every webhook call fails."
-      namespace   = "AWS/CertificateManager"
-      metric      = "DaysToExpiry"
-      dimensions  = { CertificateArn = aws_apigatewayv2_domain_name.this[host].domain_name_configuration[0].certificate_arn }
-      statistic   = "Minimum"
-      period      = 86400
-      threshold   = 21
-      comparison  = "LessThanOrEqualToThreshold"
+  domain_subjects = [
+    for host in keys(local.domains) : {
+      groups     = ["domain"]
+      key        = "%s-${host}"
+      dimensions = { CertificateArn = aws_apigatewayv2_domain_name.this[host].domain_name_configuration[0].certificate_arn }
     }
-  }
+  ]
 
-  controller_alarms = [
+  controller_subjects = [
     for cluster, schedule in local.schedules : {
-      for kind, alarm in {
-        run      = { is_on = true, metric = "controllerSuccess", periods = 3, text = "No run for ${cluster} has succeeded in three intervals", comparison = "LessThanThreshold", missing = "breaching" }
-        drift    = { is_on = schedule.sync, metric = "webhookDrift", periods = 3, text = "The webhooks of ${cluster} keep differing from the policies" }
-        policies = { is_on = schedule.sync, metric = "functionsUnhealthy", periods = 3, text = "The functions of ${cluster} are down, or run other policies" }
-        findings = { is_on = schedule.audit, metric = "auditFindings", periods = 1, text = "Workloads in ${cluster} fail a policy or could not start again" }
-        unknown  = { is_on = schedule.audit, metric = "auditUnknown", periods = 3, text = "Workloads in ${cluster} cannot be checked" }
-        } : "controller-${cluster}-${kind}" => merge({
-          description = "${alarm.text}: look for \"event\":\"controller\"."
-          dimensions  = { cluster = cluster }
-          statistic   = "Maximum"
-          period      = schedule.intervalMinutes * 60
-          missing     = "ignore"
-      }, alarm) if alarm.is_on
+      groups     = concat(["controller"], [for task in ["sync", "audit"] : task if schedule[task]])
+      key        = "controller-${cluster}-%s"
+      defaults   = local.alarm_table.controllerDefaults
+      dimensions = { cluster = cluster }
+      named      = { name = cluster, intervalSeconds = schedule.intervalMinutes * 60 }
     } if local.build.metrics
   ]
 
-  alarms = merge(concat(
-    local.function_alarms, local.bundle_alarms, local.api_alarms, local.controller_alarms,
-    [local.caller_alarms, local.shared_alarms, local.certificate_alarms],
-  )...)
+  alarm_subjects = [
+    for subject in concat(
+      local.webhook_subjects, local.api_subjects, local.domain_subjects, local.controller_subjects,
+      [{ groups = ["faults", "seals"], dimensions = { Phase = "validate" } }],
+    ) : merge({ key = "%s", defaults = {}, named = {} }, subject)
+  ]
+
+  alarms = merge([
+    for subject in local.alarm_subjects : {
+      for key, alarm in merge([for group in subject.groups : local.alarm_table.groups[group]]...) :
+      format(subject.key, key) => merge(
+        { namespace = local.namespace, dimension = "", dimensions = subject.dimensions, named = subject.named },
+        local.alarm_table.defaults, subject.defaults, alarm,
+      )
+    }
+  ]...)
 }
 
+# Most metrics are embedded in the functions' log lines. These filters count the rest.
 resource "aws_cloudwatch_log_metric_filter" "this" {
   for_each = {
-    for pair in setproduct(local.webhooks, keys(local.filter_patterns)) :
+    for pair in setproduct(local.webhooks, keys(local.alarm_table.filters)) :
     "${pair[0]}-${pair[1]}" => { function = pair[0], metric = pair[1] }
     # Image reviews carry no seal.
     if !(pair[0] == "image-review" && startswith(pair[1], "Seals"))
@@ -166,7 +76,7 @@ resource "aws_cloudwatch_log_metric_filter" "this" {
 
   name           = each.value.metric
   log_group_name = aws_cloudwatch_log_group.this[each.value.function].name
-  pattern        = "{ ${local.filter_patterns[each.value.metric]} }"
+  pattern        = "{ ${local.alarm_table.filters[each.value.metric]} }"
 
   metric_transformation {
     namespace = local.namespace
@@ -179,18 +89,18 @@ resource "aws_cloudwatch_log_metric_filter" "this" {
 }
 
 resource "aws_cloudwatch_metric_alarm" "this" {
-  for_each = { for name, alarm in local.alarms : name => merge(local.alarm_defaults, alarm) }
+  for_each = local.alarms
 
   alarm_name          = "${local.name}-${each.key}"
-  alarm_description   = each.value.description
+  alarm_description   = join("", [for part in regexall("\\{\\w+\\}|[^{]+", each.value.description) : lookup(each.value.named, trim(part, "{}"), part)])
   namespace           = each.value.namespace
   metric_name         = each.value.metric
-  dimensions          = each.value.dimensions
+  dimensions          = { for name in compact([each.value.dimension]) : name => each.value.dimensions[name] }
   statistic           = each.value.statistic == "p99" ? null : each.value.statistic
   extended_statistic  = each.value.statistic == "p99" ? each.value.statistic : null
-  period              = each.value.period
+  period              = lookup(each.value.named, each.value.period, each.value.period)
   evaluation_periods  = each.value.periods
-  threshold           = each.value.threshold
+  threshold           = lookup(each.value.named, each.value.threshold, each.value.threshold)
   comparison_operator = each.value.comparison
   treat_missing_data  = each.value.missing
   alarm_actions       = local.topics
@@ -242,7 +152,7 @@ resource "aws_cloudwatch_event_rule" "key_changes" {
     source      = ["aws.kms"]
     detail-type = ["AWS API Call via CloudTrail"]
     detail = {
-      eventName = ["DisableKey", "ScheduleKeyDeletion", "PutKeyPolicy", "UpdateAlias", "DeleteAlias"]
+      eventName = local.alarm_table.keyChanges
       resources = { ARN = concat([for key in aws_kms_key.this : key.arn], [for alias in aws_kms_alias.this : alias.arn]) }
     }
   })

@@ -50,7 +50,9 @@ export function readSources(folder, pattern = /\.[cm]?[jt]s$/) {
 
 /** For templates that cannot run without their tools: the names that no string in them ends with. */
 export function findUnknownInSources(folder, names) {
-  const sources = readSources(folder)
+  const code = readSources(folder)
+  const tables = [...code.matchAll(/(?:require\(|from )'(\.[^']+\.json)'/g)]
+  const sources = [code, ...tables.map(([, file]) => read(checkout, folder, file))].join('\n')
   return names
     .filter((name) => !new RegExp(`['"\`/]${name}['"\`]`).test(sources))
     .map((name) => `${name} is not known any more`)
