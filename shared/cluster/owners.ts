@@ -1,4 +1,5 @@
 import { findController, type Owner } from '../admission/owner.ts'
+import { WORKLOADS } from '../admission/workloads.ts'
 import { fieldAt } from '../json/fields.ts'
 import type { KubeClient } from './kube-client.ts'
 
@@ -6,16 +7,11 @@ import type { KubeClient } from './kube-client.ts'
 export type StoredOwner = Owner & { uid: string }
 
 /** Pods, and the kinds of Kubernetes that own them. */
-export const POD_OWNERS = [
-  { apiVersion: 'v1', kind: 'Pod', resource: 'pods' },
-  { apiVersion: 'v1', kind: 'ReplicationController', resource: 'replicationcontrollers' },
-  { apiVersion: 'apps/v1', kind: 'DaemonSet', resource: 'daemonsets' },
-  { apiVersion: 'apps/v1', kind: 'Deployment', resource: 'deployments' },
-  { apiVersion: 'apps/v1', kind: 'ReplicaSet', resource: 'replicasets' },
-  { apiVersion: 'apps/v1', kind: 'StatefulSet', resource: 'statefulsets' },
-  { apiVersion: 'batch/v1', kind: 'CronJob', resource: 'cronjobs' },
-  { apiVersion: 'batch/v1', kind: 'Job', resource: 'jobs' },
-] as const
+export const POD_OWNERS = WORKLOADS.map(({ group, kind, resource }) => ({
+  apiVersion: group ? `${group}/v1` : 'v1',
+  kind,
+  resource,
+}))
 
 /** The resource name of a kind in `POD_OWNERS`. */
 export function findResource(object: Pick<Owner, 'apiVersion' | 'kind'>): string | undefined {

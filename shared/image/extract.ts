@@ -1,44 +1,10 @@
-import type { AdmissionRequest, GroupVersionKind } from '../admission/types.ts'
+import type { AdmissionRequest } from '../admission/types.ts'
+import { CONTAINER_LISTS, findPodKind, POD_KINDS, type PodKind } from '../admission/workloads.ts'
 import { AdmissionError, type Diagnostic } from '../errors.ts'
 import { fieldAt } from '../json/fields.ts'
 import { getOwn, isJsonObject, type JsonObject, type JsonValue } from '../json.ts'
 import { MAX_ERRORS, MAX_IMAGES, MAX_LISTED_ERRORS } from '../limits/review.ts'
 import type { ExtractedImage } from './types.ts'
-
-/** The lists of a Pod spec that hold images, by the name of their extractor. */
-export const CONTAINER_LISTS = ['containers', 'initContainers', 'ephemeralContainers'] as const
-
-const POD = ['spec']
-const TEMPLATE = ['spec', 'template', 'spec']
-
-/**
- * The path of the Pod spec by `group/Kind`, for the kinds that Kyverno extracts images from in
- * either phase.
- */
-const POD_SPECS: Readonly<Record<string, readonly string[]>> = {
-  '/Pod': POD,
-  '/PodTemplate': ['template', 'spec'],
-  '/ReplicationController': TEMPLATE,
-  'apps/DaemonSet': TEMPLATE,
-  'apps/Deployment': TEMPLATE,
-  'apps/ReplicaSet': TEMPLATE,
-  'apps/StatefulSet': TEMPLATE,
-  'batch/CronJob': ['spec', 'jobTemplate', 'spec', 'template', 'spec'],
-  'batch/Job': TEMPLATE,
-}
-
-/** `group/Kind` by `group/resource`: the fallback when the request's kind is not listed above. */
-const KIND_OF_RESOURCE: Readonly<Record<string, string>> = {
-  '/pods': '/Pod',
-  '/podtemplates': '/PodTemplate',
-  '/replicationcontrollers': '/ReplicationController',
-  'apps/daemonsets': 'apps/DaemonSet',
-  'apps/deployments': 'apps/Deployment',
-  'apps/replicasets': 'apps/ReplicaSet',
-  'apps/statefulsets': 'apps/StatefulSet',
-  'batch/cronjobs': 'batch/CronJob',
-  'batch/jobs': 'batch/Job',
-}
 
 /** Subresource kinds known to run no image. An unlisted kind is not assumed to be harmless. */
 const RUNS_NOTHING: readonly string[] = ['autoscaling/Scale', 'policy/Eviction', '/Binding']
@@ -95,13 +61,8 @@ export function extractImages(request: AdmissionRequest): Extraction {
 
 /** Whether the request is about an object that has a Pod template. */
 export function hasPodTemplate(request: AdmissionRequest): boolean {
-  return request.operation !== 'CONNECT' && podSpecPath(request) !== undefined
+  return request.operation !== 'CONNECT' && getPodKind(request) !== undefined
 }
-
-/** The paths at which Kubernetes' own kinds have a Pod template. */
-export const TEMPLATE_PATHS: readonly (readonly string[])[] = [...new Set(Object.values(POD_SPECS))]
-  .filter((path) => path !== POD)
-  .map((path) => path.slice(0, -1))
 
 /**
  * The Pod template of the request's object, or of another version of it. Undefined for a Pod and
@@ -111,18 +72,22 @@ export function getPodTemplate(
   request: AdmissionRequest,
   object: JsonValue | undefined = reviewedObject(request),
 ): JsonObject | undefined {
-  const path = hasPodTemplate(request) ? podSpecPath(request) : undefined
-  if (path === undefined || path === POD) return undefined
-  const template = fieldAt(object, ...path.slice(0, -1))
+  const path = hasPodTemplate(request) ? getPodKind(request)?.template : undefined
+  if (path === undefined || path.length === 0) return undefined
+  const template = fieldAt(object, ...path)
   return isJsonObject(template) ? template : undefined
 }
 
-/** The kind takes precedence over the resource: a subresource may have a kind of its own. */
 export function podSpecPath(request: AdmissionRequest): readonly string[] | undefined {
-  const byKind = getPodSpec(request.kind)
-  if (byKind !== undefined || request.subResource !== undefined) return byKind
-  const kind = kindOfResource(request)
-  return kind === undefined ? undefined : POD_SPECS[kind]
+  const found = getPodKind(request)
+  return found && [...found.template, 'spec']
+}
+
+/** The kind takes precedence over the resource: a subresource may have a kind of its own. */
+function getPodKind(request: AdmissionRequest): PodKind | undefined {
+  const { group, kind } = request.kind
+  const byKind = POD_KINDS.find((each) => each.group === group && each.kind === kind)
+  return byKind ?? (request.subResource === undefined ? kindOfResource(request) : undefined)
 }
 
 /** True for a subresource of a Pod or controller that runs no image itself. */
@@ -131,15 +96,9 @@ function isImagelessSubresource(request: AdmissionRequest): boolean {
   return RUNS_NOTHING.includes(`${group}/${kind}`) && kindOfResource(request) !== undefined
 }
 
-function kindOfResource(request: AdmissionRequest): string | undefined {
+function kindOfResource(request: AdmissionRequest): PodKind | undefined {
   const { group, resource } = request.requestResource ?? request.resource
-  const key = `${group}/${resource}`
-  return Object.hasOwn(KIND_OF_RESOURCE, key) ? KIND_OF_RESOURCE[key] : undefined
-}
-
-function getPodSpec({ group, kind }: GroupVersionKind): readonly string[] | undefined {
-  const key = `${group}/${kind}`
-  return Object.hasOwn(POD_SPECS, key) ? POD_SPECS[key] : undefined
+  return findPodKind(group, resource)
 }
 
 /**

@@ -1,4 +1,5 @@
 import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
+import { CONTAINER_LISTS } from '#shared/admission/workloads.ts'
 import { IMAGE_VOLUMES } from '#shared/policy/analysis/image-volumes.ts'
 import { loadPolicies } from '#shared/policy/compile/load.ts'
 import { UNFINISHED_MIGRATION } from '#shared/policy/compile/notes.ts'
@@ -80,8 +81,9 @@ function toDocument(plan: PolicyPlan, writer: DemandWriter): object {
     expression: filtered('variables.images', not(cel)),
   }))
   const conditions = Object.entries(plan.conditions).filter(([, { cel }]) => cel !== 'true')
-  const lists = ['containers', 'initContainers', 'ephemeralContainers']
-  const images = [...lists, ...(plan.hasVolumes ? ['volumes'] : [])].map((list) => `images.${list}`)
+  const images = [...CONTAINER_LISTS, ...(plan.hasVolumes ? ['volumes'] : [])].map(
+    (list) => `images.${list}`,
+  )
   const all = images.join(' + ')
   const selected = plan.filter === undefined ? all : filtered(`(${all})`, plan.filter)
   return {

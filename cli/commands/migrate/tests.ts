@@ -1,10 +1,10 @@
 import { kubernetesYaml } from '#cli/common/output/kubernetes-yaml.ts'
+import { WORKLOADS } from '#shared/admission/workloads.ts'
 import { isReference, parseReference } from '#shared/image/reference.ts'
 import { textAt } from '#shared/json/fields.ts'
 import type { MigratedAttestor, PolicyPlan } from './plan.ts'
 import { layoutFiles } from './sample-images.ts'
 import { ALWAYS, allOf, type RequestTerm, type SampleRequest, selectorTerm } from './terms.ts'
-import { WORKLOADS } from './workloads.ts'
 
 /**
  * Requests that `migrate` tries in search of one that a policy applies to. Their number doubles

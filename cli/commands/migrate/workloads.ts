@@ -1,15 +1,6 @@
-/** The kinds whose images an image policy finds by itself. */
-export const WORKLOADS: readonly { kind: string; group: string; resource: string }[] = [
-  { kind: 'Pod', group: '', resource: 'pods' },
-  { kind: 'ReplicationController', group: '', resource: 'replicationcontrollers' },
-  { kind: 'DaemonSet', group: 'apps', resource: 'daemonsets' },
-  { kind: 'Deployment', group: 'apps', resource: 'deployments' },
-  { kind: 'ReplicaSet', group: 'apps', resource: 'replicasets' },
-  { kind: 'StatefulSet', group: 'apps', resource: 'statefulsets' },
-  { kind: 'CronJob', group: 'batch', resource: 'cronjobs' },
-  { kind: 'Job', group: 'batch', resource: 'jobs' },
-]
+import { WORKLOADS } from '#shared/admission/workloads.ts'
 
+/** The kinds whose images an image policy finds by itself. */
 export const WORKLOAD_KINDS: readonly string[] = WORKLOADS.map(({ kind }) => kind)
 
 /** CEL for a Pod, or for the Pod template of a controller. */

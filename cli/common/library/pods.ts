@@ -1,3 +1,4 @@
+import { POD_KINDS } from '#shared/admission/workloads.ts'
 import type { ControlCheck, ControlTarget } from './control.ts'
 
 /** The API server type-checks an expression against each matched kind, so this one needs `dyn`. */
@@ -31,22 +32,23 @@ export const POD_VARIABLES = {
     'variables.volumes.filter(v, v.?image.?reference.hasValue()).map(v, v.image.reference)',
 }
 
-const TEMPLATE_HOLDERS = ['podtemplates', 'replicationcontrollers']
+function listResources(group: string): string[] {
+  return POD_KINDS.filter((each) => each.group === group).map(({ resource }) => resource)
+}
 
 /** Pods and all built-in kinds with a Pod template. As in PodSecurity, only a new image changes a Pod. */
 export const PODS: ControlTarget = {
-  resources: {
-    '': ['pods', ...TEMPLATE_HOLDERS],
-    apps: ['daemonsets', 'deployments', 'replicasets', 'statefulsets'],
-    batch: ['cronjobs', 'jobs'],
-  },
+  resources: { '': listResources(''), apps: listResources('apps'), batch: listResources('batch') },
   isChanged: `(object.kind == 'Pod' ? ${listImages('object')} != ${listImages('oldObject')} : (${selectPod('object')}) != (${selectPod('oldObject')}))`,
 }
 
 /** Also checks a Pod when `kubectl debug` adds a container to it. */
 export const PODS_AND_DEBUGGING: ControlTarget = {
   ...PODS,
-  resources: { ...PODS.resources, '': ['pods', 'pods/ephemeralcontainers', ...TEMPLATE_HOLDERS] },
+  resources: {
+    ...PODS.resources,
+    '': listResources('').toSpliced(1, 0, 'pods/ephemeralcontainers'),
+  },
 }
 
 /** Workloads that run until they are stopped. Their Pods may have sidecars that nobody here wrote. */

@@ -1,7 +1,7 @@
+import { CONTAINER_LISTS } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { walk } from '../../cel/tree.ts'
-import { CONTAINER_LISTS } from '../../image/extract.ts'
 import { COUNTS } from '../image-library.ts'
 import type { CompiledPolicy } from '../types.ts'
 

@@ -1,6 +1,6 @@
+import { TEMPLATE_PATHS } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { walk } from '../../cel/tree.ts'
-import { TEMPLATE_PATHS } from '../../image/extract.ts'
 import { type BuiltInResource, getResourceSchema } from '../../schema/built-in.ts'
 import type { TypeSchema } from '../../schema/types.ts'
 import type { CompiledPolicy, ResourceRule } from '../types.ts'

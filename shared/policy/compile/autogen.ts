@@ -1,4 +1,5 @@
 import type { GroupVersionKind } from '../../admission/types.ts'
+import { CONTROLLERS, CRON_JOB_TEMPLATE_PATH, TEMPLATE_PATH } from '../../admission/workloads.ts'
 import type { MacroTable } from '../../cel/compile/parse/parse.ts'
 import { parse } from '../../cel/compile/parse/parse.ts'
 import { rewritePrefix } from '../../cel/compile/rewrite.ts'
@@ -24,26 +25,23 @@ export interface AutogenVariant {
 /** The groups of Kubernetes' own controllers, whose templates are at a known path. */
 type BuiltInConfig = Exclude<AutogenConfig, 'extract'>
 
-const CONTROLLERS: Readonly<Record<BuiltInConfig, readonly AutogenTarget[]>> = {
-  defaults: [
-    { group: 'apps', version: 'v1', kind: 'DaemonSet', resource: 'daemonsets' },
-    { group: 'apps', version: 'v1', kind: 'Deployment', resource: 'deployments' },
-    { group: 'apps', version: 'v1', kind: 'ReplicaSet', resource: 'replicasets' },
-    { group: 'apps', version: 'v1', kind: 'StatefulSet', resource: 'statefulsets' },
-    { group: 'batch', version: 'v1', kind: 'Job', resource: 'jobs' },
-  ],
-  cronjobs: [{ group: 'batch', version: 'v1', kind: 'CronJob', resource: 'cronjobs' }],
+/** The path of the Pod template in a controller. */
+export const AUTOGEN_TEMPLATES: Readonly<Record<BuiltInConfig, readonly string[]>> = {
+  defaults: TEMPLATE_PATH,
+  cronjobs: CRON_JOB_TEMPLATE_PATH,
 }
 
-/** The path of the Pod template in a controller. */
-const TEMPLATES: Readonly<Record<BuiltInConfig, readonly string[]>> = {
-  defaults: ['spec', 'template'],
-  cronjobs: ['spec', 'jobTemplate', 'spec', 'template'],
+/** Kyverno generates nothing for a ReplicationController. */
+function listBuiltInTargets(config: BuiltInConfig): AutogenTarget[] {
+  return CONTROLLERS.filter(
+    ({ kind, template }) =>
+      kind !== 'ReplicationController' && template === AUTOGEN_TEMPLATES[config],
+  ).map(({ group, kind, resource }) => ({ group, version: 'v1', kind, resource }))
 }
 
 /** The resources that `autogen.podControllers.controllers` can list by name alone. */
-export const POD_CONTROLLERS: readonly string[] = Object.values(CONTROLLERS)
-  .flat()
+export const POD_CONTROLLERS: readonly string[] = (['defaults', 'cronjobs'] as const)
+  .flatMap(listBuiltInTargets)
   .map(({ resource }) => resource)
 
 /**
@@ -62,7 +60,7 @@ export function autogenVariants(spec: unknown, macros: MacroTable): readonly Aut
     const targets =
       config === 'extract'
         ? listCustomTargets(listed)
-        : CONTROLLERS[config].filter(({ resource }) => listed.includes(resource))
+        : listBuiltInTargets(config).filter(({ resource }) => listed.includes(resource))
     if (targets.length === 0) return []
     return [{ config, targets, spec: specFor(spec, { config, targets, operations }, macros) }]
   })
@@ -169,7 +167,7 @@ function rulesFor(targets: readonly AutogenTarget[], operations: unknown): unkno
  */
 export function rewriteForPods(source: string, config: AutogenConfig, macros: MacroTable): string {
   if (config === 'extract') return source
-  const template = TEMPLATES[config]
+  const template = AUTOGEN_TEMPLATES[config]
   let text = source
   for (const root of ROOTS) {
     for (const part of ['spec', 'metadata'] as const) {

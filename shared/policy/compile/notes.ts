@@ -1,4 +1,5 @@
 import { ruleMismatch } from '../../admission/rule.ts'
+import { WORKLOADS } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { walk } from '../../cel/tree.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
@@ -12,13 +13,6 @@ import { POD_CONTROLLERS, parseCustomController } from './autogen.ts'
 
 const OF_ITS_OWN =
   '; match it in a separate policy, because adding it here turns off autogen for Pod controllers'
-
-/** The built-in resources that have volumes, by API group. */
-const WITH_VOLUMES = Object.entries({
-  '': ['pods', 'replicationcontrollers'],
-  apps: ['daemonsets', 'deployments', 'replicasets', 'statefulsets'],
-  batch: ['cronjobs', 'jobs'],
-}).flatMap(([group, resources]) => resources.map((resource) => ({ group, resource })))
 
 /** The message of a validation that `migrate` could not translate. Migrated files hold this text. */
 export const UNFINISHED_MIGRATION =
@@ -202,8 +196,8 @@ export function addVolumeNotes(
 }
 
 export function matchesPodSpecs({ matchConstraints }: CompiledPolicy): boolean {
-  const targets = WITH_VOLUMES.flatMap((each) =>
-    ['CREATE', 'UPDATE'].map((operation) => ({ ...each, operation })),
+  const targets = WORKLOADS.flatMap(({ group, resource }) =>
+    ['CREATE', 'UPDATE'].map((operation) => ({ group, resource, operation })),
   )
   return matchConstraints.resourceRules.some((rule) =>
     targets.some(

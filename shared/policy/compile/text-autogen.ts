@@ -1,11 +1,5 @@
 import { isRecord } from '../../json.ts'
-import type { AutogenVariant } from './autogen.ts'
-
-/** The path of the Pod template in a controller, by autogen config. */
-const TEMPLATES: ReadonlyMap<string, string> = new Map([
-  ['defaults', 'spec.template'],
-  ['cronjobs', 'spec.jobTemplate.spec.template'],
-])
+import { AUTOGEN_TEMPLATES, type AutogenVariant } from './autogen.ts'
 
 const POD_FIELDS = /(object|oldObject)\.(spec|metadata)(?!\.namespace(?!\w))/g
 
@@ -15,8 +9,8 @@ const POD_FIELDS = /(object|oldObject)\.(spec|metadata)(?!\.namespace(?!\w))/g
  * Policies in use rely on both, so the syntax tree is not used here.
  */
 export function replaceAsText(written: unknown, variant: AutogenVariant): AutogenVariant {
-  const template = TEMPLATES.get(variant.config)
-  if (template === undefined || !isRecord(written)) return variant
+  if (variant.config === 'extract' || !isRecord(written)) return variant
+  const template = AUTOGEN_TEMPLATES[variant.config].join('.')
   const text = JSON.stringify(written).replace(POD_FIELDS, `$1.${template}.$2`)
   const { matchConstraints } = variant.spec
   return { ...variant, spec: { ...JSON.parse(text), matchConstraints } }

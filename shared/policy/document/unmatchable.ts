@@ -1,3 +1,4 @@
+import { findPodKind } from '../../admission/workloads.ts'
 import type { CheckedExpression } from '../../cel/types.ts'
 import { NAMESPACE_NAME_LABEL } from '../selector.ts'
 import type { LabelSelector, MatchConstraints, ResourceRule } from '../types.ts'
@@ -135,22 +136,14 @@ function coversResource(wide: string, entry: string): boolean {
   )
 }
 
-/** Resources known to be namespaced, by API group. */
-const NAMESPACED: Readonly<Record<string, readonly string[]>> = {
-  '': ['pods', 'replicationcontrollers', 'podtemplates'],
-  apps: ['daemonsets', 'deployments', 'replicasets', 'statefulsets'],
-  batch: ['jobs', 'cronjobs'],
-}
-
 /** True if all of a rule's resources are known to be namespaced. */
 export function isKnownNamespaced({
   apiGroups,
   resources,
 }: Pick<ResourceRule, 'apiGroups' | 'resources'>): boolean {
-  return apiGroups.every((group) => {
-    const known = Object.hasOwn(NAMESPACED, group) ? (NAMESPACED[group] ?? []) : []
-    return resources.every((entry) => known.includes(entry.split('/')[0] ?? ''))
-  })
+  return apiGroups.every((group) =>
+    resources.every((entry) => findPodKind(group, entry.split('/')[0] ?? '')),
+  )
 }
 
 function isNamespaced(rule: ResourceRule): boolean {

@@ -1,5 +1,6 @@
 import type { AdmissionRequest } from '../../admission/types.ts'
-import { CONTAINER_LISTS, podSpecPath } from '../../image/extract.ts'
+import { CONTAINER_LISTS } from '../../admission/workloads.ts'
+import { podSpecPath } from '../../image/extract.ts'
 import { objectsAt, stringAt } from '../../json/fields.ts'
 import { getImages } from '../images.ts'
 import type { PreparedPolicy } from '../prepare.ts'

@@ -1,8 +1,9 @@
+import { CONTROLLERS } from '../../admission/workloads.ts'
 import { keepDigestsName } from './names.ts'
 import { skipsOnlyOwnRequests } from './own-requests.ts'
 import { notOwned } from './owned.ts'
 import type { Webhook } from './types.ts'
-import { CONTROLLERS, matchesWorkload, PODS } from './workloads.ts'
+import { matchesWorkload, PODS } from './workloads.ts'
 
 function getPodSpec(root: string): string {
   return `${root}.spec.?jobTemplate.spec.template.spec.or(${root}.spec.?template.spec).orValue(${root}.spec)`

@@ -1,10 +1,11 @@
+import { CONTROLLERS } from '../../admission/workloads.ts'
 import type { Node } from '../../cel/ast.ts'
 import { findAllChains } from '../../cel/chains.ts'
 import { exceptionsByCreator, mayTrustControllers } from '../../policy/controllers.ts'
 import { selectsObjects } from '../../policy/update/affected.ts'
 import { checksImages, mutates, type PolicySource } from './sources.ts'
 import type { WebhookCondition, WebhookPhase } from './types.ts'
-import { CONTROLLERS, matchesWorkload, PODS, type Workload } from './workloads.ts'
+import { matchesWorkload, PODS, type Workload } from './workloads.ts'
 
 /** The name of the match condition that skips workloads owned by a controller. */
 export const NOT_OWNED = 'countersign.dev/not-owned'

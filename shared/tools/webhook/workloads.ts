@@ -9,16 +9,6 @@ export interface Workload {
 
 export const PODS: Workload = { group: '', resource: 'pods' }
 
-/** The built-in resources whose controllers create Pods from a template. */
-export const CONTROLLERS: readonly Workload[] = [
-  { group: '', resource: 'replicationcontrollers' },
-  ...['daemonsets', 'deployments', 'replicasets', 'statefulsets'].map((resource) => ({
-    group: 'apps',
-    resource,
-  })),
-  ...['cronjobs', 'jobs'].map((resource) => ({ group: 'batch', resource })),
-]
-
 /** True if a rule matches the workload itself for one of these operations. */
 export function matchesWorkload(
   rules: readonly ResourceRule[],

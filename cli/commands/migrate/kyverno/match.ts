@@ -1,4 +1,5 @@
 import { ADMIN as TESTER } from '#cli/common/test-file.ts'
+import { WORKLOADS } from '#shared/admission/workloads.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { or } from '../expression.ts'
 import { type Origin, toText } from '../notes.ts'
@@ -19,7 +20,7 @@ import {
   selectorTerm,
 } from '../terms.ts'
 import { createMatchingText, fits, fitsCel, hasWildcard } from '../wildcards.ts'
-import { WORKLOAD_KINDS, WORKLOADS } from '../workloads.ts'
+import { WORKLOAD_KINDS } from '../workloads.ts'
 import type { KyvernoFilter, KyvernoMatch, KyvernoRule } from './shapes.ts'
 
 /** The requests that a rule is about. */

@@ -1,3 +1,4 @@
+import { WORKLOADS } from '#shared/admission/workloads.ts'
 import { parseReference } from '#shared/image/reference.ts'
 import { textAt, valueAt } from '#shared/json/fields.ts'
 import { migratableKind } from '#shared/policy/document/foreign.ts'
@@ -27,7 +28,6 @@ import {
   selectorTerm,
 } from '../terms.ts'
 import { fitsCel, hasWildcard } from '../wildcards.ts'
-import { WORKLOADS } from '../workloads.ts'
 import { authorityDemand, authorityShape, NO_CUE } from './authorities.ts'
 
 const specShape = object({

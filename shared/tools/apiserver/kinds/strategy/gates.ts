@@ -1,8 +1,9 @@
+import { CONTAINER_LISTS } from '../../../../admission/workloads.ts'
 import { objectAt, objectsAt, stringAt, withFields } from '../../../../json/fields.ts'
 import type { JsonObject } from '../../../../json.ts'
 import { resourceText } from '../../status.ts'
 import { type EditStep, editAt, type Preparation, withValue } from './edit.ts'
-import { CONTAINER_LISTS, TEMPLATE_PATHS } from './pod-spec.ts'
+import { TEMPLATE_BY_RESOURCE } from './pod-spec.ts'
 
 type Drop = (object: JsonObject) => JsonObject
 
@@ -85,7 +86,7 @@ export const dropDisabledFields: Preparation = (object, { resource, oldObject },
     return result
   }
   const key = resourceText(resource.gvr)
-  const template = TEMPLATE_PATHS[key]
+  const template = TEMPLATE_BY_RESOURCE[key]
   const result = dropAll(OBJECT_GATES[key] ?? [], object, oldObject)
   if (template === undefined) return result
   const path = [...template, 'spec']

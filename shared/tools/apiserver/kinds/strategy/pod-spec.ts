@@ -1,21 +1,15 @@
+import { POD_KINDS } from '../../../../admission/workloads.ts'
 import { compareQuantities, parseQuantity, Quantity } from '../../../../cel/library/quantity.ts'
 import { fieldAt, objectsAt } from '../../../../json/fields.ts'
 import type { JsonObject, JsonValue } from '../../../../json.ts'
 
-export const CONTAINER_LISTS = ['initContainers', 'containers', 'ephemeralContainers']
-
 /** Where a resource has the `metadata` and `spec` of a Pod. */
-export const TEMPLATE_PATHS: Readonly<Record<string, readonly string[]>> = {
-  pods: [],
-  podtemplates: ['template'],
-  replicationcontrollers: ['spec', 'template'],
-  'daemonsets.apps': ['spec', 'template'],
-  'deployments.apps': ['spec', 'template'],
-  'replicasets.apps': ['spec', 'template'],
-  'statefulsets.apps': ['spec', 'template'],
-  'jobs.batch': ['spec', 'template'],
-  'cronjobs.batch': ['spec', 'jobTemplate', 'spec', 'template'],
-}
+export const TEMPLATE_BY_RESOURCE: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
+  POD_KINDS.map(({ group, resource, template }) => [
+    group ? `${resource}.${group}` : resource,
+    template,
+  ]),
+)
 
 const ZERO = new Quantity(0n, 0, true)
 

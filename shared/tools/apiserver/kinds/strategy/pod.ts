@@ -1,3 +1,4 @@
+import { CONTAINER_LISTS } from '../../../../admission/workloads.ts'
 import {
   fieldAt,
   listAt,
@@ -9,7 +10,7 @@ import {
 import { getOwn, isJsonEqual, type JsonObject } from '../../../../json.ts'
 import { toTimestamp } from '../../generated.ts'
 import { copyFields, editAt, type Preparation, withValue } from './edit.ts'
-import { CONTAINER_LISTS, getQosClass } from './pod-spec.ts'
+import { getQosClass } from './pod-spec.ts'
 
 export const APP_ARMOR_PREFIX = 'container.apparmor.security.beta.kubernetes.io/'
 

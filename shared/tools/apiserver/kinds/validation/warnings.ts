@@ -1,6 +1,6 @@
 import type { ServedResource } from '../../catalog.ts'
 import { resourceText } from '../../status.ts'
-import { TEMPLATE_PATHS } from '../strategy/pod-spec.ts'
+import { TEMPLATE_BY_RESOURCE } from '../strategy/pod-spec.ts'
 import { secretWarnings } from './data.ts'
 import type { ObjectField } from './field.ts'
 import { CLASS_ANNOTATION } from './ingress.ts'
@@ -40,7 +40,7 @@ export function* findWarnings(
   if (errors.length > 0) {
     yield `metadata.name: this is used in ${NAME_USES[key]}, which can result in surprising behavior; a DNS label is recommended: [${errors.join(' ')}]`
   }
-  const template = TEMPLATE_PATHS[key]?.reduce((holder, name) => holder.at(name), object)
+  const template = TEMPLATE_BY_RESOURCE[key]?.reduce((holder, name) => holder.at(name), object)
   const isChanged = key !== 'pods' && !metadata.at('generation').equals(before.at('generation'))
   if (template && (!old.isSet || isChanged)) yield* podWarnings(template)
   if (resource.kind.custom)

@@ -24,7 +24,7 @@ import type { ScanRequest, ServedRequest } from '../server.ts'
 import type { GuessedFields } from '../watch.ts'
 import { getKnownWorkload, getQualifiedKind, REPLICA_SET } from './kinds.ts'
 
-const CONTAINER_LISTS = ['containers', 'initContainers']
+const LISTS_IN_TEMPLATES = ['containers', 'initContainers']
 
 /** No registry is asked about a blank image. */
 const BLANK_IMAGE = ' '
@@ -101,7 +101,7 @@ function completeSpec(written: JsonObject, owner: JsonObject): JsonObject {
   const spec = { ...written }
   const { containerName, through } = getKnownWorkload(owner) ?? {}
   const triggered = listTriggered(owner)
-  for (const list of CONTAINER_LISTS) {
+  for (const list of LISTS_IN_TEMPLATES) {
     const containers = spec[list]
     if (!Array.isArray(containers)) continue
     spec[list] = containers.map((each, index) => {
@@ -134,7 +134,7 @@ function listTriggered(owner: JsonObject): Set<string> {
 function listUnknownImages(owner: JsonObject, pod: JsonObject): GuessedFields[] {
   const triggered = listTriggered(owner)
   const guess = { keys: ['image'], unknownReason: UNKNOWN_IMAGE, areKeysKnown: true }
-  return CONTAINER_LISTS.flatMap((list) =>
+  return LISTS_IN_TEMPLATES.flatMap((list) =>
     objectsAt(pod, 'spec', list).flatMap((each, index) =>
       triggered.has(stringAt(each, 'name')) ? [{ ...guess, parent: ['spec', list, index] }] : [],
     ),

@@ -8,7 +8,7 @@ import {
 } from '../../../context.ts'
 import { NAMESPACES } from '../../../match.ts'
 import { fieldErrorText, invalid } from '../../../status.ts'
-import { TEMPLATE_PATHS } from '../../strategy/pod-spec.ts'
+import { TEMPLATE_BY_RESOURCE } from '../../strategy/pod-spec.ts'
 import { getContainers, getTarget } from '../requests.ts'
 import { plural } from './check.ts'
 import {
@@ -32,7 +32,7 @@ export const POD_SECURITY: AdmissionPlugin = {
     const { object } = request
     if (object === null) return
     const target = getTarget(request)
-    const path = TEMPLATE_PATHS[target]
+    const path = TEMPLATE_BY_RESOURCE[target]
     if (target === 'namespaces') checkNamespace(object, request, context)
     else if (target === 'pods' || target === 'pods/ephemeralcontainers')
       checkPod(object, request, context)

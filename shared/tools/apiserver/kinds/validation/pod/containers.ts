@@ -1,5 +1,4 @@
 import { NOT_EPHEMERAL } from '../../../../../policy/analysis/write-requests.ts'
-import { CONTAINER_LISTS } from '../../strategy/pod-spec.ts'
 import type { ObjectField } from '../field.ts'
 import { dnsLabelErrors } from '../names.ts'
 import {
@@ -28,8 +27,11 @@ const MAX_RESTART_RULES = 20
 const MAX_EXIT_CODES = 255
 const RESTART_POLICIES = ['Always', 'Never', 'OnFailure']
 
+/** In the order in which the API server visits them, which its errors show. */
 export function getContainers(spec: ObjectField): ObjectField[] {
-  return CONTAINER_LISTS.flatMap((list) => spec.at(list).items)
+  return ['initContainers', 'containers', 'ephemeralContainers'].flatMap(
+    (list) => spec.at(list).items,
+  )
 }
 
 /** The three lists share their names: a duplicate is reported in the list that is checked later. */

@@ -1,8 +1,9 @@
+import { CONTAINER_LISTS } from '../../../../../admission/workloads.ts'
 import { objectAt } from '../../../../../json/fields.ts'
 import type { JsonObject } from '../../../../../json.ts'
 import { describeDifferences } from '../../strategy/differences.ts'
 import { editAt } from '../../strategy/edit.ts'
-import { CONTAINER_LISTS, getQosClass } from '../../strategy/pod-spec.ts'
+import { getQosClass } from '../../strategy/pod-spec.ts'
 import type { KindCheck, ObjectField } from '../field.ts'
 import { quoted } from '../printed.ts'
 import {
