@@ -84,11 +84,8 @@ function printCluster(out: Printer, cluster: ClusterAudit): void {
   for (const [message, same] of grouped(excluded, ({ finding }) => finding.message)) {
     const ofPods = same.flatMap(({ finding }) => finding.pods).length
     const ofOthers = same.filter(({ finding }) => finding.pods.length === 0).length
-    const count = [
-      ofPods > 0 && counted(ofPods, 'Pod'),
-      ofOthers > 0 && counted(ofOthers, 'object'),
-    ]
-      .filter(Boolean)
+    const count = Object.entries({ Pod: ofPods, object: ofOthers })
+      .flatMap(([noun, number]) => (number > 0 ? counted(number, noun) : []))
       .join(' and ')
     out.line('  ', [TYPES['not-covered'].style, 'not-covered'], `  ${count}: ${message}`)
   }
@@ -138,18 +135,20 @@ function printFinding(out: Printer, workload: AuditedWorkload, finding: AuditFin
   const { type, policy, message, images, reasons, pods, isNew } = finding
   const note = `${policy === undefined ? '' : `  policy ${policy}`}${isNew ? '  (new)' : ''}`
   out.line('  ', [TYPES[type].style, type], ['bold', `  ${formatName(workload)}`], note)
-  out.line(`    ${message}`)
-  for (const image of images) out.line(['dim', `    ${getRunningReference(image)}`])
+  const references = images.map(getRunningReference)
+  // A policy's message often names the image too, so a digest is whole only where it is new.
+  const text = message.replace(/@?sha256[:-]([0-9a-f]{64})/g, (digest, hex, at) =>
+    `${references}${message.slice(0, at)}`.includes(hex) ? withoutDigests(digest) : digest,
+  )
+  out.line(`    ${text}`)
+  for (const reference of references) out.line(['dim', `    ${reference}`])
   for (const { image, attestor, reason } of reasons) {
     if (message.includes(reason)) continue
     const about = images.length > 1 ? `${withoutDigests(image)}, ` : ''
     out.line(`      ${about}attestor ${attestor}: ${withoutDigests(reason)}`)
   }
-  if (out.isVerbose) {
-    for (const pod of pods) out.line(['dim', `    Pod ${pod}`])
-    return
-  }
-  if (pods.length > 0) out.line(['dim', `    Pods: ${nameFirst(pods, out)}`])
+  if (out.isVerbose) for (const pod of pods) out.line(['dim', `    Pod ${pod}`])
+  else if (pods.length > 0) out.line(['dim', `    Pods: ${nameFirst(pods, out)}`])
 }
 
 function printSummary(out: Printer, { clusters, isWhatIf, exceptions }: AuditReport): void {

@@ -622,6 +622,25 @@ describe('output', () => {
     expect(err).toBe('')
   })
 
+  test.each([
+    ['what runs fails', 'fails', false],
+    ['the tag has moved to an image that fails', 'moves-on', true],
+  ])('text has each digest of a finding once if %s', async (_, name, isMoved) => {
+    const { tagged, reference, digest, target } = await world.push(name, isMoved ? ['release'] : [])
+    const failing = isMoved
+      ? (await pushImage(target, { text: 'next', tag: '1.0' })).digest
+      : digest
+    const validations = `    - expression: images.containers.all(image, verifyImageSignatures(image, [attestors.release]) > 0)
+      messageExpression: '"not signed: " + images.containers.join(", ")'`
+    const setup = { policies: [policyText(world.keys, { validations })] }
+    const pod = runningPod('web', [[tagged, `${reference}@${digest}`]])
+    const { out } = await run([pod], setup)
+    expect(out).toContain(`not signed: ${tagged}\n    ${tagged}@${digest}\n`)
+    expect(out.match(/sha256:\w{64}/g)).toEqual(isMoved ? [failing, digest] : [digest])
+    const { findings } = await audit([pod], setup)
+    expect(findings[0]?.message).toContain(`not signed: ${tagged}@${failing}`)
+  })
+
   test('YAML has the members of JSON, with the annotations of the policies', async () => {
     const annotations =
       'name: signed\n  annotations: {policies.kyverno.io/severity: high, policies.kyverno.io/category: Supply}'
