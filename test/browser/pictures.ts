@@ -25,7 +25,7 @@ const COMMANDS = {
   simulate: 'simulate -f admitted.yaml --registry images --offline --html simulate.html',
   scan: 'scan shop --registry images --library builtin:baseline -o html=scan.html',
   report: 'report decisions.log --html report.html',
-  audit: 'audit --config fleet.yaml --kubeconfig kubeconfig --html audit.html',
+  audit: 'audit --config fleet.yaml --html audit.html',
 }
 
 /** One working day of decisions in two clusters, with some denials and audited failures. */
@@ -72,20 +72,24 @@ function writeSampleManifests(folder: string): void {
 
 const cwd = mkdtempSync(path.join(tmpdir(), 'countersign-pictures-'))
 cpSync('examples/key', cwd, { recursive: true })
+const env = { ...process.env, KUBECONFIG: path.join(cwd, 'kubeconfig') }
 const browser = await launchChromium()
 const stopFleet = await startSampleFleet(cwd)
 try {
   writeFileSync(path.join(cwd, 'decisions.log'), sampleLog())
   writeSampleManifests(path.join(cwd, 'shop'))
-  const page = await browser.newPage({ viewport: { width: 1100, height: 654 } })
   for (const [name, command] of Object.entries(COMMANDS)) {
     const args = [path.resolve('dist/cli/countersign.mjs'), ...command.split(' ')]
     // Findings end a command with 1, so only a missing page is a failure.
     const stderr = await new Promise((resolve) => {
-      execFile(process.execPath, args, { cwd }, (_error, _stdout, text) => resolve(text))
+      execFile(process.execPath, args, { cwd, env }, (_error, _stdout, text) => resolve(text))
     })
     const html = path.join(cwd, `${name}.html`)
     if (!existsSync(html)) throw new Error(`countersign ${command} wrote no page: ${stderr}`)
+    // The audit's findings start below its status table, so that page is zoomed out.
+    const scale = name === 'audit' ? 0.8 : 1
+    const viewport = { width: 1100 / scale, height: 656 / scale }
+    const page = await browser.newPage({ viewport, deviceScaleFactor: scale })
     await page.goto(pathToFileURL(html).href)
     if (name === 'audit')
       await page
