@@ -102,10 +102,10 @@ const HELP = `
 See it work, without a cluster:
   $ countersign demo
 
-Protect the clusters of your kubeconfig:
+Protect a staging cluster (add your Terraform backend to main.tf before you deploy):
   $ countersign init admission --target terraform --images 'registry.example.com/shop/*'
   $ cd admission && npm install
-  $ countersign clusters add --all
+  $ countersign clusters add staging
   $ npm run deploy
   $ countersign sync
   $ countersign status

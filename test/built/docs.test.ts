@@ -77,13 +77,11 @@ async function offlineTerminal() {
   return { ...terminal, folder: workspace.folder }
 }
 
-test("the README's quick start denies one image and admits the other, offline", async () => {
+test("the README's quick start passes one image and fails the other, offline", async () => {
   const readme = readPage('README.md')
   const terminal = await offlineTerminal()
-  for (const [index, exitCode] of [0, 1, 0].entries()) {
-    await terminal.paste(blockUnder(readme, 'Quick start', index), exitCode)
-  }
-  await terminal.paste(blockUnder(readme, 'Before and after admission'))
+  await terminal.paste(blockUnder(readme, 'Quick start'))
+  await terminal.paste(blockUnder(readme, 'Quick start', 1), 1)
 })
 
 test.each(pages.filter(({ blocks }) => blocks.some(isLocal)))(

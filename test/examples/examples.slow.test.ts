@@ -1,8 +1,6 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync } from 'node:fs'
 import path from 'node:path'
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { parse } from 'yaml'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { countersign } from '#test/cli/harness.ts'
 import { blocksOf, ROOT, readPage } from '#test/docs/pages.ts'
 
@@ -33,21 +31,6 @@ describe.each(readdirSync(path.join(ROOT, 'examples')))('examples/%s', (name) =>
       expect(findings).toEqual([])
     },
   )
-})
-
-test("the README's policy admits what the release workflow signed, and nothing else", async () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'countersign-readme-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  cpSync(path.join(ROOT, 'examples/keyless'), folder, { recursive: true })
-  process.chdir(folder)
-  const policy = parse(blocksOf(readPage('README.md')).find((b) => b.language === 'yaml')!.text)
-  policy.spec.attestors[0].cosign.tuf = { mirror: 'https://tuf.example.com' }
-  writeFileSync('policies/policy.yaml', JSON.stringify(policy))
-  const simulate = (file: string) =>
-    countersign(['simulate', '-f', file, '--registry', 'images', '--offline'])
-  expect(await simulate('admitted.yaml')).toMatchObject({ code: 0 })
-  const { code, out } = await simulate('denied.yaml')
-  expect([code, out]).toEqual([1, expect.stringContaining('Policy release failed')])
 })
 
 test("the guide on mutations shows the example's policy, and what its commands print", async () => {

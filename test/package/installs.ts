@@ -36,7 +36,9 @@ export function installsIn(home: Scratch) {
     )
     const script = blocks.map(({ text }) => text).join("printf '\\0'\n")
     const PATH = `${path.dirname(program)}${path.delimiter}${process.env.PATH}`
-    const { stdout } = succeeded(folder('reader').run('bash', ['-c', script], { PATH }))
+    // The last command is a scan that finds a failure.
+    const checked = `${script}test $? = 1`
+    const { stdout } = succeeded(folder('reader').run('bash', ['-c', checked], { PATH }))
     expect(stdout.split('\0')).toEqual(blocks.map(({ output }) => expect.stringMatching(output!)))
   }
 
